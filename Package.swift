@@ -150,7 +150,7 @@ let package = Package(
             "NodeUpstream", in: "Sources/Node",
             [
                 "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Networking", "NodeBase", "NodeConsensus",
-                logging, nioCore, nioPosix, nioTLS,
+                logging, nioCore, nioPosix, nioSSL, nioTLS,
             ]),
         // Writes the log to the archive, and opens the archive for the other parts.
         module(

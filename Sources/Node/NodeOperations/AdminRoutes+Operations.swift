@@ -26,7 +26,8 @@ extension AdminRoutes {
             leader: ChangeForwarder(identity: identity, consensus: consensus, peers: peers, observer: observer),
             status: status,
             log: logAPI,
-            members: MembersAPI(identity: identity, consensus: consensus, peers: peers, observer: observer, logger: logger),
+            members: MembersAPI(
+                identity: identity, consensus: consensus, peers: peers, upstream: upstream, observer: observer, logger: logger),
             upstream: UpstreamAPI(
                 sealer: sealer, consensus: consensus, upstream: upstream, observer: observer, proposer: proposer, logger: logger),
             servers: servers,

@@ -36,6 +36,8 @@ struct DumpAssembler {
         var spoolDirectory: String
         /// When the upstream began the file with the log's last event, in seconds since 1970; nil if it is not known.
         var fileTime: UInt32?
+        /// The transaction of the log with which the dump must begin; see ``Upstream/Resumption``.
+        var first: HeldTransaction?
     }
 
     private let start: Start
@@ -54,6 +56,8 @@ struct DumpAssembler {
     private var olderFormat: (event: [UInt8], description: FormatDescriptionEvent, position: UpstreamPosition)?
     /// Whether the dump has passed the log's last event, so that ROTATE and FORMAT_DESCRIPTION events must be stored.
     private var isPastStored: Bool
+    /// ``Start/first``, until its GTID event has come.
+    private var unproved: HeldTransaction?
     /// Whether the log already has the current transaction.
     private var isSkipping = false
 
@@ -82,8 +86,8 @@ struct DumpAssembler {
     private(set) var bytes: UInt64 = 0
     /// The commit time of the newest event, in seconds since 1970.
     private(set) var lastTimestamp: UInt32 = 0
-    /// The newest transaction, and when it was committed.
-    private(set) var lastTransaction: (gtid: GTID, times: CommitTimes)?
+    /// The newest transaction.
+    private(set) var lastTransaction: HeldTransaction?
     private(set) var heartbeats: UInt64 = 0
     /// The heartbeats that have moved the position, because the upstream had left out transactions.
     private var gaps: UInt64 = 0
@@ -108,10 +112,11 @@ struct DumpAssembler {
         checksum = start.checksum
         format = start.format
         isPastStored = start.stored == nil
+        unproved = start.first
     }
 
-    /// Whether the upstream has begun to send.
-    var hasBegun: Bool { !position.file.isEmpty }
+    /// Whether the upstream has begun to send, and at the right place. Before that, ``position`` must not be acknowledged.
+    var hasBegun: Bool { !position.file.isEmpty && unproved == nil }
     /// Whether the upstream has proved that it serves: an event was stored, or a heartbeat came.
     var hasServed: Bool { events > 0 || heartbeats > 0 }
 
@@ -154,6 +159,8 @@ struct DumpAssembler {
             while let fragment = try scanner.next(in: received, from: &offset) {
                 try consume(received.extracting(fragment.range), begins: fragment.beginsPayload, ends: fragment.endsPayload)
             }
+        } catch _ where unproved != nil {
+            throw .misplaced
         } catch let error as UpstreamFailure {
             throw error
         } catch let error as CodecError {
@@ -178,6 +185,7 @@ struct DumpAssembler {
             try handle(fragment.extracting(prefixByteCount..<fragment.byteCount))
             return noteEnd()
         }
+        guard unproved == nil || partial.count <= Self.maxErrorBytes else { throw UpstreamFailure.misplaced }
         if large != nil {
             try continueLarge(fragment)
         } else {
@@ -269,6 +277,7 @@ struct DumpAssembler {
             throw CodecError(.invalid, at: 9, "an event of \(header.eventLength) bytes came in a packet of \(event.byteCount)")
         }
         if checksum == .crc32 || header.type == .formatDescription { try check(header, event) }
+        if unproved != nil, try handleBeforeProof(header, event) { return }
         if try handleOutsideLog(header, event) { return }
         try trackPosition(header)
         // Decode the event before it is stored. A stored event is proposed even if the dump ends here, and nodes must be able to apply it.
@@ -280,6 +289,34 @@ struct DumpAssembler {
         }
         position.offset += UInt64(header.eventLength)
         if let target { position = target }
+    }
+
+    /// Checks the beginning of a dump that was asked for with a position: an artificial ROTATE, a copy of the file's FORMAT_DESCRIPTION, and the GTID
+    /// event that the log has from there. Returns whether the event needs nothing more.
+    private mutating func handleBeforeProof(_ header: EventHeader, _ event: RawSpan) throws -> Bool {
+        guard let expected = unproved else { return false }
+        switch header.type {
+        case .rotate where position.file.isEmpty:
+            let target = try Self.target(RotateEvent(decoding: event, checksum: checksum))
+            // A server that ignores the position begins as it does without one.
+            if target.offset == BinlogDumpGTIDCommand.firstEventPosition { unproved = nil }
+            guard unproved == nil || target == expected.place else { throw UpstreamFailure.misplaced }
+            return false
+        case .formatDescription where !hasFormat:
+            let description = try FormatDescriptionEvent(decoding: event)
+            guard format?.hasSameFormat(as: description) == true else { throw UpstreamFailure.misplaced }
+            (checksum, hasFormat) = (description.checksum ?? .none, true)
+            return true
+        case .gtid, .gtidTagged:
+            let found = try GTIDEvent(decoding: event, checksum: checksum)
+            try trackPosition(header)
+            guard hasFormat, position == expected.place, found.gtid == expected.gtid, CommitTimes(found, header) == expected.times else {
+                throw UpstreamFailure.misplaced
+            }
+            unproved = nil
+            return false
+        default: throw UpstreamFailure.misplaced
+        }
     }
 
     private func check(_ header: EventHeader, _ event: RawSpan) throws {
@@ -419,11 +456,11 @@ struct DumpAssembler {
             let event = try GTIDEvent(decoding: head, checksum: checksum)
             guard let gtid = event.gtid else { throw anonymous(header) }
             isSkipping = start.held.contains(gtid)
-            lastTransaction = (gtid, CommitTimes(event, header))
+            lastTransaction = HeldTransaction(gtid: gtid, times: CommitTimes(event, header), isFromServer: true, place: position)
             return isSkipping ? nil : .begins
         case .continues: return isSkipping ? nil : .continues
         case .ends:
-            transactions += 1
+            if !isSkipping { transactions += 1 }
             return isSkipping ? nil : .ends
         case .outside:
             if boundary.isOpen { return isSkipping ? nil : .continues }

@@ -178,7 +178,11 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
                 }
                 end()
                 ready = Ready(handler: handler, context: context, candidate: candidate)
-                handler.onEnd = { [weak self] _ in if self?.ready?.handler === handler { self?.ready = nil } }
+                handler.onEnd = { [weak self] _ in
+                    guard self?.ready?.handler === handler else { return }
+                    self?.ready = nil
+                    upstream.reportCut()
+                }
                 madeAt = .now()
                 publish()
                 upstream.renewDump()

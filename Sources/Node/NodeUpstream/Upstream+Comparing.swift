@@ -4,6 +4,7 @@ import LogStore
 import Logging
 import NIOCore
 import NIOPosix
+import NodeBase
 import NodeConsensus
 
 /// Checks that a server has the same history as the log: compares the commit time of a transaction that both have.
@@ -53,31 +54,42 @@ extension Upstream {
         // Read the log first, so that the server's connection is needed only for a moment.
         findHeld(upTo: gtid, of: executed.subtracting(facts.purged), from: facts.serverUUID) { [self] held in
             guard let held else { return completion(.noDifference) }
-            let handler = makeHandler(target, ours(committed.snapshot.state), for: .compare(held.gtid, executed: executed)) { _ in
-                // Only a connection whose purpose is a dump asks for this, whatever the server sends.
-                preconditionFailure("a connection that compares does not dump")
-            }
-            let end: (UpstreamFailure) -> Void = { [logger] failure in
-                if failure.alert == .upstreamTooManyConnections { return completion(.postponed) }
-                // Kingbus can still pull with the connection that it has.
-                guard failure.alert == .upstreamLoginFailed else { return completion(.failed(failure)) }
-                logger.warning("the upstream's history is not compared with the log's: \(failure.message)")
-                completion(.noDifference)
-            }
-            handler.onEnd = end
-            handler.onCompare = { found in
-                let isReplaced = found.map { held.times.isReplaced(by: $0, isFromServer: held.isFromServer) } ?? false
-                completion(isReplaced ? .failed(.other(held.gtid)) : .noDifference)
-            }
-            open(handler, to: target) { if case .failure(let failure) = $0 { end(failure) } }
+            // The position is one of the server that has sent the transaction. That was the one that committed it if both times are equal.
+            let isPlaced = held.isFromServer || held.times.immediate != nil && held.times.immediate == held.times.original
+            compare(held, at: isPlaced ? held.place : nil, of: executed, at: target, completion: completion)
         }
+    }
+
+    /// - Parameter place: where the server probably has the transaction. Without it, the server scans the transaction's file.
+    private func compare(
+        _ held: HeldTransaction, at place: UpstreamPosition?, of executed: GTIDSet, at target: Target,
+        completion: @escaping (Comparison) -> Void
+    ) {
+        let handler = makeHandler(target, ours(committed.snapshot.state), for: .compare(held.gtid, executed: executed, place: place)) { _ in
+            // Only a connection whose purpose is a dump asks for this, whatever the server sends.
+            preconditionFailure("a connection that compares does not dump")
+        }
+        let end: (UpstreamFailure) -> Void = { [logger] failure in
+            if failure.alert == .upstreamTooManyConnections { return completion(.postponed) }
+            // Kingbus can still pull with the connection that it has.
+            guard failure.alert == .upstreamLoginFailed else { return completion(.failed(failure)) }
+            logger.warning("the upstream's history is not compared with the log's: \(failure.message)")
+            completion(.noDifference)
+        }
+        handler.onEnd = end
+        handler.onCompare = { [self] found in
+            if found == nil, place != nil { return compare(held, at: nil, of: executed, at: target, completion: completion) }
+            let isReplaced = found.map { held.times.isReplaced(by: $0, isFromServer: held.isFromServer) } ?? false
+            completion(isReplaced ? .failed(.other(held.gtid)) : .noDifference)
+        }
+        open(handler, to: target) { if case .failure(let failure) = $0 { end(failure) } }
     }
 
     /// Finds the transaction of the log to compare: `gtid`, or an earlier one that the server can send; nil if there is none.
     private func findHeld(upTo gtid: GTID, of sendable: GTIDSet, from serverUUID: String, completion: @escaping (HeldTransaction?) -> Void)
     {
-        if let lastTransaction, lastTransaction.gtid == gtid, lastTransaction.serverUUID == serverUUID {
-            return completion(HeldTransaction(gtid: gtid, times: lastTransaction.times, isFromServer: true))
+        if let lastTransaction, lastTransaction.held.gtid == gtid, lastTransaction.serverUUID == serverUUID {
+            return completion(lastTransaction.held)
         }
         let (catalog, limit, state) = (consensus.log.catalog, committed.visibleIndex, committed.snapshot.state)
         let serverEpoch = isSource(serverUUID, of: state) == true ? state.epoch : nil

@@ -82,7 +82,10 @@ extension Upstream {
             if connection.semiSync?.isEnabled == false { checkServerInUse() }
         }
         self.connection = connection
-        if serves { choice.served(connection.candidate, at: .now()) }
+        if serves {
+            choice.served(connection.candidate, at: .now())
+            mayResume = true
+        }
         if begins {
             dumpBegan(connection)
             rememberFacts()
@@ -110,6 +113,7 @@ extension Upstream {
         shared.withLock {
             $0.version = facts.version
             $0.connections += 1
+            $0.isCut = false
             $0.serverExecuted = facts.executed ?? GTIDSet()
         }
         logger.info(

@@ -130,7 +130,7 @@ extension Upstream {
     }
 
     /// The `server_uuid` of the server from which the log's last events come.
-    private var sourceUUID: String? {
+    var sourceUUID: String? {
         let state = committed.snapshot.state
         if let source, source.epoch == state.epoch { return source.serverUUID }
         let stored = state.settings.upstream

@@ -33,7 +33,11 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         var version = ""
         var lastTimestamp: UInt32 = 0
         /// When the newest event arrived.
-        var lastArrival = NIODeadline.uptimeNanoseconds(0)
+        package var lastArrival: NIODeadline = .uptimeNanoseconds(0)
+        /// Whether this leader's last dump was ended from the server's side, and no other one has begun.
+        package var isCut: Bool = false
+        /// Whether an ``ACKWaker`` is under way.
+        package var isWaking: Bool = false
         package var events: UInt64 = 0
         package var bytes: UInt64 = 0
         package var transactions: UInt64 = 0
@@ -137,7 +141,11 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     /// The logins that got no answer in time, by `host:port`.
     var stalledLogins: [String: StalledLogins<OpenLogin>] = [:]
     /// The newest transaction that a connection has brought, and the server that sent it. The next connection's server is compared with it.
-    private(set) var lastTransaction: (gtid: GTID, times: CommitTimes, serverUUID: String)?
+    private(set) var lastTransaction: (held: HeldTransaction, serverUUID: String)?
+    /// False from a failure that ``UpstreamFailure/prohibitsResuming`` until the next dump serves.
+    var mayResume = true
+    /// See ``onConnectionCut(_:)``.
+    private(set) var reportCut: @Sendable () -> Void = {}
     /// The `server_uuid` of each replica that is connected to a node of the cluster.
     private var followers: @Sendable () -> Set<String> = { [] }
 
@@ -167,6 +175,9 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
 
     package func setFollowers(_ followers: @escaping @Sendable () -> Set<String>) { loop.execute { self.followers = followers } }
 
+    /// - Parameter action: called on `loop` if the server has ended the dump or the standby.
+    package func onConnectionCut(_ action: @escaping @Sendable () -> Void) { loop.execute { self.reportCut = action } }
+
     /// Sets the term in which consensus allows this node to pull; nil if it may not pull any more.
     package func ingestTermChanged(_ term: UInt64?) {
         loop.execute { [self] in
@@ -179,7 +190,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
                 // Forget why an earlier leader could not pull. The cause may be gone; if not, this leader gets the same failure again.
                 lastTerm = term
                 // This transaction may not be committed. Another leader may have stored a different one under that GTID.
-                lastTransaction = nil
+                (lastTransaction, mayResume) = (nil, true)
                 resetCandidates()
             }
             reconsider()
@@ -273,6 +284,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         connection?.nextFailure = nil
         choice = CandidateChoice(count: settings.urls.count, last: settings.candidate)
         watch = ProbeSchedule()
+        shared.withLock { $0.isCut = false }
     }
 
     // MARK: - Connecting
@@ -294,18 +306,20 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         confirmLeadership(term) { [self] isConfirmed in
             // Do not connect at once: consensus calls this in the middle of its work, and a new connection calls consensus.
             loop.execute { [self] in
-                isConnecting = false
-                guard self.term == term, settings.isStarted, isConfirmed else {
-                    // The node may have lost its leadership and won it again since it asked.
-                    if self.term == term, settings.isStarted { wait(Self.confirmDelay) } else { reconsider() }
-                    return
+                findResumption { [self] resumption in
+                    isConnecting = false
+                    guard self.term == term, settings.isStarted, isConfirmed else {
+                        // The node may have lost its leadership and won it again since it asked.
+                        if self.term == term, settings.isStarted { wait(Self.confirmDelay) } else { reconsider() }
+                        return
+                    }
+                    connect(term: term, resumption)
                 }
-                connect(term: term)
             }
         }
     }
 
-    private func connect(term: UInt64) {
+    private func connect(term: UInt64, _ resumption: Resumption?) {
         guard !settings.urls.isEmpty, case .connect(let candidate) = choice.next(at: .now()) else { return reconsider() }
         let target: Target
         do { target = try makeTarget(candidate) } catch {
@@ -325,14 +339,16 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
                 stored: isNew ? nil : UpstreamPosition(file: state.file, offset: state.position),
                 format: isNew ? nil : try? FormatDescriptionEvent(decoding: state.formatDescription.span.bytes),
                 checksum: preparation.facts.checksum, spoolDirectory: options.spoolDirectory,
-                fileTime: try? EventHeader(decoding: state.formatDescription.span.bytes).timestamp)
+                fileTime: try? EventHeader(decoding: state.formatDescription.span.bytes).timestamp, first: preparation.resumption)
         }
+        var ours = ours(state)
+        ours.resumption = resumption
         if let ready = standby?.take(for: candidate) {
             connected(ready.handler, ready.context, candidate, target, contact, term, hasSameHistory: true)
-            return ready.handler.begin(ours(state), ready.context, makeStart: makeStart)
+            return ready.handler.begin(ours, ready.context, makeStart: makeStart)
         }
         isConnecting = true
-        let handler = makeHandler(target, ours(state), makeStart: makeStart)
+        let handler = makeHandler(target, ours, makeStart: makeStart)
         attempt = ObjectIdentifier(handler)
         open(handler, to: target) { [self] result in
             // If the settings have changed since then, this connection would continue to pull from the old upstream.
@@ -406,9 +422,13 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         connection.probe?.cancel()
         connection.comparison?.cancel()
         if connection.isTrusted, let last = connection.handler.lastTransaction {
-            lastTransaction = (last.gtid, last.times, connection.handler.facts.serverUUID)
+            lastTransaction = (last, connection.handler.facts.serverUUID)
         }
-        shared.withLock { $0.neededBytes = 0 }
+        let isCut = connection.hasBegun && failure.isCut
+        shared.withLock { ($0.neededBytes, $0.isCut) = (0, $0.isCut || isCut) }
+        if isCut { reportCut() }
+        if failure.prohibitsResuming { mayResume = false }
+        if failure.code == UpstreamFailure.misplacedCode { logger.notice("\(failure.message); the dump begins again") }
         end(term)
         let progress = connection.handler.progress
         let reached: CandidateChoice.Progress =
@@ -423,7 +443,9 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     }
 
     /// The codes of failures that are not the server's fault.
-    private static let ownReasons: Set<String> = ["not_leader", "settings", "stopped", returnCode, UpstreamFailure.compressionCode]
+    static let ownReasons: Set<String> = [
+        "not_leader", "settings", "stopped", returnCode, UpstreamFailure.compressionCode, UpstreamFailure.misplacedCode,
+    ]
     static let returnCode = "earlier_candidate"
 
     /// Reports to consensus that a connection has ended. Consensus aborts a transaction that is incomplete in the log, and then allows the next
@@ -547,6 +569,13 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
             ownSources: Set(
                 state.executed.subtracting(state.lost).entries.map { "\($0.source)" } + settings.failover.servers.map(\.serverUUID))
         )
+    }
+}
+
+extension UpstreamFailure {
+    /// Whether the server, or its machine, has ended a dump without a fault in its events.
+    fileprivate var isCut: Bool {
+        kind == .retry && [.upstreamConnectionClosed, .upstreamConnectionFailed, .upstreamDumpEnded, .upstreamDumpError].contains(alert)
     }
 }
 

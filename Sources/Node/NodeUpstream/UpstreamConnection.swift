@@ -3,6 +3,7 @@ import LogFormat
 import MySQLClient
 import MySQLWire
 import NIOCore
+import NIOSSL
 import NIOTLS
 import Networking
 import NodeBase
@@ -24,6 +25,8 @@ final class UpstreamConnection: ChannelDuplexHandler {
         case standing
         case dumping
         case comparing
+        /// The dump of an ``ACKWaker``. Its events are not read.
+        case waking
         case ended
     }
 
@@ -97,8 +100,8 @@ final class UpstreamConnection: ChannelDuplexHandler {
 
     var assembledBytes: Int { assembler?.builder.byteCount ?? 0 }
     var progress: DumpAssembler.Progress { assembler?.progress ?? .init() }
-    /// The newest transaction of the dump, and when it was committed.
-    var lastTransaction: (gtid: GTID, times: CommitTimes)? { assembler?.lastTransaction }
+    /// The newest transaction of the dump.
+    var lastTransaction: HeldTransaction? { assembler?.lastTransaction }
     /// The server's answers so far.
     var facts: UpstreamPreparation.Facts { preparation.facts }
 
@@ -162,6 +165,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
         let buffer = unwrapInboundIn(data)
         lastActivity = .now()
         if phase == .dumping || phase == .comparing { isSearching = false }
+        guard phase != .waking else { return onBytes?() ?? () }
         buffer.withUnsafeReadableBytes { bytes in
             let received = RawSpan(_unsafeBytes: bytes)
             if phase == .dumping { dump(received, context) } else { converse(received, context) }
@@ -196,6 +200,8 @@ final class UpstreamConnection: ChannelDuplexHandler {
     func end(_ failure: UpstreamFailure, _ context: ChannelHandlerContext) {
         guard phase != .ended else { return }
         if phase == .login { onLoginEnd?(failure, context) }
+        // A position inside an event makes the server send anything.
+        if phase == .comparing, case .compare(_, _, _?) = preparation.purpose { return close(context) { onCompare?(nil) } }
         close(context) { onEnd?(failure.naming(endpoint)) }
     }
 
@@ -207,13 +213,15 @@ final class UpstreamConnection: ChannelDuplexHandler {
     }
 
     private func close(_ context: ChannelHandlerContext, _ report: () -> Void) {
+        // TLS would wait seconds for the server's farewell, which a dump never sends. The server would count the connection meanwhile.
+        let belowTLS = phase == .waking ? try? context.pipeline.syncOperations.context(handlerType: NIOSSLClientHandler.self) : nil
         phase = .ended
         watchdog?.cancel()
         report()
         forgetOwner()
         onLoginStall = nil
         onLoginEnd = nil
-        context.close(promise: nil)
+        (belowTLS ?? context).close(promise: nil)
     }
 
     /// The owner's closures refer to this handler: with them it would stay in memory, with its buffers and the password.
@@ -299,7 +307,10 @@ final class UpstreamConnection: ChannelDuplexHandler {
 
     private func sendRequest(_ context: ChannelHandlerContext) {
         guard let request = preparation.nextRequest() else {
-            guard preparation.purpose == .probe || preparation.purpose == .standby else { return beginDump(context) }
+            switch preparation.purpose {
+            case .dump, .compare: return beginDump(context)
+            case .probe, .standby, .wake: break
+            }
             guard let onReady else { return finish(context) { onProbe?() } }
             phase = .standing
             return onReady(context)
@@ -365,9 +376,12 @@ final class UpstreamConnection: ChannelDuplexHandler {
     /// Closes a connection that is not needed, without a report.
     func leave(_ context: ChannelHandlerContext) { if phase != .ended { finish(context) {} } }
 
-    private func beginDump(_ context: ChannelHandlerContext) {
+    /// Asks for the dump. The owner calls this only for an ``ACKWaker``, when the connection is ready.
+    func beginDump(_ context: ChannelHandlerContext) {
         isSearching = true
-        if preparation.purpose == .dump {
+        if case .wake = preparation.purpose {
+            phase = .waking
+        } else if preparation.purpose == .dump {
             assembler = DumpAssembler(
                 makeStart(preparation), checksSequence: handshake.compression == nil, isSemiSync: facts.semiSync != nil)
             phase = .dumping
@@ -380,15 +394,20 @@ final class UpstreamConnection: ChannelDuplexHandler {
 
     /// Takes a packet of the dump that is asked for only to compare a transaction.
     private func compare(_ payload: RawSpan, _ context: ChannelHandlerContext) throws {
-        guard case .compare(let wanted, _) = preparation.purpose, payload.byteCount > 0, payload.byte(at: 0) == 0 else {
+        guard case .compare(let wanted, _, let place) = preparation.purpose, payload.byteCount > 0, payload.byte(at: 0) == 0 else {
             return finish(context) { onCompare?(nil) }
         }
         let event = payload.extracting(1..<payload.byteCount)
         let header = try EventHeader(decoding: event)
         if header.type == .formatDescription { comparedChecksum = try FormatDescriptionEvent(decoding: event).checksum ?? .none }
-        guard header.type == .gtid || header.type == .gtidTagged else { return }
-        let found = try GTIDEvent(decoding: event, checksum: comparedChecksum)
-        if found.gtid == wanted { finish(context) { onCompare?(CommitTimes(found, header)) } }
+        if header.type == .gtid || header.type == .gtidTagged {
+            let found = try GTIDEvent(decoding: event, checksum: comparedChecksum)
+            if found.gtid == wanted { return finish(context) { onCompare?(CommitTimes(found, header)) } }
+        }
+        guard let place, header.type != .formatDescription else { return }
+        // The name is followed by a checksum if the server uses them, which is not known yet.
+        let isFile = try header.type == .rotate && RotateEvent(decoding: event, checksum: .none).fileName.array.starts(with: place.file)
+        if !isFile { finish(context) { onCompare?(nil) } }
     }
 
     private func send(_ payload: [UInt8], sequence: UInt8, _ context: ChannelHandlerContext) {
@@ -400,11 +419,14 @@ final class UpstreamConnection: ChannelDuplexHandler {
 
     /// Sends an ACK to a semi-synchronous source: all events up to `end` are stored. The sequence number of this packet is always 0.
     func acknowledge(_ end: UpstreamPosition, _ context: ChannelHandlerContext) {
-        guard phase == .dumping, facts.semiSync != nil else { return }
+        guard phase == .waking || phase == .dumping && facts.semiSync != nil else { return }
         var writer = PacketWriter(sequence: 0)
         writer.append(SemiSyncACK(file: end.file, position: end.offset).encoded())
         context.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: writer.bytes)), promise: nil)
     }
+
+    /// Sends an ACK that covers nothing. It only wakes the server's thread that reads ACKs.
+    func wake(_ context: ChannelHandlerContext) { acknowledge(UpstreamPosition(file: [], offset: 0), context) }
 
     private func dump(_ received: RawSpan, _ context: ChannelHandlerContext) {
         do throws(UpstreamFailure) { try assembler?.receive(received) } catch {

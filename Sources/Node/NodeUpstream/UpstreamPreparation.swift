@@ -2,6 +2,7 @@ import Common
 import LogFormat
 import MySQLClient
 import MySQLWire
+import NodeBase
 
 /// The questions to an upstream between the login and the dump, and the checks of its answers. It has no IO.
 ///
@@ -40,6 +41,7 @@ package struct UpstreamPreparation {
         var primaryUUID = ""
         /// The sources whose transactions belong into the log: those that it has stored, and the registered servers.
         var ownSources: Set<String> = []
+        var resumption: Upstream.Resumption?
     }
 
     /// What the connection is for.
@@ -49,8 +51,10 @@ package struct UpstreamPreparation {
         case probe
         /// The same, to begin a dump at any later time. So it also sends the commands that the server might delay at that time.
         case standby
-        /// To get one transaction, of the set that the server has executed.
-        case compare(GTID, executed: GTIDSet)
+        /// To get one transaction, of the set that the server has executed. With a place, the server looks only there.
+        case compare(GTID, executed: GTIDSet, place: UpstreamPosition? = nil)
+        /// For an ``ACKWaker``. The dump begins at a recent transaction if there is one, so that the server scans nothing.
+        case wake(from: HeldTransaction?)
     }
 
     /// The answers of the upstream.
@@ -104,7 +108,10 @@ package struct UpstreamPreparation {
             wasStandby = true
         }
         // Without a heartbeat period some servers send a heartbeat for each event that they skip.
-        if case .compare = purpose { step = .heartbeat } else { step = .facts }
+        switch purpose {
+        case .compare, .wake: step = .heartbeat
+        case .dump, .probe, .standby: step = .facts
+        }
     }
 
     /// The next command to send, or nil when the dump can begin.
@@ -125,7 +132,7 @@ package struct UpstreamPreparation {
         case .owned: .sql("SELECT @@GLOBAL.gtid_owned")
         case .executed: .sql("SELECT @@GLOBAL.gtid_executed")
         case .heartbeat:
-            .sql("SET @master_heartbeat_period = \(ours.heartbeatNanoseconds), @source_heartbeat_period = \(ours.heartbeatNanoseconds)")
+            .sql("SET @master_heartbeat_period = \(heartbeatNanoseconds), @source_heartbeat_period = \(heartbeatNanoseconds)")
         case .checksum:
             .sql("SET @master_binlog_checksum = @@global.binlog_checksum, @source_binlog_checksum = @@global.binlog_checksum")
         case .uuid: .sql("SET @slave_uuid = '\(ours.serverUUID)', @replica_uuid = '\(ours.serverUUID)'")
@@ -136,6 +143,9 @@ package struct UpstreamPreparation {
         }
     }
 
+    /// The server counts a closed dump as a replica until it cannot send to it. So that of an ``ACKWaker`` gets heartbeats more often.
+    private var heartbeatNanoseconds: UInt64 { if case .wake = purpose { 50_000_000 } else { ours.heartbeatNanoseconds } }
+
     /// The longest host that a source takes; MySQL before 8.0.17 refuses longer ones.
     private static let maxHostBytes = 60
 
@@ -145,17 +155,32 @@ package struct UpstreamPreparation {
         return RegisterReplicaCommand(serverID: ours.serverID, host: Array(host.utf8), port: ours.address?.port ?? 0)
     }
 
-    /// The command that begins the dump.
+    /// The command that begins the dump. It never names a file; see ``Upstream/Resumption``.
     var dumpCommand: ClientCommand {
-        if case .compare(let gtid, let executed) = purpose {
+        func command(_ flags: BinlogDumpFlags, serverID: UInt32, _ set: GTIDSet, first: GTID?, at place: UpstreamPosition?) -> ClientCommand
+        {
             var wanted = GTIDSet()
-            wanted.insert(gtid)
-            // Without a server id and a UUID it takes the place of no other replica.
+            if let first { wanted.insert(first) }
             return .binlogDumpGTID(
-                BinlogDumpGTIDCommand(flags: [.throughGTID], serverID: 0, encodedGTIDSet: executed.subtracting(wanted).encoded()))
+                BinlogDumpGTIDCommand(
+                    flags: flags, serverID: serverID, position: place?.offset ?? BinlogDumpGTIDCommand.firstEventPosition,
+                    encodedGTIDSet: set.subtracting(wanted).encoded()))
         }
-        return .binlogDumpGTID(
-            BinlogDumpGTIDCommand(flags: [.throughGTID, .heartbeatV2], serverID: ours.serverID, encodedGTIDSet: dumpSet.encoded()))
+        let flags: BinlogDumpFlags = [.throughGTID, .heartbeatV2]
+        return switch purpose {
+        // Without a server id and a UUID it takes the place of no other replica.
+        case .compare(let gtid, let executed, let place): command([.throughGTID], serverID: 0, executed, first: gtid, at: place)
+        case .wake(let first): command(flags, serverID: ours.serverID, ours.executed, first: first?.gtid, at: first?.place)
+        case .dump, .probe, .standby: command(flags, serverID: ours.serverID, dumpSet, first: resumption?.gtid, at: resumption?.place)
+        }
+    }
+
+    /// The transaction with which the dump must begin; nil if it is asked for with GTIDs alone. That is enough if no commit can wait for it.
+    var resumption: HeldTransaction? {
+        guard let resumption = ours.resumption, resumption.serverUUID == facts.serverUUID, facts.semiSync != nil,
+            !facts.version.contains("kingbus"), !facts.purged.contains(resumption.transaction.gtid)
+        else { return nil }
+        return resumption.transaction
     }
 
     /// The last transaction in the log that was first committed at this server; nil if there is none, or if the server has purged it. If the server
@@ -193,6 +218,7 @@ package struct UpstreamPreparation {
         case .dump: wasStandby && (step == .variables || step == .register) || step == .semiSync && facts.semiSync == nil
         case .standby: [.heartbeat, .checksum, .semiSync].contains(step)
         case .probe: step != .done && step.rawValue > Step.executed.rawValue
+        case .wake: step == .register
         case .compare: step != .done && step.rawValue > Step.checksum.rawValue
         }
     }

@@ -49,13 +49,13 @@ final class LeadershipPolicy: Sendable {
             let target = observer.clusterView().preferredLeader(
                 primaryZone: consensus.committed.snapshot.state.settings.failover.openPrimary?.zone ?? "")
         else { return }
-        consensus.loop.execute { [consensus, logger] in
+        consensus.loop.execute { [consensus, upstream, logger] in
             guard consensus.hasCaughtUp(target) else { return }
             logger.info(
                 "leadership is transferred to a node with a higher priority, or a better way to the MySQL servers",
                 metadata: ["node": "\(target.name)"])
             // This fails if the node no longer leads. The new leader then decides.
-            try? consensus.transferLeadership(to: memberID(target)) { _ in }
+            upstream.prepareTransfer { try? consensus.transferLeadership(to: memberID(target)) { _ in } }
         }
     }
 

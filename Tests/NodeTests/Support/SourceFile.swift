@@ -57,6 +57,15 @@ struct SourceFile {
         return event(type, [UInt8](repeating: 0, count: 25))
     }
 
+    /// A GTID event of MySQL 8, with the time of the first commit in microseconds.
+    mutating func gtid(_ number: UInt64, at time: UInt64) -> SourceEvent {
+        var body = [0] + SourceFile.source.bytes
+        body.append(littleEndian: number)
+        body += [2] + [UInt8](repeating: 0, count: 16)
+        body.append(time, byteCount: 7)
+        return event(.gtid, body)
+    }
+
     /// GTID, BEGIN, an event of rows for each count of bytes in its body, XID.
     mutating func transaction(_ number: UInt64, rowBytes: [Int] = [100]) -> [SourceEvent] {
         var events = [gtid(number), query("BEGIN")]

@@ -11,22 +11,13 @@ import Testing
 extension UpstreamTests {
     private static let commitTime: UInt64 = 1_700_000_000_000_000
 
-    /// A GTID event of MySQL 8, with the time of the first commit in microseconds.
-    private func gtid(_ number: UInt64, at time: UInt64, in file: inout SourceFile) -> SourceEvent {
-        var body = [0] + SourceFile.source.bytes
-        body.append(littleEndian: number)
-        body += [2] + [UInt8](repeating: 0, count: 16)
-        body.append(time, byteCount: 7)
-        return file.event(.gtid, body)
-    }
-
     /// A log with the transactions 1 and 2, each in its own segment.
     private func makeLog(empty: Set<UInt64>) throws -> LogFixture {
         let fixture = try LogFixture()
         var file = SourceFile("b.000001")
         try fixture.append([file.format()])
         for number: UInt64 in 1...2 {
-            let head = gtid(number, at: Self.commitTime, in: &file)
+            let head = file.gtid(number, at: Self.commitTime)
             try fixture.append(
                 [head] + (empty.contains(number) ? [file.query("BEGIN"), file.query("COMMIT")] : [file.query("DROP TABLE t")]))
             try fixture.roll()
@@ -41,7 +32,7 @@ extension UpstreamTests {
         var file = SourceFile("b.000001")
         source.dump = [SourceStream.artificialRotate("b.000001"), file.format().bytes]
         for number: UInt64 in 1...2 {
-            source.dump.append(gtid(number, at: Self.commitTime + (other.contains(number) ? 1 : 0), in: &file).bytes)
+            source.dump.append(file.gtid(number, at: Self.commitTime + (other.contains(number) ? 1 : 0)).bytes)
             source.dump.append(file.query("FLUSH PRIVILEGES").bytes)
         }
         return source

@@ -79,7 +79,7 @@ struct ScriptedSource: Sendable {
     }
 
     /// The answer to a question; nil for a statement that has none.
-    private func result(of statement: String) -> ResultSet? {
+    func result(of statement: String) -> ResultSet? {
         let rows: [[String]]
         if statement.contains("@@GLOBAL.gtid_mode") {
             rows = [[Self.version, serverID, serverUUID, gtidMode, "1", "CRC32", purged]]

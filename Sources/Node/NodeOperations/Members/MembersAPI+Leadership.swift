@@ -9,6 +9,7 @@ import NodeAdmin
 import NodeBase
 import NodeConsensus
 import NodeStatus
+import NodeUpstream
 import Raft
 
 /// Transfers of leadership. Only the leader does this.
@@ -18,7 +19,7 @@ extension MembersAPI {
         let target = try MemberChange.successor(transfer.to, in: view.membership, leader: identity.name, isReachable: view.isReachable)
         guard target?.name != identity.name else { return try LeaderAnswer(own: identity.name, role: consensus.currentRole) }
         let promise = consensus.loop.makePromise(of: Consensus.TransferOutcome.self)
-        consensus.loop.execute { [consensus] in
+        upstream.prepareTransfer { [consensus] in
             do throws(ProposalError) {
                 try consensus.transferLeadership(to: target.map(memberID)) { promise.succeed($0) }
             } catch {

@@ -10,6 +10,7 @@ import NodeBase
 import NodeConsensus
 import NodePeers
 import NodeStatus
+import NodeUpstream
 import Raft
 
 /// Changes of the members. Only the leader makes them.
@@ -17,6 +18,7 @@ struct MembersAPI: MembersBackend {
     let identity: MemberIdentity
     let consensus: Consensus
     let peers: Peers
+    let upstream: Upstream
     let observer: ClusterObserver
     let logger: Logger
 

@@ -1,0 +1,94 @@
+import Common
+import LogFormat
+import NIOCore
+import NodeConsensus
+import Synchronization
+
+/// Keeps a planned change of the leader from costing a second.
+///
+/// MySQL's thread that reads ACKs notices a new dump only when its poll of one second ends. A packet on a dump that it knows ends the poll early. But
+/// the next leader's dump ends the present one, because both have the cluster's `server_uuid`. So the leader opens a second dump for the moment of
+/// the change. On that one it sends ACKs that cover nothing, until the next leader pulls.
+///
+/// It has the cluster's `server_id`, so a primary that waits for several replicas counts both dumps as one.
+final class ACKWaker {
+    /// After this time the leadership is transferred without it. While a `CREATE USER` waits, nobody can log in.
+    private static let maxPreparation = TimeAmount.milliseconds(250)
+    private static let wakeInterval = TimeAmount.milliseconds(3)
+    /// Without writes, nothing shows that the next leader pulls. The nodes report a second semi-synchronous replica after two seconds.
+    private static let maxWaking = TimeAmount.milliseconds(500)
+
+    private let upstream: Upstream
+    private let term: UInt64
+    /// Nil after it was called.
+    private var transfer: (() -> Void)?
+    private var dump: (handler: UpstreamConnection, context: ChannelHandlerContext)?
+    private var timer: Scheduled<Void>?
+    /// The end of the log at the first look after the next leader's first entry.
+    private var positionAtChange: UInt64?
+    private var isOver = false
+
+    fileprivate init(of upstream: Upstream, transfer: @escaping () -> Void) {
+        self.upstream = upstream
+        self.transfer = transfer
+        term = upstream.consensus.term
+    }
+
+    fileprivate func begin(beside connection: DumpConnection, at target: Upstream.Target) {
+        var ours = upstream.ours(upstream.committed.snapshot.state)
+        ours.serverUUID = SourceID(high: ours.serverUUID.high, low: ~ours.serverUUID.low)
+        let handler = upstream.makeHandler(target, ours, for: .wake(from: connection.handler.lastTransaction)) { _ in
+            // Only a connection whose purpose is a dump asks for this, whatever the server sends.
+            preconditionFailure("a connection that wakes stores nothing")
+        }
+        handler.onReady = { [self, unowned handler] context in
+            guard !isOver else { return handler.leave(context) }
+            dump = (handler, context)
+            handler.beginDump(context)
+        }
+        handler.onBytes = { [self] in
+            guard let transfer = transfer.take() else { return }
+            timer?.cancel()
+            // Only after this does MySQL poll the second dump.
+            if let first = upstream.connection { first.handler.wake(first.context) }
+            transfer()
+            wake(until: .now() + Self.maxWaking)
+        }
+        handler.onEnd = { [self] _ in end() }
+        timer = upstream.loop.assumeIsolated().scheduleTask(in: Self.maxPreparation) { [self] in end() }
+        upstream.open(handler, to: target) { [self] in if case .failure = $0 { end() } }
+    }
+
+    private func wake(until deadline: NIODeadline) {
+        guard let dump else { return }
+        dump.handler.wake(dump.context)
+        let state = upstream.committed.snapshot.state
+        if state.term > term, positionAtChange == nil { positionAtChange = state.position }
+        guard .now() < deadline, positionAtChange ?? state.position == state.position else { return end() }
+        timer = upstream.loop.assumeIsolated().scheduleTask(in: Self.wakeInterval) { [self] in wake(until: deadline) }
+    }
+
+    private func end() {
+        guard !exchange(&isOver, with: true) else { return }
+        timer.take()?.cancel()
+        if let dump = dump.take() { dump.handler.leave(dump.context) }
+        transfer.take()?()
+        upstream.shared.withLock { $0.isWaking = false }
+    }
+}
+
+extension Upstream {
+    /// Prepares a semi-synchronous primary for the dump of another node. Any thread may call this.
+    ///
+    /// - Parameter transfer: transfers the leadership. It is called once, on the loop of consensus, within a quarter of a second.
+    package func prepareTransfer(_ transfer: @escaping @Sendable () -> Void) {
+        loop.execute { [self] in
+            guard let connection, connection.hasBegun, connection.semiSync?.isEnabled == true, !status.isWaking,
+                var target = try? makeTarget(connection.candidate)
+            else { return transfer() }
+            target.address = connection.context.remoteAddress
+            shared.withLock { $0.isWaking = true }
+            ACKWaker(of: self, transfer: transfer).begin(beside: connection, at: target)
+        }
+    }
+}
