@@ -14,6 +14,7 @@ struct OpenAPISchemas {
         case is any BinaryInteger.Type, is WholeNumber.Type: return ["type": "integer", "minimum": .number(0)]
         case is ByteAmount.Type: return Self.amount(pattern: Self.bytePattern)
         case is AgeAmount.Type: return Self.amount(pattern: Self.agePattern)
+        case is ShortAgeAmount.Type: return ["type": ["number", "string"], "minimum": .number(0), "pattern": "^[0-9]{1,7}(ms|s|m|h)$"]
         case let word as any Word.Type: return ["type": "string", "enum": .list(word.texts.map(JSONValue.string))]
         case let list as any ListType.Type: return ["type": "array", "items": schema(of: list.element)]
         case let limit as any LimitType.Type: return schema(of: limit.amount).orNull

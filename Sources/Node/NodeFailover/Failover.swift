@@ -109,7 +109,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         let status = monitor.locked { shared.status }
         return FailoverReport(
             silent: watch.silent.sorted(), waitsFor: status.waitsFor, problems: status.problems, quietSeconds: watch.quietSeconds,
-            primary: primaryReport, denied: status.denied)
+            primary: primaryReport, denied: status.denied, refusing: watch.refusing.sorted())
     }
 
     private var primaryReport: FailoverReport.Primary? {
@@ -172,6 +172,11 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             onChange()
             self?.wake()
         }
+        // The connections of the monitor are idle for most of a second, and would notice a crash only then.
+        upstream.onConnectionCut { [weak self] in
+            if let primary = self?.openPrimary { self?.watch.ask(primary) }
+            self?.wake()
+        }
         thread = WorkerThread { [self] in run() }
     }
 
@@ -192,8 +197,8 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         }
     }
 
-    /// The cluster's settings have changed, or a server has answered differently.
-    func wake() {
+    /// The cluster's settings have changed, or a server has answered this node or another one differently.
+    package func wake() {
         monitor.locked {
             shared.isWoken = true
             monitor.changed()
@@ -203,6 +208,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     package func settingsChanged(_ settings: FailoverSettings) {
         watch.setServers(settings.servers.compactMap(target))
         watch.setPrimary(settings.openPrimary?.name)
+        watch.setCrashTime(settings.policy.crashMilliseconds.map { .milliseconds(Int64($0)) })
         wake()
     }
 
@@ -278,7 +284,9 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             monitor.locked { shared.status = FailoverStatus() }
             return false
         }
-        watch.hurry(view.settings.primary?.step != .open || view.facts.isEmpty)
+        // After a crash, the candidates' answers must show soon whether they have caught up.
+        let mayHaveCrashed = view.isDumpCut && view.drainSeconds != nil && !view.isPrimarySilent
+        watch.hurry(view.settings.primary?.step != .open || view.facts.isEmpty || mayHaveCrashed)
         wakeUpstream(view)
         checkDump(view)
         let decision = FailoverDecision(view)
@@ -354,10 +362,14 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         view.serverIDs = lastAnswers.mapValues(\.facts.serverID)
         view.formerReaders = watch.formerReaders.mapValues { $0.besides(state) }
         view.refusing = Set(watch.loginFailures.keys)
+        let pull = upstream.status
         if let primary = settings.primary.flatMap({ settings[$0.server] }) {
             let cluster = cluster?()
             view.sources = cluster?.sources ?? ReplicaSources()
             view.isPrimarySilent = cluster?.isSilent(primary.name) ?? false
+            view.isPrimaryRefusing = cluster?.isRefusing(primary.name) ?? false
+            view.isDumpCut = pull.isCut
+            if watch.isPortClosed(at: primary.name) { view.drainSeconds = Double((.now() - pull.lastArrival).nanoseconds) / 1e9 }
             view.primaryQuietSeconds = cluster?.quietSeconds(of: primary.name) ?? 0
             view.lossRisk = cluster?.lossRisk(about: primary.name, log: state.executed)
             view.answeredAt = cluster?.timeOfLastAnswer(of: primary.name)
@@ -367,7 +379,6 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             let marks = lastAnswers.compactMap { settings[$0]?.serverUUID == $1.facts.serverUUID ? $1.facts.bypass : nil }
             view.take(marks: marks, remembered: monitor.locked { shared.bypasses })
         }
-        let pull = upstream.status
         view.isPulling = pull.state == .running && pull.fullDisks.isEmpty
         view.address = address
         (view.requested, view.evidence) = monitor.locked { (Set(shared.requested), shared.evidence) }
@@ -523,7 +534,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         case .endMaintenance: logger.notice("the time of a maintenance is over", metadata: metadata)
         case .resumeMaintenance: logger.notice("the change of the primary is complete, and the maintenance goes on", metadata: metadata)
         case .trust: logger.notice("the primary has the transactions again that it had lost", metadata: metadata)
-        case .close(let cause, _, _, _): logger.notice("the primary is closed: \(cause.text)", metadata: metadata)
+        case .close(let cause, _, _, _, _): logger.notice("the primary is closed: \(cause.text)", metadata: metadata)
         case .choose(let name): logger.notice("\(name) is to become the primary", metadata: metadata)
         case .open(let name): logger.notice("\(name) is the primary", metadata: metadata)
         case .events(let events): logger.info("\(events.names.count) scheduled events are noted for the next primary", metadata: metadata)

@@ -23,6 +23,9 @@ package struct FailoverReport: Codable, Hashable, Sendable {
 
     /// The names of the servers that give it no sign of life.
     package var silent: [String]
+    /// The names of the servers whose machines have refused its connections for ``FailoverPolicy/crashMilliseconds``. Releases before 0.7.0
+    /// do not report it.
+    package var refusing: [String]?
     /// From a leader: what the change of the primary waits for; empty if nothing has to be done.
     package var waitsFor: String
     /// From a leader: what could not be done, by the server's name.
@@ -36,9 +39,10 @@ package struct FailoverReport: Codable, Hashable, Sendable {
 
     package init(
         silent: [String] = [], waitsFor: String = "", problems: [String: String] = [:], quietSeconds: [String: Double]? = nil,
-        primary: Primary? = nil, denied: [String]? = nil
+        primary: Primary? = nil, denied: [String]? = nil, refusing: [String]? = nil
     ) {
         self.silent = silent
+        self.refusing = refusing
         self.waitsFor = waitsFor
         self.problems = problems
         self.quietSeconds = quietSeconds

@@ -5,6 +5,9 @@ package protocol PrimaryWitnesses: Sendable {
     /// Whether a majority of the voters gets no sign of life from a server, and no voter that could lead gets one.
     func isSilent(_ server: String) -> Bool
 
+    /// Whether a server's machine refuses the connections of a majority of the voters, and no voter that can be reached gets a sign of life.
+    func isRefusing(_ server: String) -> Bool
+
     /// The time since a server's last sign of life to any voter, in seconds.
     func quietSeconds(of server: String) -> Double
 

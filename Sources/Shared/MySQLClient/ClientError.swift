@@ -32,6 +32,8 @@ package struct ClientError: Error, Hashable, Sendable {
     package var hint: String?
     /// Whether a node has refused the login because the client has no certificate. It has not checked the password.
     package var needsCertificate: Bool
+    /// Whether the server's machine has answered that nothing listens at the port. The code is ``Code/unreachable`` then.
+    package var isPortClosed: Bool = false
 
     package init(_ code: Code, at endpoint: String, _ reason: String, hint: String? = nil, needsCertificate: Bool = false) {
         self.needsCertificate = needsCertificate

@@ -51,11 +51,13 @@ struct ServerChannel: Sendable {
                 return channel
             }.wait()
         } catch {
-            throw ClientError(
+            var failure = ClientError(
                 .unreachable, at: host.description, "no connection: \(ConnectionReason.describe(error))",
                 hint: error is LookupError
                     ? "check the host's name, and the name servers of this machine"
                     : "check the host and the port, and whether the server runs")
+            failure.isPortClosed = ConnectionReason.isRefusal(error)
+            throw failure
         }
     }
 

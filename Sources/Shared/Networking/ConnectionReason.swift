@@ -27,6 +27,12 @@ package enum ConnectionReason {
         }
     }
 
+    /// Whether the host's machine has answered, for each of its addresses, that nothing listens at the port.
+    package static func isRefusal(_ error: any Error) -> Bool {
+        guard let error = error as? NIOConnectionError else { return (error as? IOError)?.errnoCode == ECONNREFUSED }
+        return !error.connectionErrors.isEmpty && error.connectionErrors.allSatisfy { isRefusal($0.error) }
+    }
+
     private static func describeTLS(_ name: String) -> String {
         switch name {
         case "CERTIFICATE_VERIFY_FAILED":

@@ -81,7 +81,7 @@ struct ExportCommand: CtlCommand {
             "failover:", "  mode: \(answer.automatic ? "auto" : "manual")", "  detect-after: \(age(settings.detectAfter))",
             "  stuck-after: \(age(settings.stuckAfter))", "  max-per-hour: \(settings.maxPerHour)",
             "  enable-events: \(settings.enableEvents)",
-            "  cross-zones: \(settings.crossZones != false)",
+            "  cross-zones: \(settings.crossZones != false)", "  refused-after: \(settings.refusalTime?.text ?? "none")",
         ]
     }
 

@@ -28,6 +28,14 @@ struct FailoverSettingsCommand: CtlCommand {
 
     @Option(
         help: ArgumentHelp(
+            "Replace a primary sooner if its machine refuses connections for this long, as after a crash: 50ms to 1h, or never. "
+                + "At first it is 300ms, or --detect-after if that was changed or the cluster was upgraded.",
+            valueName: "time"),
+        transform: { try Limit(typed: $0 == "never" ? "none" : $0, amount: ShortAgeAmount.init(typed:)) })
+    var refusedAfter: Limit<ShortAgeAmount>?
+
+    @Option(
+        help: ArgumentHelp(
             "Replace a primary that answers, but could not commit for this long: 5s to 1h, or never. At first it is never.",
             valueName: "time"),
         transform: { try Limit(typed: $0 == "never" ? "none" : $0, amount: AgeAmount.init(typed:)) })
@@ -52,7 +60,7 @@ struct FailoverSettingsCommand: CtlCommand {
     private var change: FailoverSettingsChange {
         var change = FailoverSettingsChange(
             detectAfter: detectAfter, stuckAfter: stuckAfter, maxPerHour: maxPerHour, enableEvents: enableEvents)
-        change.crossZones = crossZones
+        (change.crossZones, change.refusedAfter) = (crossZones, refusedAfter)
         return change
     }
 
@@ -72,9 +80,17 @@ struct FailoverSettingsCommand: CtlCommand {
     }
 }
 
+extension ShortAgeAmount {
+    fileprivate init(typed text: String) throws {
+        guard let amount = Self(parsing: text) else { throw ValidationError("write a time like 300ms or 2s, or never") }
+        self = amount
+    }
+}
+
 extension FailoverSettingsAnswer {
     var text: String {
         var table = Table(["detect-after", QuantityText.text(seconds: detectAfter)])
+        table.add(["refused-after", refusalTime?.text ?? "never"])
         table.add(["stuck-after", stuckAfter.map(QuantityText.text) ?? "never"])
         table.add(["max-per-hour", "\(maxPerHour)"])
         table.add(["enable-events", enableEvents ? "yes" : "no"])

@@ -272,6 +272,8 @@ final class Node: Sendable {
             guard let report = reports.take(bytes, from: member, applied: consensus.committed.snapshot.state.index) else { return }
             peers.remember(member, ballot: report.ballot, keptIndex: report.keptIndex)
             consensus.setHasReaders(!report.replicas.isEmpty, at: member)
+            // This report may complete the majority that a failover waits for.
+            if let seen = report.failover, !seen.silent.isEmpty || seen.refusing?.isEmpty == false { failover.wake() }
         }
         handlers.segment = { [repair] in repair.offer($0) }
         handlers.purgeFloor = { [committed, log] in log.catalog.purgeFloor(committed.snapshot.state) }
@@ -391,18 +393,18 @@ final class Node: Sendable {
             ])
     }
 
-    /// Ends ingest, transfers leadership, waits until readers have the rest of their transaction, and closes the log.
+    /// Transfers leadership, ends ingest, waits until readers have the rest of their transaction, and closes the log.
     private func shutDown() async {
         logger.info("stopping")
         ServiceManager.shared?.reportStop()
         failover.stop()
         archiver.stop()
-        upstream.stop()
         diskGuard.stop()
         reporter.value?.stop()
         repairTask.withLock { $0 }?.cancel()
         // Do this first. A slow reader may take seconds, and without a leader nothing is pulled.
         await handOver()
+        upstream.stop()
         await ports.mysql.close()
         mysql.registry.closeAll()
         let deadline = NIODeadline.now() + Self.readersDeadline
@@ -422,9 +424,11 @@ final class Node: Sendable {
     /// Transfers leadership if this node is the leader and not alone. Then the followers do not have to wait for an election timeout.
     private func handOver() async {
         guard consensus.currentRole.isLeader, committed.snapshot.state.membership.members.count > 1 else { return }
-        consensus.loop.execute { [consensus] in consensus.handOver() }
+        upstream.prepareTransfer { [consensus] in consensus.handOver() }
         let deadline = NIODeadline.now() + Self.handOverDeadline
-        while consensus.currentRole.isLeader, NIODeadline.now() < deadline { try? await Task.sleep(for: .milliseconds(10)) }
+        while consensus.currentRole.isLeader || upstream.status.isWaking, NIODeadline.now() < deadline {
+            try? await Task.sleep(for: .milliseconds(10))
+        }
     }
 }
 

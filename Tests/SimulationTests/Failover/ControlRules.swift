@@ -10,6 +10,10 @@ struct ControlRules {
     let now: UInt64
     /// The time since the primary's last answer.
     let quietSeconds: Double
+    /// The time since the first of the primary's last refusals.
+    let refusedSeconds: Double
+    /// The time since the last transaction of a primary that shuts down, while its dump runs.
+    let drainSeconds: Double?
     let automaticChanges: [UInt64]
     /// Whether Kingbus has opened the present primary for writes.
     let isOpened: Bool
@@ -32,9 +36,15 @@ struct ControlRules {
             let isReturning = task.owner(at: name) == primary.former && standing != .member
             if isReturning, settings.maintenance.contains(where: { $0.server.isEmpty && $0.since <= primary.since }) { return nil }
             return isInMaintenance("") && primary.step == .open && !isFinishing ? "the cluster is in maintenance: \(task.name)" : nil
-        case .change(.close(let cause, _, _, _)) where cause.isAutomatic:
+        case .change(.close(let cause, _, _, _, let hasCrashed)) where cause.isAutomatic:
             if isInMaintenance("") || isInMaintenance(primary.server) { return "the primary is replaced in maintenance" }
-            if cause == .silence, quietSeconds < Double(settings.policy.detectSeconds) {
+            if cause == .silence, let drainSeconds, drainSeconds < Double(settings.policy.detectSeconds) {
+                return "the primary is replaced in its shutdown, \(drainSeconds) s after its last transaction"
+            }
+            if hasCrashed, refusedSeconds * 1000 < settings.policy.refusedMilliseconds.map(Double.init) ?? .infinity {
+                return "the primary is replaced after refusals for \(refusedSeconds) s"
+            }
+            if cause == .silence, !hasCrashed, quietSeconds < Double(settings.policy.detectSeconds) {
                 return "the primary is replaced after \(quietSeconds) s"
             }
             let count = automaticChanges.count { $0 + 3600 > now }

@@ -44,6 +44,12 @@ enum FailoverSabotage: CaseIterable, Sendable {
     case ignoresZones
     /// A silent primary is replaced after three seconds, whatever is set.
     case ignoresDetectTime
+    /// One refusal counts as a crash.
+    case ignoresRefusalTime
+    /// A closed port counts as a crash, although the dump goes on.
+    case ignoresDump
+    /// A primary that shuts down is replaced for its silence while its dump still brings transactions.
+    case ignoresDraining
     /// More primaries are replaced within an hour than is set.
     case ignoresHourlyLimit
     /// A server that was promoted by hand is adopted and opened although it lacks transactions of the log.

@@ -45,7 +45,13 @@ final class FailoverSimulation {
     /// The connection on which a batch is being stored.
     private var inFlight: (version: UInt64, term: Int)?
 
+    /// The last dump that has begun, and when it last brought a transaction.
+    private var dump: (version: UInt64, term: Int, run: Int, isCut: Bool)?
+    private var lastArrival: UInt64 = 0
+
     /// What the nodes know about the servers.
+    private var ports: [String: ClosedPort] = [:]
+    private var refusedSince: [String: UInt64] = [:]
     private var answers: [String: ServerMonitor.Answer] = [:]
     private var progress: [String: ServerProgress] = [:]
     private var lastSign: [String: UInt64] = [:]
@@ -76,6 +82,7 @@ final class FailoverSimulation {
         var adoptions = 0
         var maintenances = 0
         var bypasses = 0
+        var crashes = 0
     }
 
     private static let silence: UInt64 = 3_000_000
@@ -221,14 +228,17 @@ final class FailoverSimulation {
     private func pull() {
         defer { later(draw(5000...30_000)) { $0.pull() } }
         isPulling = false
-        guard hasLeader, let source, source.answers, !source.isReplicating else { return }
-        isPulling = true
         let (version, term) = (settings.upstream.version, term)
+        if dump?.version != version || dump?.term != term || !hasLeader { dump = nil }
+        guard hasLeader, let source else { return }
+        if source.resets || dump?.run != source.runCount { dump?.isCut = true }
+        guard source.answers || source.isRunning && source.isReachable && dump?.isCut == false, !source.isReplicating else { return }
+        (isPulling, dump) = (true, (version, term, source.runCount, false))
         // One batch at a time on a connection.
         guard inFlight?.version != version || inFlight?.term != term else { return }
         let batch = source.unsent(after: executed, limit: 3)
         guard let last = batch.last else { return }
-        inFlight = (version, term)
+        (inFlight, lastArrival) = ((version, term), now)
         later(draw(500...(chance(5) ? 5_000_000 : 50_000))) { simulation in
             if simulation.inFlight?.version == version, simulation.inFlight?.term == term { simulation.inFlight = nil }
             guard simulation.term == term, simulation.hasLeader else { return }
@@ -256,6 +266,8 @@ final class FailoverSimulation {
 
     private func ask(_ server: SimulatedServer) {
         later(draw(50_000...500_000)) { $0.ask(server) }
+        refusedSince[server.name] = server.refuses ? refusedSince[server.name] ?? now : nil
+        if server.refuses { ports[server.name, default: .init()].refused(at: clock) } else { ports[server.name]?.end() }
         guard server.answers else { return }
         let (facts, askedAt, hasTask) = (server.facts, clock, server.lockHolder != nil && sabotage != .ignoresEarlierTasks)
         later(draw(100...30_000)) { simulation in
@@ -268,13 +280,24 @@ final class FailoverSimulation {
 
     private func isSilent(_ name: String) -> Bool { now > (lastSign[name] ?? 0) + Self.silence }
 
+    private func isRefusing(_ name: String) -> Bool {
+        guard var port = ports[name], let time = settings.failover.policy.crashMilliseconds else { return false }
+        port.crashTime = sabotage == .ignoresRefusalTime ? .zero : .milliseconds(Int64(time))
+        return port.isLasting
+    }
+
     // MARK: - The leader
 
     private func makeView() -> FailoverDecision.View {
-        let recent = answers.filter { !isSilent($0.key) }
+        let recent = answers.filter { !isSilent($0.key) && !isRefusing($0.key) }
         var view = FailoverDecision.View(settings: settings.failover, log: executed, required: executed)
         view.facts = recent.mapValues(\.facts)
         view.isPrimarySilent = settings.failover.primary.map { isSilent($0.server) } ?? false
+        view.isPrimaryRefusing = settings.failover.primary.map { isRefusing($0.server) } ?? false
+        view.isDumpCut = dump?.isCut == true || sabotage == .ignoresDump
+        if sabotage != .ignoresDraining, let source, ports[source.name]?.isClosed == true {
+            view.drainSeconds = seconds(since: lastArrival)
+        }
         if sabotage != .ignoresLossRisk { view.lossRisk = lossRisk }
         if sabotage != .forgetsLastAnswer { view.answeredAt = answeredAt }
         view.primaryQuietSeconds = sabotage == .ignoresDetectTime ? .infinity : quietSeconds
@@ -299,7 +322,9 @@ final class FailoverSimulation {
         return view
     }
 
-    private var quietSeconds: Double { Double(now - (settings.failover.primary.flatMap { lastSign[$0.server] } ?? 0)) / 1e6 }
+    private func seconds(since time: UInt64) -> Double { Double(now - time) / 1e6 }
+
+    private var quietSeconds: Double { seconds(since: settings.failover.primary.flatMap { lastSign[$0.server] } ?? 0) }
 
     private var answeredAt: UInt64? { settings.failover.openPrimary.flatMap { lastSign[$0.name] }.map { $0 / 1_000_000 } }
 
@@ -314,13 +339,13 @@ final class FailoverSimulation {
 
     /// Checks a step against what the servers have answered.
     private func check(_ change: FailoverDecision.Change, _ view: FailoverDecision.View) {
-        if case .close(.silence, _, _, _) = change, let lossRisk { fail("the primary is replaced automatically, although \(lossRisk)") }
+        if case .close(.silence, _, _, _, _) = change, let lossRisk { fail("the primary is replaced automatically, although \(lossRisk)") }
         if case .choose(let name) = change, let server = server(name),
             log.contains(where: { $0.row != nil && $0.serverID == server.serverID && !server.executed.contains($0.gtid) })
         {
             fail("\(name) is chosen, and skips transactions that it needs")
         }
-        if case .close(.request, _, _, _) = change, view.bypasses.isEmpty, let primary = settings.failover.primary,
+        if case .close(.request, _, _, _, _) = change, view.bypasses.isEmpty, let primary = settings.failover.primary,
             view.facts[primary.server] != nil
         {
             let next = view.facts.keys.filter { $0 != primary.server && (primary.target.isEmpty || $0 == primary.target) }
@@ -341,8 +366,11 @@ final class FailoverSimulation {
         for name in view.facts.keys where view.running[name] == nil { trustedIn[name] = term }
         let action = FailoverDecision(view).next
         waitsFor = if case .wait(let reason) = action { reason } else { "" }
+        let refusedAt = source.flatMap { refusedSince[$0.name] }
+        let isDraining = isPulling && source?.isShuttingDown == true && refusedAt != nil
         let rules = ControlRules(
-            settings: settings.failover, now: wallClock, quietSeconds: quietSeconds, automaticChanges: automaticChanges,
+            settings: settings.failover, now: wallClock, quietSeconds: quietSeconds, refusedSeconds: seconds(since: refusedAt ?? now),
+            drainSeconds: isDraining ? seconds(since: lastArrival) : nil, automaticChanges: automaticChanges,
             isOpened: openedEpoch == epoch, view: view)
         if let violation = rules.violation(in: action) { fail(violation) }
         switch action {
@@ -380,8 +408,9 @@ final class FailoverSimulation {
                 return change.apply(to: &settings, epoch: epoch, at: simulation.wallClock)
             }
             guard isCommitted else { return }
-            if case .close(let cause, _, _, _) = change, cause.isAutomatic { simulation.automaticChanges.append(simulation.wallClock) }
+            if case .close(let cause, _, _, _, _) = change, cause.isAutomatic { simulation.automaticChanges.append(simulation.wallClock) }
             simulation.ownStep = simulation.settings.failover.primary
+            if case .close(_, _, _, _, true) = change { simulation.totals.crashes += 1 }
             if case .open = change { simulation.totals.changes += 1 }
             simulation.note("\(change)")
             // People are most likely to ask for it while a failover keeps them waiting.
@@ -470,15 +499,15 @@ final class FailoverSimulation {
         later(draw(1_000_000...8_000_000)) { $0.causeFault() }
         let primary = settings.failover.openPrimary.flatMap { self.server($0.name) }
         let server = chance(70) ? primary ?? servers[0] : servers[Int.random(in: servers.indices, using: &random)]
-        switch Int.random(in: 0..<14, using: &random) {
+        switch Int.random(in: 0..<15, using: &random) {
         case 0...3 where server.isRunning:
             note("\(server.name) is killed")
             totals.kills += 1
             server.kill()
             later(draw(200_000...15_000_000)) { $0.restart(server) }
         case 4...5 where server.isReachable:
-            note("\(server.name) is cut off")
-            server.isReachable = false
+            (server.isReachable, server.isRejected) = (false, chance(30))
+            note("\(server.name) is cut off\(server.isRejected ? " by a firewall that rejects" : "")")
             server.hasDDL = chance(10)
             later(draw(200_000...15_000_000)) { _ in server.isReachable = true }
             if server === primary, settings.featureLevel >= .seven { later(12_000_000) { $0.crashAfterReporting(server) } }
@@ -489,7 +518,19 @@ final class FailoverSimulation {
             note("a backup begins at \(server.name)")
             server.hasBackupLock = true
             later(draw(1_000_000...40_000_000)) { _ in server.hasBackupLock = false }
+        case 14 where server.answers: shutDownSlowly(server)
         default: requestChange()
+        }
+    }
+
+    /// A clean shutdown closes the port first, and reports the waiting commits at its end.
+    private func shutDownSlowly(_ server: SimulatedServer) {
+        note("\(server.name) begins to shut down")
+        server.isShuttingDown = true
+        later(draw(200_000...8_000_000)) { simulation in
+            guard server.isRunning, server.isShuttingDown else { return }
+            server.shutDown()
+            simulation.later(simulation.draw(200_000...15_000_000)) { $0.restart(server) }
         }
     }
 
@@ -580,10 +621,12 @@ final class FailoverSimulation {
         settings.featureLevel = chance(80) || hasBypasses ? .seven : .five
         let crossesZones = settings.featureLevel < .six || chance(70)
         let (zones, detectSeconds) = (servers.map { _ in ["", "east", "east", "west"][Int(draw(0...3))] }, chance(30) ? draw(4...8) : 3)
+        let times: [FailoverPolicy.RefusalTime] = [.usual, .usual, .unset, .never, .after(milliseconds: draw(50...2000))]
+        let refusalTime = settings.featureLevel < .seven ? .unset : times[Int(draw(0...4))]
         let maxPerHour = wallSecond > 1000 ? 1 : draw(1...3)
         commit(by: "ann") { settings in
             (settings.failover.policy.detectSeconds, settings.failover.policy.maxPerHour) = (detectSeconds, maxPerHour)
-            settings.failover.policy.crossesZones = crossesZones
+            (settings.failover.policy.crossesZones, settings.failover.policy.refusalTime) = (crossesZones, refusalTime)
             for (var server, zone) in zip(settings.failover.servers, zones) {
                 server.zone = zone
                 settings.register(server, at: wallClock)

@@ -23,6 +23,7 @@ import Testing
             totals.kills += simulation.totals.kills
             totals.undone += simulation.totals.undone
             totals.adoptions += simulation.totals.adoptions
+            totals.crashes += simulation.totals.crashes
             totals.bypasses += simulation.totals.bypasses
             totals.maintenances += simulation.totals.maintenances
             if Self.seed != nil { print(simulation.text.joined(separator: "\n")) }
@@ -34,7 +35,7 @@ import Testing
         print(
             "\(totals.changes) changes of the primary, \(totals.kills) killed servers, \(totals.undone) undone, \(totals.reported) commits reported"
         )
-        print("\(totals.adoptions) adoptions, \(totals.maintenances) maintenances, \(totals.bypasses) bypasses")
+        print("\(totals.adoptions) adoptions, \(totals.maintenances) maintenances, \(totals.bypasses) bypasses, \(totals.crashes) crashes")
     }
 
     @Test(arguments: FailoverSabotage.allCases)

@@ -33,6 +33,10 @@ final class SimulatedServer {
     var isRunning = true
     /// Whether the cluster can reach it. Its clients can in any case.
     var isReachable = true
+    /// Whether a firewall rejects the cluster's packets while it cannot be reached.
+    var isRejected = false
+    /// A clean shutdown has closed the port. Its clients still commit, and its dump goes on.
+    var isShuttingDown = false
     private(set) var isReadOnly = true
     private(set) var waitsForACK = false
     private(set) var isOffline = false
@@ -83,7 +87,10 @@ final class SimulatedServer {
         uuid = SourceID(high: 9, low: UInt64(number) + 1)
     }
 
-    var answers: Bool { isRunning && isReachable }
+    var answers: Bool { isRunning && isReachable && !isShuttingDown }
+    /// Whether its machine resets open connections.
+    var resets: Bool { isReachable ? !isRunning : isRejected }
+    var refuses: Bool { resets || isReachable && isShuttingDown }
 
     var facts: ObservedServer {
         var facts = ObservedServer()
@@ -247,7 +254,7 @@ final class SimulatedServer {
         for index in items.indices { items[index].hasClient = false }
         endWaiting(through: items.count - 1, reports: false)
         (isReadOnly, waitsForACK, isOffline, isReplicating, isTampered) = (true, false, false, !(savesStart && startsStopped), false)
-        (isBypassing, hasSavedSwitch) = (false, true)
+        (isBypassing, hasSavedSwitch, isShuttingDown) = (false, true, false)
     }
 
     /// Removes the transactions at the end of the binlog that the log does not have, before a start. If there are others before them, all stay.

@@ -231,9 +231,18 @@ struct ApplyPlan {
             if file.isAutomatic == true { warnings.append("failover needs servers, and the file has none") }
             return
         }
-        let (old, wanted, client) = (present.settings ?? FailoverSettingsAnswer(FailoverPolicy()), file.policy, client)
+        var first = FailoverPolicy()
+        first.refusalTime = .usual
+        let old = (present.servers.isEmpty ? nil : present.settings) ?? FailoverSettingsAnswer(first)
+        var change = file.policy
+        // Release 0.6.0 does not know the key.
+        if change.refusedAfter == .unlimited, old.refusedAfter == nil { change.refusedAfter = nil }
+        let (wanted, client) = (change, client)
         let changes = [
             Self.difference("detect-after", old.detectAfter, wanted.detectAfter.map { $0.seconds }, Wording.age),
+            Self.difference("refused-after", old.refusalTime?.milliseconds, wanted.refusedAfter.map { $0.amount?.milliseconds }) {
+                ShortAgeAmount(milliseconds: $0).text
+            },
             Self.difference("stuck-after", old.stuckAfter, wanted.stuckAfter.map { $0.amount?.seconds }, Wording.age),
             Self.difference("max-per-hour", old.maxPerHour, wanted.maxPerHour.map { $0.value }) { "\($0)" },
             wanted.enableEvents.flatMap { $0 == old.enableEvents ? nil : "enable-events \($0)" },

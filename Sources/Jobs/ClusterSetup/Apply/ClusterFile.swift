@@ -154,11 +154,12 @@ package struct ClusterFile {
     }
 
     private mutating func readFailover(_ node: YAMLNode) throws(Problem) {
-        let keys = ["mode", "detect-after", "stuck-after", "max-per-hour", "enable-events", "cross-zones"]
+        let keys = ["mode", "detect-after", "refused-after", "stuck-after", "max-per-hour", "enable-events", "cross-zones"]
         for (key, node) in try node.settings(keys, short: "mode") {
             switch key {
             case "mode": isAutomatic = try node.parsed("failover", "auto or manual") { ["auto": true, "manual": false][$0] }
             case "detect-after": policy.detectAfter = try node.parsed(key, Self.age.wanted, Self.age.parse)
+            case "refused-after": policy.refusedAfter = try node.limit(key, ("a time, as 300ms or 2s", { ShortAgeAmount(parsing: $0) }))
             case "stuck-after": policy.stuckAfter = try node.limit(key, Self.age)
             case "max-per-hour": policy.maxPerHour = WholeNumber(try node.parsed(key, "a whole number") { UInt64($0) })
             case "enable-events": policy.enableEvents = try node.flag(key)

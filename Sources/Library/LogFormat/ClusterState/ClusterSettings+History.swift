@@ -78,7 +78,9 @@ extension FailoverSettings {
         case (.open, .closed), (.leaving, .closed):
             // Its clients have waited that much longer than the change takes.
             let silence = step.cause == .silence ? ", for at least \(policy.detectSeconds) s" : ""
-            let message = "\(name) is closed: \(step.cause.text)\(silence)"
+            let crash =
+                step.hasCrashed ? policy.crashMilliseconds.map { ", and its machine refused connections for at least \($0) ms" } : nil
+            let message = "\(name) is closed: \(step.cause.text)\(crash ?? silence)"
             return [HistoryEvent(.closed, message, subject: name, from: name, to: step.target, cause: step.cause)]
         case (.chosen, .open):
             let message = name == step.former ? "\(name) is the primary again" : "\(name) is the primary instead of \(step.former)"
@@ -117,7 +119,9 @@ extension FailoverSettings {
         guard primary != nil else { return [] }
         var events: [HistoryEvent] = []
         if isAutomatic != old.isAutomatic { events.append(HistoryEvent(.settings, "automatic failover is \(isAutomatic ? "on" : "off")")) }
-        if policy != old.policy { events.append(HistoryEvent(.settings, "the settings of failover are changed: \(policy.summary)")) }
+        if policy.asSetByPeople != old.policy.asSetByPeople {
+            events.append(HistoryEvent(.settings, "the settings of failover are changed: \(policy.summary)"))
+        }
         for ended in old.maintenance where !maintenance.contains(where: { $0.server == ended.server }) {
             events.append(HistoryEvent(.maintenance, "the maintenance of \(ended.subject) has ended", subject: ended.server))
         }

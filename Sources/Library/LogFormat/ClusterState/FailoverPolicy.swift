@@ -4,6 +4,8 @@ import Common
 package struct FailoverPolicy: Hashable, Sendable {
     /// A primary is replaced after it has given no sign of life for this long, in seconds.
     package var detectSeconds: UInt64 = 3
+    /// See ``refusedMilliseconds``.
+    package var refusalTime: RefusalTime = .unset
     /// A primary that answers is replaced after it could not commit for this long, in seconds; nil for never.
     package var stuckSeconds: UInt64?
     /// The most automatic changes within an hour. After that, a person has to decide.
@@ -13,8 +15,41 @@ package struct FailoverPolicy: Hashable, Sendable {
     /// Whether an automatic failover may choose a server outside the zone of the primary.
     package var crossesZones: Bool = true
 
+    /// What is set for a primary whose machine refuses connections.
+    package enum RefusalTime: Hashable, Sendable {
+        /// The servers were registered below feature level 7. An upgrade must not make their failover more eager.
+        case unset
+        /// ``FailoverPolicy/usualRefusedMilliseconds``, unless a person has asked for patience with ``FailoverPolicy/detectSeconds``.
+        case usual
+        case never
+        case after(milliseconds: UInt64)
+    }
+
     package init() {}
 
+    /// A primary that has ended the dump is replaced after its machine has refused connections for this long, in milliseconds; nil if only
+    /// ``detectSeconds`` counts. A server that refuses is silent, too, so a longer time has no effect.
+    package var refusedMilliseconds: UInt64? {
+        switch refusalTime {
+        case .usual where detectSeconds == Self.detectRange.lowerBound: Self.usualRefusedMilliseconds
+        case .unset, .usual: detectSeconds * 1000
+        case .never: nil
+        case .after(let milliseconds): milliseconds
+        }
+    }
+
+    /// ``refusedMilliseconds``, if it is shorter than ``detectSeconds``.
+    package var crashMilliseconds: UInt64? { refusedMilliseconds.flatMap { $0 < detectSeconds * 1000 ? $0 : nil } }
+
+    /// Without the default that the first server has brought.
+    package var asSetByPeople: FailoverPolicy {
+        var policy = self
+        if refusalTime == .usual { policy.refusalTime = .unset }
+        return policy
+    }
+
+    package static let usualRefusedMilliseconds: UInt64 = 300
+    package static let refusedRange: ClosedRange<UInt64> = 50...3_600_000
     /// Servers are asked once a second, and have a second to answer. With less than three, one late answer would be enough for a failover.
     package static let detectRange: ClosedRange<UInt64> = 3...3600
     package static let stuckRange: ClosedRange<UInt64> = 5...3600
@@ -22,8 +57,9 @@ package struct FailoverPolicy: Hashable, Sendable {
 
     /// With the names of the options.
     package var summary: String {
-        "detect-after \(detectSeconds)s, stuck-after \(stuckSeconds.map { "\($0)s" } ?? "never"), max-per-hour \(maxPerHour), "
-            + (enablesEvents ? "enable-events" : "no-enable-events") + (crossesZones ? "" : ", no-cross-zones")
+        let refused = asSetByPeople.refusalTime == .unset ? "" : ", refused-after \(refusedMilliseconds.map { "\($0)ms" } ?? "never")"
+        return "detect-after \(detectSeconds)s, stuck-after \(stuckSeconds.map { "\($0)s" } ?? "never"), max-per-hour \(maxPerHour), "
+            + (enablesEvents ? "enable-events" : "no-enable-events") + (crossesZones ? "" : ", no-cross-zones") + refused
     }
 }
 
@@ -111,7 +147,13 @@ extension FailoverSettings {
 // MARK: - Bytes
 
 extension FailoverPolicy {
-    private enum Tag { static let detect: UInt16 = 1, stuck: UInt16 = 2, maxPerHour: UInt16 = 3, events: UInt16 = 4, zones: UInt16 = 5 }
+    private enum Tag {
+        static let detect: UInt16 = 1, stuck: UInt16 = 2, maxPerHour: UInt16 = 3, events: UInt16 = 4, zones: UInt16 = 5
+        static let refused: UInt16 = 6
+    }
+
+    /// Values of the field `refused` that are not times.
+    private enum Refused { static let never: UInt64 = 0, usual: UInt64 = 1 }
 
     func encoded() -> [UInt8] {
         var writer = TaggedFieldWriter()
@@ -121,6 +163,12 @@ extension FailoverPolicy {
         writer.field(Tag.events, enablesEvents)
         // Builds of level 5 refuse this field.
         if !crossesZones { writer.field(Tag.zones, UInt64(0)) }
+        switch refusalTime {
+        case .unset: break
+        case .usual: writer.field(Tag.refused, Refused.usual)
+        case .never: writer.field(Tag.refused, Refused.never)
+        case .after(let milliseconds): writer.field(Tag.refused, milliseconds)
+        }
         return writer.bytes
     }
 
@@ -134,11 +182,14 @@ extension FailoverPolicy {
             case Tag.maxPerHour: maxPerHour = try fields.integer(value)
             case Tag.events: enablesEvents = try fields.integer(value) != 0
             case Tag.zones: crossesZones = try fields.integer(value) != 0
+            case Tag.refused:
+                let number = try fields.integer(value)
+                refusalTime = number == Refused.never ? .never : number == Refused.usual ? .usual : .after(milliseconds: number)
             default: throw fields.unknownField()
             }
         }
         guard Self.detectRange.contains(detectSeconds), stuckSeconds.map(Self.stuckRange.contains) != false,
-            Self.maxPerHourRange.contains(maxPerHour)
+            Self.maxPerHourRange.contains(maxPerHour), refusedMilliseconds.map(Self.refusedRange.contains) != false
         else { throw CodecError(.invalid, at: 0, "a setting of failover is out of its range") }
     }
 }

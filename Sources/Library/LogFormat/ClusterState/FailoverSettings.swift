@@ -175,6 +175,8 @@ public struct PrimaryStep: Hashable, Sendable {
     public internal(set) var cause: Cause
     /// When the step was written: seconds since 1970 by the leader's clock.
     public internal(set) var since: UInt64
+    /// Whether the former primary was left for ``Cause/silence`` early, because its machine refused connections.
+    package internal(set) var hasCrashed: Bool = false
 
     public enum Cause: UInt64, Hashable, Sendable {
         /// It is the first primary.
@@ -213,6 +215,7 @@ extension ClusterSettings {
         }
         if failover.primary == nil {
             failover.primary = PrimaryStep(epoch: 1, step: .open, server: server.name, former: "", target: "", cause: .first, since: now)
+            if featureLevel >= .seven { failover.policy.refusalTime = .usual }
         }
         if failover.openPrimary?.name == server.name { pullFromPrimary() }
     }
@@ -359,6 +362,9 @@ extension ClusterSettings {
         return true
     }
 
+    /// Notes ``PrimaryStep/hasCrashed``, in the entry that closes a primary. It needs feature level 7.
+    package mutating func noteCrash() { failover.primary?.hasCrashed = true }
+
     private mutating func pullFromPrimary() {
         guard let server = failover.openPrimary else { return }
         if upstream.acknowledging == .off { upstream.setAcknowledging(.on) }
@@ -427,7 +433,7 @@ extension RegisteredServer {
 extension PrimaryStep {
     private enum Tag {
         static let epoch: UInt16 = 1, step: UInt16 = 2, server: UInt16 = 3, former: UInt16 = 4, target: UInt16 = 5, cause: UInt16 = 6
-        static let since: UInt16 = 7
+        static let since: UInt16 = 7, crashed: UInt16 = 8
     }
 
     func encoded() -> [UInt8] {
@@ -439,6 +445,7 @@ extension PrimaryStep {
         writer.field(Tag.target, target)
         writer.field(Tag.cause, cause.rawValue)
         writer.field(Tag.since, since)
+        if hasCrashed { writer.field(Tag.crashed, true) }
         return writer.bytes
     }
 
@@ -454,6 +461,7 @@ extension PrimaryStep {
             case Tag.target: target = value.string
             case Tag.cause: cause = try fields.word(value)
             case Tag.since: since = try fields.integer(value)
+            case Tag.crashed: hasCrashed = try fields.integer(value) != 0
             default: throw fields.unknownField()
             }
         }

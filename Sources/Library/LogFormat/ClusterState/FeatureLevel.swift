@@ -33,7 +33,7 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     /// listens, the login of registered servers, and their former settings (fields 25 to 29). ``RegisteredServer``: whether it leaves (field 10).
     case six = 6
     /// ``RegisteredServer``: the time of its last answer as the primary, and why it is held (fields 11 and 12). ``ClusterSettings``:
-    /// bypasses (field 30).
+    /// bypasses (field 30). ``FailoverPolicy``: the time for refusals (field 6). ``PrimaryStep``: whether the primary had crashed (field 8).
     case seven = 7
 
     /// The highest level that this build reads and writes.
@@ -133,6 +133,8 @@ extension ClusterSettings {
         Addition("giving a server back", .six) { $0.failover.servers.contains(where: \.isLeaving) },
         Addition("the time of a primary's last answer", .seven) { $0.failover.servers.contains { $0.answeredAt != nil } },
         Addition("the cause of a hold", .seven) { $0.failover.servers.contains { $0.holdCause != nil } },
+        Addition("a time for refused connections", .seven) { $0.failover.policy.refusalTime != .unset },
+        Addition("the record of a crash", .seven) { $0.failover.primary?.hasCrashed == true },
         Addition("the record of a bypass", .seven) { !$0.failover.bypasses.isEmpty },
     ]
 

@@ -149,6 +149,7 @@ function failoverFacts() {
   const fact = (title, value, level, ...details) => h("div", {}, h("dt", {}, title),
     h("dd", {}, h("b", { class: level || null }, value), details.flat().filter(detail => detail).map(detail => h("small", {}, brief(detail)))));
   const trigger = settings && `after ${time(settings.detect_after)} without an answer`
+    + (settings.refused_after && settings.refused_after < settings.detect_after ? `, or ${time(settings.refused_after)} after a crash` : "")
     + (settings.stuck_after ? `, or ${time(settings.stuck_after)} without a commit` : "");
   const change = primaryChanges().at(-1), whole = maintenanceOf(null);
   const scope = whole ? "Whole cluster" : maintenance.length > 2 ? plural(maintenance.length, "server") : maintenance.map(({ server }) => server).join(", ");

@@ -33,6 +33,13 @@ package struct FailoverDecision {
         package var isPrimarySilent = false
         /// The time since the primary's last sign of life to any voter, in seconds.
         var primaryQuietSeconds = Double.infinity
+        /// Whether the primary's machine has refused the connections of a majority of the voters for ``FailoverPolicy/crashMilliseconds``, and
+        /// no voter that can be reached gets an answer.
+        var isPrimaryRefusing = false
+        /// Whether this leader's dump was ended from the primary's side, and no other one has begun.
+        var isDumpCut = false
+        /// The time since the dump's last transaction, in seconds, if the primary's port is closed for this node; otherwise nil.
+        var drainSeconds: Double?
         /// Why the primary may have reported commits that the cluster does not have; nil if there is no reason. It comes from the primary's last
         /// answer to any node, which may be old.
         package var lossRisk: String?
@@ -118,8 +125,8 @@ package struct FailoverDecision {
         case resumeMaintenance
         /// Pull from the primary again, because it has got back its lost transactions.
         case trust(serverUUID: String)
-        /// ``View/lossRisk`` and ``View/answeredAt`` are stored with the primary.
-        case close(PrimaryStep.Cause, target: String = "", lossRisk: String? = nil, answeredAt: UInt64? = nil)
+        /// ``View/lossRisk`` and ``View/answeredAt`` are stored with the primary, and ``PrimaryStep/hasCrashed`` with the step.
+        case close(PrimaryStep.Cause, target: String = "", lossRisk: String? = nil, answeredAt: UInt64? = nil, hasCrashed: Bool = false)
         case choose(String)
         case open(String)
         case events(ScheduledEvents)
@@ -148,11 +155,12 @@ package struct FailoverDecision {
                 settings.upstream.blocks.removeAll { $0.serverUUID == serverUUID }
                 settings.upstream.version += 1
                 return true
-            case .close(let cause, let target, let lossRisk, let answeredAt):
+            case .close(let cause, let target, let lossRisk, let answeredAt, let hasCrashed):
                 // A maintenance may have begun since the decision.
                 if cause.isAutomatic, settings.failover.maintenanceOfPrimary(at: now) != nil { return false }
-                return settings.closePrimary(of: epoch, because: cause, to: target, at: now)
-                    && settings.noteLastAnswer(of: primary.server, lossRisk: lossRisk, answeredAt: answeredAt)
+                guard settings.closePrimary(of: epoch, because: cause, to: target, at: now) else { return false }
+                if hasCrashed { settings.noteCrash() }
+                return settings.noteLastAnswer(of: primary.server, lossRisk: lossRisk, answeredAt: answeredAt)
             case .choose(let name):
                 let wasMember = settings.failover[primary.server]?.standing == .member
                 guard settings.choosePrimary(name, of: epoch, at: now) else { return false }
@@ -242,7 +250,7 @@ package struct FailoverDecision {
     private func keepOpen(_ primary: PrimaryStep) -> Action? {
         let name = primary.server
         if isPrimaryStuck, let action = replace(because: .stuck) { return action }
-        guard let facts = facts[name] else { return view.isPrimaryOverdue ? replace(because: .silence) : nil }
+        guard let facts = facts[name] else { return view.isPrimaryOverdue ? replace(because: .silence) : replaceAfterCrash() }
         guard !view.backingOff.contains(name), view.running[name] == nil else { return nil }
         if !view.forgotten(by: name).isEmpty { return replace(because: .loss) }
         // Kingbus has not opened it for writes yet, or it has restarted.
@@ -287,12 +295,23 @@ package struct FailoverDecision {
         return reconcileReplicas() ?? .wait(for: "a person to make another server the primary: \(name) has lost transactions")
     }
 
-    func replace(because cause: PrimaryStep.Cause) -> Action? {
+    /// Replaces a primary whose machine says that it is gone, without waiting for its silence.
+    ///
+    /// A closed port alone is not enough: a clean shutdown closes it while clients still commit. If no candidate has caught up, writers would
+    /// wait anyway, and the primary may be back first.
+    private func replaceAfterCrash() -> Action? {
+        guard view.isPrimaryRefusing, view.isDumpCut, view.settings.policy.crashMilliseconds != nil,
+            automaticCandidates.contains(where: hasEverything)
+        else { return nil }
+        return replace(because: .silence, hasCrashed: true)
+    }
+
+    func replace(because cause: PrimaryStep.Cause, hasCrashed: Bool = false) -> Action? {
         let isPossible =
             cause == .request
             ? obstacleToOpening(nil) == nil && !candidates(besides: primaryName).isEmpty
             : reasonNotToReplace == nil && !automaticCandidates.isEmpty
-        return isPossible ? .change(.close(cause, lossRisk: view.lossRisk, answeredAt: view.answeredAt)) : nil
+        return isPossible ? .change(.close(cause, lossRisk: view.lossRisk, answeredAt: view.answeredAt, hasCrashed: hasCrashed)) : nil
     }
 
     /// Why only a person may replace the primary; nil if Kingbus may do it. This does not depend on whether another server can take its place.
@@ -447,8 +466,11 @@ extension FailoverDecision.View {
     package func forgotten(by name: String) -> GTIDSet { progress[name]?.forgotten ?? GTIDSet() }
 
     /// Whether the primary has been silent for as long as the settings demand. A silent one has been so for the shortest time that they allow.
+    ///
+    /// A server that shuts down reports its waiting commits as done. So it keeps its ACKs for as long as its dump brings transactions.
     package var isPrimaryOverdue: Bool {
         let seconds = settings.policy.detectSeconds
+        guard isDumpCut || drainSeconds ?? .infinity >= Double(seconds) else { return false }
         return isPrimarySilent && (seconds == FailoverPolicy.detectRange.lowerBound || primaryQuietSeconds >= Double(seconds))
     }
 }

@@ -74,10 +74,16 @@ package final class ServerMonitor: Sendable {
     /// Servers that have given no sign of life for three seconds, or whose link flaps. An error message from MySQL is a sign of life. An open port alone is not.
     var silent: Set<String> { Set(watchers.filter { $0.value.isSilent }.keys) }
 
+    /// Servers whose machines have refused all connections for the time of ``setCrashTime(_:)``.
+    var refusing: Set<String> { Set(watchers.filter { $0.value.isRefusing }.keys) }
+
+    /// Whether the server's machine has refused the last connection.
+    func isPortClosed(at name: String) -> Bool { watchers[name]?.isPortClosed ?? false }
+
     /// How long ago each server gave its last sign of life, in seconds.
     var quietSeconds: [String: Double] { watchers.mapValues(\.quietSeconds) }
 
-    /// `action` is called on any thread if an answer differs from the last one, or a server becomes silent or is back.
+    /// `action` is called on any thread if an answer differs from the last one, or a server refuses connections, becomes silent or is back.
     func onChange(_ action: @escaping @Sendable () -> Void) { state.withLock { $0.onChange = action } }
 
     private func changed() {
@@ -108,6 +114,9 @@ package final class ServerMonitor: Sendable {
 
     /// Names the server to which load balancers send writers; nil if there is none.
     func setPrimary(_ primary: String?) { for (name, watcher) in watchers { watcher.setPrimary(name == primary) } }
+
+    /// - Parameter time: see ``FailoverPolicy/crashMilliseconds``.
+    func setCrashTime(_ time: TimeAmount?) { for watcher in watchers.values { watcher.setCrashTime(time) } }
 
     /// Asks all servers more often while a change of the primary is under way.
     func hurry(_ isHurried: Bool) {

@@ -31,6 +31,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         /// Why a new login or its questions fail.
         var failure: ClientError?
         var outages = LinkOutages()
+        var closedPort = ClosedPort()
         var isAsked = false
         var isHurried: Bool
         var isPrimary = false
@@ -46,6 +47,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         mutating func see() {
             (seenAt, isSeen) = (.now(), true)
             outages.reached(at: seenAt)
+            closedPort.end()
         }
     }
 
@@ -76,7 +78,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     private var session: (connection: MySQLConnection, facts: ObservedServer)?
     private var progress = ServerProgress()
     private var replicaCount = SemiSyncReplicaCount()
-    private var wasSilent = false
+    private var lastState = (isSilent: false, isPortClosed: false, isRefusing: false)
     /// Whether the last login has reached the server's machine, and has failed. While a CREATE USER waits, the server may not even greet.
     private var isLockedOut = false
     /// What the server had committed when the first thread last asked for its events.
@@ -120,10 +122,20 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     /// Its readers when it last accepted writes.
     var formerReaders: [DirectReader] { monitor.locked { shared.formerReaders } }
 
-    /// The last answer; nil if it is too old, or the link flaps.
+    /// The last answer; nil if it is too old, the link flaps, or the server is gone.
     var answer: ServerMonitor.Answer? {
-        monitor.locked { NIODeadline.now() - shared.answeredAt < Self.timeout && shared.outages.flappingSince == nil ? shared.answer : nil }
+        monitor.locked {
+            let isRecent = NIODeadline.now() - shared.answeredAt < Self.timeout
+            return isRecent && shared.outages.flappingSince == nil && !shared.closedPort.isLasting ? shared.answer : nil
+        }
     }
+
+    var isPortClosed: Bool { monitor.locked { shared.closedPort.isClosed } }
+
+    /// See ``ClosedPort/isLasting``.
+    var isRefusing: Bool { monitor.locked { shared.closedPort.isLasting } }
+
+    func setCrashTime(_ time: TimeAmount?) { monitor.locked { shared.closedPort.crashTime = time } }
 
     /// The last answer, however old.
     var lastAnswer: ServerMonitor.Answer? { monitor.locked { shared.answer } }
@@ -178,9 +190,9 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         while waitForTurn(pause) {
             let hasNews: Bool
             (pause, hasNews) = turn()
-            let isSilent = isSilent
-            if hasNews || isSilent != wasSilent { onChange() }
-            wasSilent = isSilent
+            let state = (isSilent, isPortClosed, isRefusing)
+            if hasNews || state != lastState { onChange() }
+            lastState = state
         }
         session = nil
     }
@@ -219,6 +231,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             let hasSign = monitor.locked {
                 if case .server = error.code { shared.see() }
                 if error.code == .unreachable { shared.outages.lost(at: .now()) }
+                if error.isPortClosed { shared.closedPort.refused(at: .now()) } else { shared.closedPort.end() }
                 (shared.connectedAt, shared.isLoggingIn) = (nil, !login.isDue)
                 if !wasConnected { shared.failure = shared.seenAt >= begin ? error : nil }
                 return shared.seenAt >= begin
@@ -227,7 +240,10 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
                 logger.warning("the MySQL server \(name) cannot be asked: \(error)")
             }
             problem = error.reason
-            return (hasSign && error.code != .unreachable ? Self.interval : Self.retryInterval, false)
+            // Only a new connection shows whether the primary is gone.
+            if wasConnected, error.code == .closed, monitor.locked({ shared.isPrimary }) { return (0, false) }
+            if hasSign, error.code != .unreachable { return (Self.interval, false) }
+            return (min(Self.retryInterval, monitor.locked { shared.closedPort.missingMilliseconds } ?? .max), false)
         }
     }
 

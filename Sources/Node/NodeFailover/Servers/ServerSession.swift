@@ -199,6 +199,20 @@ struct ServerSession {
     func endReplication() throws(ServerTaskError) {
         try run("STOP REPLICA")
         try secureStart()
+        try beginBinlogFile()
+    }
+
+    /// A shorter binlog file is scanned sooner than a new one is made.
+    private static let maxScannedBytes: UInt64 = 4 << 20
+
+    /// Before MySQL serves the first dump, it scans the current binlog file, and no commit ends meanwhile. A new file makes no GTID.
+    private func beginBinlogFile() throws(ServerTaskError) {
+        // FLUSH would hang behind a commit that waits for an ACK, and so would SHOW behind a FLUSH.
+        guard try run("SELECT @@GLOBAL.super_read_only").text(row: 0, column: 0) == "1", try waitsForACK() != true else { return }
+        let status = try run(ReplicationWords(of: ServerVersion(parsing: connection.serverVersion)).showBinlogStatus)
+        guard status.text(row: 0, column: "Position").flatMap({ UInt64($0) }) ?? 0 > Self.maxScannedBytes else { return }
+        // Without the privilege RELOAD, the change only takes longer.
+        do throws(ServerTaskError) { try run("FLUSH BINARY LOGS") } catch { if !error.isDenied { throw error } }
     }
 
     /// Several tasks may do this at one primary, so it needs no ``TaskLock``, but only ``ServerTarget/confirm()`` after the login. Before a former

@@ -18,6 +18,13 @@ extension ClusterView: PrimaryWitnesses {
         return !own.cannotAsk(server) && isSilentForMost(server) && !reaching.contains(where: couldLead)
     }
 
+    package func isRefusing(_ server: String) -> Bool {
+        let voters = membership.members.filter { $0.role != .learner }
+        let asking = voters.filter { isReachable($0) && report(of: $0)?.cannotAsk(server) != true }
+        let others = asking.filter { report(of: $0)?.failover?.refusing?.contains(server) != true }
+        return !own.cannotAsk(server) && 2 * (asking.count - others.count) > voters.count && others.allSatisfy { isSilent(server, for: $0) }
+    }
+
     /// Whether a majority of the voters gets no sign of life from a server.
     func isSilentForMost(_ server: String) -> Bool {
         let voters = membership.members.filter { $0.role != .learner }

@@ -48,7 +48,7 @@ package struct ClusterReport: Codable, Hashable, Sendable {
     /// See ``Upstream/Status/standbyProblem``. Releases before 0.7.0 do not report it.
     var standbyProblem: String?
     /// What the node knows about the registered MySQL servers. Releases before 0.4.0 do not report it.
-    var failover: FailoverReport?
+    package var failover: FailoverReport?
     /// How long the disk has not finished a write.
     var diskStalledSeconds: Double?
     /// Whether a change that is passed on to this node may contain its origin: see ``ForwardedChange``.

@@ -13,6 +13,11 @@ package struct FailoverSettingsAnswer: APIObject {
     /// Release 0.5.0 does not send it.
     @Field("Whether an automatic failover may choose a server outside the zone of the primary.", .newer)
     package var crossZones: Bool?
+    /// Release 0.6.0 does not send it, which means the same as null.
+    @Field(
+        "A primary that has ended the dump is replaced after its machine has refused connections for this many seconds: 0.05 to 3600. Null for never."
+    )
+    package var refusedAfter: Double?
 
     package init() {}
 
@@ -28,7 +33,11 @@ package struct FailoverSettingsAnswer: APIObject {
             detectAfter: policy.detectSeconds, stuckAfter: policy.stuckSeconds, maxPerHour: policy.maxPerHour,
             enableEvents: policy.enablesEvents)
         crossZones = policy.crossesZones
+        refusedAfter = policy.refusedMilliseconds.map { ShortAgeAmount(milliseconds: $0).seconds }
     }
+
+    /// ``refusedAfter``; nil for never.
+    package var refusalTime: ShortAgeAmount? { refusedAfter.flatMap(ShortAgeAmount.init(seconds:)) }
 }
 
 /// The body of `PUT /v1/failover/settings`. A setting that is left out stays as it is.
@@ -43,6 +52,10 @@ package struct FailoverSettingsChange: RequestParameters {
     package var enableEvents: Bool?
     @Field("Whether an automatic failover may choose a server outside the zone of the primary.", .occasional)
     package var crossZones: Bool?
+    @Field(
+        "A primary that has ended the dump is replaced after its machine has refused connections for this many seconds: 0.05 to 3600. Null for never.",
+        .occasional)
+    package var refusedAfter: Limit<ShortAgeAmount>?
 
     package init() {}
 
@@ -62,6 +75,13 @@ package struct FailoverSettingsChange: RequestParameters {
         var new = policy
         if let seconds = detectAfter?.seconds {
             new.detectSeconds = try check(seconds, "detect_after", FailoverPolicy.detectRange, " seconds")
+        }
+        if let limit = refusedAfter {
+            new.refusalTime = .never
+            if let milliseconds = limit.amount?.milliseconds {
+                new.refusalTime = .after(
+                    milliseconds: try check(milliseconds, "refused_after", FailoverPolicy.refusedRange, " milliseconds"))
+            }
         }
         if let limit = stuckAfter { new.stuckSeconds = limit.amount?.seconds }
         if let seconds = new.stuckSeconds { new.stuckSeconds = try check(seconds, "stuck_after", FailoverPolicy.stuckRange, " seconds") }

@@ -103,6 +103,41 @@ package struct AgeAmount: Codable, Hashable, Sendable {
     package func encode(to encoder: any Encoder) throws { try seconds.encode(to: encoder) }
 }
 
+/// A duration in a request that may be less than a second: a number of seconds such as 0.3, or a text like `300ms`.
+package struct ShortAgeAmount: Codable, Hashable, Sendable {
+    package var milliseconds: UInt64
+
+    package init(milliseconds: UInt64) { self.milliseconds = milliseconds }
+
+    /// Rounds to milliseconds. Nil for a number that is negative or too large.
+    package init?(seconds: Double) {
+        guard let milliseconds = UInt64(exactly: (seconds * 1000).rounded()) else { return nil }
+        self.milliseconds = milliseconds
+    }
+
+    /// Nil for a text that is not a time.
+    package init?(parsing text: String) {
+        guard let seconds = QuantityText.fractionalSeconds(text) else { return nil }
+        self.init(seconds: seconds)
+    }
+
+    package init(from decoder: any Decoder) throws {
+        let container = try decoder.singleValueContainer()
+        let text = try? container.decode(String.self)
+        guard let amount = try text.map(Self.init(parsing:)) ?? Self(seconds: container.decode(Double.self)) else {
+            throw DecodingError.typeMismatch(Double.self, .init(codingPath: decoder.codingPath, debugDescription: "not a time"))
+        }
+        self = amount
+    }
+
+    package var seconds: Double { Double(milliseconds) / 1000 }
+
+    /// `300ms` or `3s`, which ``init(parsing:)`` reads.
+    package var text: String { milliseconds.isMultiple(of: 1000) ? "\(milliseconds / 1000)s" : "\(milliseconds)ms" }
+
+    package func encode(to encoder: any Encoder) throws { try seconds.encode(to: encoder) }
+}
+
 extension Decoder {
     fileprivate func amount(_ parse: (String) -> UInt64?) throws -> UInt64 {
         guard let text = try? singleValueContainer().decode(String.self) else { return try WholeNumber(from: self).value }
