@@ -4,7 +4,7 @@ import NIOCore
 
 /// The change of the primary among the registered servers.
 package protocol FailoverBackend: Sendable {
-    /// - Parameter epoch: waits for a primary with a later one, but not longer than ``AdminLimits/maxWait``; nil answers at once.
+    /// - Parameter epoch: waits up to ``AdminLimits/maxWait`` for a primary with a later one, or for a new address; nil answers at once.
     func primaryAnswer(after epoch: UInt64?) async -> PrimaryAnswer
     func changePrimary(_ request: FailoverRequest) async throws(AdminError) -> FailoverAnswer
     func setFailover(_ change: FailoverChange) async throws(AdminError) -> ServersAnswer
@@ -17,7 +17,8 @@ extension AdminRoutes {
                 API.primary, "The server that clients write to.",
                 query: [
                     .init(
-                        name: "after", summary: "Waits up to 30 seconds for a primary with a higher epoch than this one.", type: "integer")
+                        name: "after", summary: "Waits up to 30 seconds for a primary with a higher epoch than this one, or a new address.",
+                        type: "integer")
                 ]
             ) { (request) async throws(AdminError) in
                 let text = request.query["after"]

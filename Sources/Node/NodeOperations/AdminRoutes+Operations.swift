@@ -41,6 +41,7 @@ extension AdminRoutes {
             drill: DrillAPI(committed: committed, observer: observer, proposer: proposer),
             controls: ControlsAPI(committed: committed, failover: failover, proposer: proposer, node: identity.name),
             metrics: metrics,
-            probes: probes, cluster: NameAPI(committed: committed, proposer: proposer), handover: servers)
+            probes: probes, cluster: NameAPI(committed: committed, proposer: proposer), handover: servers,
+            routing: RoutingAPI(consensus: consensus, failover: failover, observer: observer))
     }
 }

@@ -43,6 +43,10 @@ package struct ClusterObserver: Sendable {
     package let archiver = Reloadable<Archiver?>(nil)
     /// The last reports of the other members.
     package let reports: ClusterReports
+    /// The proxies that follow the cluster.
+    package let proxies: KnownProxies = KnownProxies()
+    /// Announces each change of the settings, and each answer of a registered server that differs from its last one.
+    package let serverChanges: ChangeSignal = ChangeSignal()
 
     /// - Parameters:
     ///   - priority: `--leader-priority`.
@@ -120,6 +124,7 @@ package struct ClusterObserver: Sendable {
         // Everything else that a removed node knows is out of date.
         if isRemoved() { return [AlertAnswer(removed: identity.name)] }
         return view.alerts + (archiveOverview(view)?.alerts ?? []) + serverOverview(view).alerts + drillOverview(view).alerts
+            + proxies.alerts()
     }
 
     // MARK: - This node's report
@@ -152,6 +157,7 @@ package struct ClusterObserver: Sendable {
         report.diskStalledSeconds = Double(log.stalledNanoseconds / 1_000_000) / 1000
         report.takesOrigin = true
         report.zone = zone
+        report.proxies = proxies.sightings()
         report.registered = mysql.registeredReplicas
         let heard = reports.all
         report.unheard = state.membership.members.filter { $0.name != identity.name && heard[memberID($0)]?.isFresh(.now()) != true }.map(

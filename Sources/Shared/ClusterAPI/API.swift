@@ -76,6 +76,7 @@ package enum API {
     // MARK: Failover
 
     package static let primary: Route<NoParameters, PrimaryAnswer> = .init(.get, "/v1/primary")
+    package static let routing: Route<NoParameters, RoutingAnswer> = .init(.get, "/v1/routing")
     package static let changePrimary: Route<FailoverRequest, FailoverAnswer> = .init(.post, "/v1/failover")
     package static let setFailover: Route<FailoverChange, ServersAnswer> = .init(.put, "/v1/failover")
     package static let failoverSettings: Route<NoParameters, FailoverSettingsAnswer> = .init(.get, "/v1/failover/settings")
@@ -107,4 +108,12 @@ package enum API {
 
     /// The node waits up to 30 seconds for a primary with a higher epoch.
     package static func primary(after epoch: UInt64) -> Route<NoParameters, PrimaryAnswer> { primary.adding("after", epoch.description) }
+
+    /// The node waits up to ``RoutingAnswer/maxWait`` for an answer with another tag.
+    package static func routing(_ query: RoutingQuery) -> Route<NoParameters, RoutingAnswer> {
+        let sender = query.sender
+        return routing.adding("after", query.after).adding("epoch", query.epoch.description).adding("index", query.index.description)
+            .adding("proxy", sender?.name).adding("run", sender?.run.description).adding("sequence", sender?.sequence.description)
+            .adding("stopping", sender?.isStopping == true ? "true" : nil)
+    }
 }

@@ -43,7 +43,7 @@ struct PrimaryCommand: CtlCommand {
 
     /// Asks all nodes at once, because one that is silent or cut off does not know of a change. Returns when nobody reads the output any more.
     private func follow(_ client: AdminClient) async throws(ToolError) {
-        let output = FollowedPrimary(connection)
+        let output = FollowedPrimary(connection, endpoints: client.endpoints)
         // This prefers a node with a leader, so that the first line does not name a primary that was replaced.
         do throws(ToolError) { guard try output.take(try await client.request(API.primary)) else { return } } catch {
             guard error.isTemporary else { throw error }
@@ -73,24 +73,26 @@ struct PrimaryCommand: CtlCommand {
     }
 }
 
-/// Prints each primary once, in the order of the epochs, whichever node reports it first. Any task may use it.
+/// Prints each primary and each new address once, whichever node reports it first. Any task may use it.
 private final class FollowedPrimary: Sendable {
     private let isJSON: Bool
     private let logLevel: LogLevel
-    private let state = Mutex((epoch: UInt64(0), silent: Set<String>()))
+    private let state: Mutex<(news: PrimaryNews, silent: Set<String>)>
 
-    init(_ options: ConnectionOptions) { (isJSON, logLevel) = (options.output == .json, options.logLevel) }
+    init(_ options: ConnectionOptions, endpoints: [String]) {
+        (isJSON, logLevel) = (options.output == .json, options.logLevel)
+        state = Mutex((PrimaryNews(endpoints: endpoints), []))
+    }
 
     /// That of the last line.
-    var epoch: UInt64 { state.withLock { $0.epoch } }
+    var epoch: UInt64 { state.withLock { $0.news.epoch } }
 
     /// - Returns: false if nobody reads the output any more.
     func take(_ answer: AdminClient.Reply<PrimaryAnswer>) throws(ToolError) -> Bool {
         let primary = try answer.decoded()
         return state.withLock { state in
             state.silent.remove(answer.endpoint)
-            guard primary.epoch > state.epoch, let line = primary.line else { return true }
-            state.epoch = primary.epoch
+            guard state.news.take(primary, from: answer.endpoint, hasLeader: answer.hasLeader), let line = primary.line else { return true }
             return StandardStreams.write(isJSON ? answer.raw.body : Array(line.utf8))
         }
     }

@@ -10,8 +10,8 @@ struct StatusText {
 
     /// Problems of servers are broken into lines of this length.
     private static let columns = 80
-    /// The most replicas, refused readers, and alerts with one code that are shown.
-    static let (maxReplicas, maxRefused, maxAlertsPerCode) = (20, 5, 5)
+    /// The most replicas, proxies, refused readers, and alerts with one code that are shown.
+    static let (maxReplicas, maxProxies, maxRefused, maxAlertsPerCode) = (20, 20, 5, 5)
 
     var text: String {
         var parts = [summary, MemberTable.text(status.members)]
@@ -21,6 +21,7 @@ struct StatusText {
             parts.append((table.lines + problems).map { $0 + "\n" }.joined())
         }
         if !status.replicas.isEmpty { parts.append(replicas) }
+        if let proxies = status.proxies { parts.append(Self.text(proxies)) }
         if let refused = status.refused, !refused.isEmpty { parts.append(Self.text(refused)) }
         if let maintenance = status.maintenance, !maintenance.isEmpty { parts.append(maintenance.map { $0.line + "\n" }.joined()) }
         if let warnings = status.warnings { parts.append(warnings.map { "warning: \($0)".onOneLine + "\n" }.joined()) }
@@ -70,6 +71,17 @@ struct StatusText {
         let slowest = all.sorted { $0.lagTransactions ?? .max > $1.lagTransactions ?? .max }.prefix(Self.maxReplicas)
         return ReplicaTable.text(Array(slowest))
             + "… and \(all.count - slowest.count) more, none of them further behind; kingbus-ctl replicas lists all\n"
+    }
+
+    /// All proxies, or the silent ones and those with the lowest epochs if there are many.
+    private static func text(_ proxies: [ProxyStatus]) -> String {
+        var table = Table(["PROXY", "EPOCH", "STATE"])
+        let ordered = proxies.sorted { ($0.following ? 1 : 0, $0.epoch, $0.name) < ($1.following ? 1 : 0, $1.epoch, $1.name) }
+        for proxy in ordered.prefix(maxProxies) {
+            table.add([proxy.name, "\(proxy.epoch)", proxy.following ? "follows" : "silent for \(Wording.age(proxy.silentSeconds))"])
+        }
+        let rest = proxies.count - maxProxies
+        return table.text + (rest > 0 ? "… and \(rest) more; --output json lists all\n" : "")
     }
 
     /// - Parameter refused: the newest first.

@@ -252,7 +252,7 @@ final class Node: Sendable {
     private func wire() {
         let (consensus, upstream, failover, mysql, peers) = (consensus, upstream, failover, mysql, peers)
         log.start(completion: { consensus.persisted(count: $0.count) }, failure: { NodeFailure().end("the log cannot be written: \($0)") })
-        let reports = observer.reports
+        let (reports, proxies) = (observer.reports, observer.proxies)
         var handlers = Peers.Handlers()
         handlers.message = { [diskGuard] message in
             guard diskGuard.space.fits(message.eventBytes) else { return }
@@ -272,6 +272,7 @@ final class Node: Sendable {
             guard let report = reports.take(bytes, from: member, applied: consensus.committed.snapshot.state.index) else { return }
             peers.remember(member, ballot: report.ballot, keptIndex: report.keptIndex)
             consensus.setHasReaders(!report.replicas.isEmpty, at: member)
+            proxies.take(report.proxies ?? [])
         }
         handlers.segment = { [repair] in repair.offer($0) }
         handlers.purgeFloor = { [committed, log] in log.catalog.purgeFloor(committed.snapshot.state) }
@@ -317,6 +318,7 @@ final class Node: Sendable {
                 secretRotation.applyPasswords(in: settings)
                 upstream.settingsChanged(settings.upstream)
                 failover.settingsChanged(settings.failover)
+                observer.serverChanges.announce()
                 // End the dumps of former primaries. They may have begun before another primary was chosen.
                 mysql.registry.closeDumps(of: Set(settings.failover.servers.filter { $0.standing == .left }.map(\.serverUUID)))
             }
@@ -339,7 +341,12 @@ final class Node: Sendable {
         diskGuard.start()
         archiver.start()
         reporter.start()
-        failover.start(cluster: { [self] in observer.clusterView() }, onChange: { reporter.reportNow() })
+        failover.start(
+            cluster: { [self] in observer.clusterView() },
+            onChange: { [changes = observer.serverChanges] in
+                changes.announce()
+                reporter.reportNow()
+            })
         repairTask.withLock { $0 = Task { [repair] in await repair.run() } }
     }
 

@@ -87,6 +87,18 @@ import Testing
         #expect(settings.upstream.version == 2 && settings.upstream.sealedPassword == [2])
     }
 
+    @Test(arguments: [(FeatureLevel.six, 1), (.seven, 3)])
+    func `from level 7 on, the epoch goes on after all servers were removed`(level: FeatureLevel, next: Int) throws {
+        var settings = settings()
+        settings.featureLevel = level
+        let isRemoved = settings.closePrimary(of: 1, because: .silence, at: 2) && settings.unregister("db2") && settings.unregister("db1")
+        try settings.checkLevel()
+        settings = try ClusterSettings(decoding: settings.encoded().span.bytes)
+        #expect(isRemoved && settings.failover.epoch == next - 1)
+        settings.register(server("db2"), at: 3)
+        #expect(step(settings) == "open db2 \(next)")
+    }
+
     @Test func `after three automatic changes within an hour a person has to decide`() {
         var settings = settings()
         settings.failover.isAutomatic = true

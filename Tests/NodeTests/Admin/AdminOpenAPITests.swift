@@ -38,7 +38,7 @@ import Testing
                     "put /v1/retention", "put /v1/upstream", "put /v1/users", "put /v1/users/{name}/definitions",
                     "get /v1/servers/{name}/errant", "post /v1/servers/{name}/errant", "post /v1/servers/{name}/adopt",
                     "get /v1/failover/settings", "put /v1/failover/settings", "get /v1/maintenance", "put /v1/maintenance",
-                    "post /v1/bypass", "delete /v1/bypass",
+                    "post /v1/bypass", "delete /v1/bypass", "get /v1/routing",
                     "delete /v1/maintenance", "get /v1/history", "get /v1/drill", "put /v1/drill", "delete /v1/drill", "get /v1/cluster",
                     "put /v1/cluster", "put /v1/upstream/acknowledge", "post /v1/servers/{name}/prepare", "post /v1/servers/{name}/leave",
                 ].sorted())
@@ -63,7 +63,7 @@ import Testing
             "/v1/status", "/v1/members", "/v1/replicas", "/v1/segments", "/v1/upstream", "/v1/entries/{index}", "/v1/retention",
             "/v1/samples",
             "/v1/consumers", "/v1/users", "/v1/servers", "/v1/primary", "/v1/failover/settings", "/v1/maintenance", "/v1/history",
-            "/v1/servers/{name}/errant", "/v1/locate", "/v1/archive", "/v1/drill",
+            "/v1/servers/{name}/errant", "/v1/locate", "/v1/archive", "/v1/drill", "/v1/routing",
         ])
     func `an answer has exactly the keys of its description, and their types`(_ path: String) async throws {
         let document = try await document()

@@ -4,7 +4,7 @@ import Hummingbird
 @testable import NodeAdmin
 
 /// The registered servers of the made-up node: db1 is the primary, and every other one a replica that is 5 seconds behind.
-extension AdminFixture: ServersBackend, ErrantBackend, BalancersBackend, FailoverBackend, HandoverBackend {
+extension AdminFixture: ServersBackend, ErrantBackend, BalancersBackend, FailoverBackend, HandoverBackend, RoutingBackend {
     func prepareServer(_ name: String, _ preparation: ServerPreparation) -> HandoverAnswer { HandoverAnswer() }
     func giveBack(_ name: String, _ leaving: ServerLeaving) -> HandoverAnswer { HandoverAnswer() }
     func serversAnswer() -> ServersAnswer { AdminSamples.servers }
@@ -52,6 +52,13 @@ extension AdminFixture: ServersBackend, ErrantBackend, BalancersBackend, Failove
     func primaryAnswer(after epoch: UInt64?) -> PrimaryAnswer {
         var answer = AdminSamples.primary
         if let epoch { answer.epoch = epoch + 1 }
+        return answer
+    }
+
+    func routingAnswer(to query: RoutingQuery) -> RoutingAnswer {
+        let sender = query.sender.map { "\($0.name) \($0.run) \($0.sequence)\($0.isStopping ? " stopping" : "")" }
+        var answer = RoutingAnswer(primary: AdminSamples.primary, index: query.index)
+        answer.tag = "\(query.after ?? "-") \(query.epoch) \(sender ?? "-")"
         return answer
     }
 

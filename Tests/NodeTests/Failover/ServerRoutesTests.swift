@@ -52,7 +52,16 @@ import Testing
         #expect(try await fixture.ask(.get, "/v1/primary?after=8").decoded(as: PrimaryAnswer.self).epoch == 9)
     }
 
+    @Test func `a proxy's query reaches the node as it was sent`() async throws {
+        let sender = RoutingQuery.Sender(name: "app&1:6446", run: 7, sequence: 8, isStopping: true)
+        let path = API.routing(RoutingQuery(after: "t", epoch: 4, index: 90, sender: sender)).path
+        let answer = try await AdminFixture().ask(.get, path).decoded(as: RoutingAnswer.self)
+        #expect(answer.tag == "t 4 app&1:6446 7 8 stopping" && answer.index == 90)
+    }
+
     @Test(arguments: [
+        ("/v1/routing?epoch=-1", #""epoch" is not a whole number"#), ("/v1/routing?proxy=a", #""proxy" needs "run" and "sequence""#),
+        ("/v1/routing?proxy=a%1Bb&run=1&sequence=1", #""proxy" is not a name of at most 128 visible ASCII characters"#),
         ("/v1/primary?after=-1", #""after" is not an epoch: a whole number, not negative"#),
         ("/v1/primary?after=", #""after" is not an epoch: a whole number, not negative"#),
         ("/v1/primary?since=3", #"the query parameter "since" is unknown"#),

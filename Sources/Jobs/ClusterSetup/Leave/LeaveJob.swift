@@ -47,7 +47,11 @@ package struct LeaveJob: PlannedJob {
 
     package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
         let balancers = "load balancers that ask the nodes will refuse each server that has left; change them first"
-        return try dialogue.allows(changes, warnings: answer.servers.isEmpty ? [] : [balancers])
+        let proxies = status.proxies.map {
+            "these proxies will send all clients to \(answer.primary.server ?? "the last primary"), and follow no later change: "
+                + $0.map(\.name).joined(separator: ", ")
+        }
+        return try dialogue.allows(changes, warnings: answer.servers.isEmpty ? [] : [balancers, proxies].compactMap(\.self))
     }
 
     package func perform(in dialogue: Dialogue) async throws(ToolError) {

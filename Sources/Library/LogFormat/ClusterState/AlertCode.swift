@@ -74,6 +74,7 @@ package enum AlertCode: String, CaseIterable, Sendable {
     case serverLeaving = "server_leaving"
     case replicaServerID = "replica_server_id"
     case directReplica = "direct_replica"
+    case proxySilent = "proxy_silent"
 
     // MARK: The upstream
 

@@ -28,7 +28,7 @@ extension ClusterSettings {
 
     private mutating func record(_ event: HistoryEvent, at time: UInt64, by author: String) {
         var event = event
-        (event.time, event.author, event.epoch) = (time, author, failover.primary?.epoch ?? 0)
+        (event.time, event.author, event.epoch) = (time, author, failover.epoch)
         if let last = stepBefore(event) {
             // The clocks of two leaders may differ.
             event.duration = (last.duration ?? 0) &+ (time > last.time ? time - last.time : 0)

@@ -30,6 +30,11 @@ public struct FailoverSettings: Hashable, Sendable {
     package var scheduledEvents = ScheduledEvents()
     /// The oldest first.
     package internal(set) var bypasses: [BypassRecord] = []
+    /// While no server is registered: the epoch of the last primary, so that the next one gets a higher one. Otherwise 0.
+    var retiredEpoch: UInt64 = 0
+
+    /// The epoch of the primary, or of the last one if all servers were removed; 0 if there was none.
+    package var epoch: UInt64 { primary?.epoch ?? retiredEpoch }
 
     public init() {}
 
@@ -212,7 +217,9 @@ extension ClusterSettings {
             failover.servers.sort { $0.name < $1.name }
         }
         if failover.primary == nil {
-            failover.primary = PrimaryStep(epoch: 1, step: .open, server: server.name, former: "", target: "", cause: .first, since: now)
+            failover.primary = PrimaryStep(
+                epoch: failover.retiredEpoch + 1, step: .open, server: server.name, former: "", target: "", cause: .first, since: now)
+            failover.retiredEpoch = 0
         }
         if failover.openPrimary?.name == server.name { pullFromPrimary() }
     }
@@ -238,8 +245,10 @@ extension ClusterSettings {
         failover.servers.removeAll { $0.name == name }
         failover.endMaintenance { $0.server == name }
         guard failover.servers.isEmpty else { return true }
-        let undone = failover.undone
+        let (undone, epoch) = (failover.undone, failover.epoch)
         failover = FailoverSettings()
+        // Proxies and hooks refuse a lower epoch.
+        if featureLevel >= .seven { failover.retiredEpoch = epoch }
         // These transactions are still needed, because the server may be registered again, or be the upstream.
         failover.undone = undone
         return true

@@ -33,7 +33,7 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     /// listens, the login of registered servers, and their former settings (fields 25 to 29). ``RegisteredServer``: whether it leaves (field 10).
     case six = 6
     /// ``RegisteredServer``: the time of its last answer as the primary, and why it is held (fields 11 and 12). ``ClusterSettings``:
-    /// bypasses (field 30).
+    /// bypasses, and the epoch of the last primary while no server is registered (fields 30 and 31).
     case seven = 7
 
     /// The highest level that this build reads and writes.
@@ -134,6 +134,7 @@ extension ClusterSettings {
         Addition("the time of a primary's last answer", .seven) { $0.failover.servers.contains { $0.answeredAt != nil } },
         Addition("the cause of a hold", .seven) { $0.failover.servers.contains { $0.holdCause != nil } },
         Addition("the record of a bypass", .seven) { !$0.failover.bypasses.isEmpty },
+        Addition("the epoch of a primary that has left", .seven) { $0.failover.retiredEpoch > 0 },
     ]
 
     /// Something is set that some members cannot read.

@@ -69,7 +69,7 @@ extension ClusterSettings {
         static let registeredServer: UInt16 = 15, primaryStep: UInt16 = 16, automaticFailover: UInt16 = 17, automaticChange: UInt16 = 18
         static let undone: UInt16 = 19, policy: UInt16 = 20, maintenance: UInt16 = 21, scheduledEvents: UInt16 = 22, history: UInt16 = 23
         static let archive: UInt16 = 24, drill: UInt16 = 25, name: UInt16 = 26, acknowledging: UInt16 = 27, serverLogin: UInt16 = 28
-        static let formerSettings: UInt16 = 29, bypass: UInt16 = 30
+        static let formerSettings: UInt16 = 29, bypass: UInt16 = 30, retiredEpoch: UInt16 = 31
     }
     private enum VariableTag { static let name: UInt16 = 1, value: UInt16 = 2 }
     private enum BlockTag { static let serverUUID: UInt16 = 1, code: UInt16 = 2, message: UInt16 = 3, gtids: UInt16 = 4, hint: UInt16 = 5 }
@@ -144,8 +144,9 @@ extension ClusterSettings {
         if upstream.acknowledging != .undecided { writer.field(Tag.acknowledging, upstream.acknowledging.rawValue) }
         if !sealedServerLogin.isEmpty { writer.field(Tag.serverLogin, sealedServerLogin) }
         for former in formerSettings { writer.field(Tag.formerSettings, former.encoded()) }
-        // Builds of levels 1 to 6 refuse this field.
+        // Builds of levels 1 to 6 refuse these fields.
         for bypass in failover.bypasses { writer.field(Tag.bypass, bypass.encoded()) }
+        if failover.retiredEpoch > 0 { writer.field(Tag.retiredEpoch, failover.retiredEpoch) }
         if featureLevel > .one { writer.field(Tag.featureLevel, featureLevel.encoded()) }
         return writer.bytes
     }
@@ -187,6 +188,7 @@ extension ClusterSettings {
             case Tag.serverLogin: sealedServerLogin = value.array
             case Tag.formerSettings: formerSettings.append(try FormerSettings(decoding: value))
             case Tag.bypass: failover.bypasses.append(try BypassRecord(decoding: value))
+            case Tag.retiredEpoch: failover.retiredEpoch = try fields.integer(value)
             default: throw fields.unknownField()
             }
         }

@@ -67,6 +67,7 @@ function render() {
   fill("archive", archiveSection(status));
   fill("drill", drillSection(status));
   fill("consumers", consumerSection());
+  fill("proxies", proxySection(status));
   renderReaders();
   fill("refused", refusedSection(status));
 }

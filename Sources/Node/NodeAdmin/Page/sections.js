@@ -124,6 +124,17 @@ function consumerSection() {
   return [h("h2", {}, "Consumers"), table("Consumers", [["User"], ["Kept for it"], ["Not sent yet", "number"]], rows), more];
 }
 
+/** The silent ones come first. */
+function proxySection({ proxies }) {
+  if (!proxies) return null;
+  const [shown, more] = shortened("proxies", [...proxies].sort((a, b) => a.following - b.following), MOST_ROWS);
+  const rows = shown.map(({ name, epoch, following, silent_seconds: silence }) => h("tr", {},
+    h("th", { scope: "row" }, name),
+    h("td", { class: following ? null : "bad" }, following ? "Follows" : `Silent for ${time(silence)}`),
+    h("td", { class: "number" }, count(epoch))));
+  return [h("h2", {}, "Proxies"), table("Proxies", [["Name"], ["State"], ["Epoch", "number"]], rows), more];
+}
+
 function logSection({ members, node, executed_gtid_set: executed, purged_gtid_set: purged, commit_index: index, term }) {
   const { segments, retention } = seen;
   const rows = [];

@@ -7,7 +7,6 @@ import NodeBase
 import NodeConsensus
 import NodeFailover
 import NodeStatus
-import ServiceLifecycle
 
 /// The change of the primary among the registered servers.
 struct FailoverAPI: FailoverBackend {
@@ -16,17 +15,14 @@ struct FailoverAPI: FailoverBackend {
     let observer: ClusterObserver
     let proposer: SettingsProposer
 
-    /// The pause between two checks while a request waits for another primary.
-    private static let primaryPollInterval = Duration.milliseconds(50)
-
     func primaryAnswer(after epoch: UInt64?) async -> PrimaryAnswer {
-        let deadline = ContinuousClock.now + AdminLimits.maxWait
-        while true {
-            let answer = PrimaryAnswer(committed.snapshot.state.settings.failover)
-            guard let epoch, answer.epoch <= epoch || answer.server == nil else { return answer }
-            // A stopping node still answers its requests, and must not wait for this one.
-            guard .now < deadline, !Task.isCancelled, !Task.isShuttingDownGracefully else { return answer }
-            try? await Task.sleep(for: Self.primaryPollInterval)
+        func read() -> PrimaryAnswer { PrimaryAnswer(committed.snapshot.state.settings.failover) }
+        let first = read()
+        guard let epoch else { return first }
+        return await observer.serverChanges.value(of: read, until: .now + AdminLimits.maxWait) { answer in
+            // A primary that is registered again keeps its epoch, and may have another address.
+            let hasMoved = answer.epoch == first.epoch && first.address != nil && answer.address != first.address
+            return answer.server != nil && (answer.epoch > epoch || hasMoved)
         }
     }
 

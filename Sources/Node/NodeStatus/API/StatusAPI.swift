@@ -54,6 +54,8 @@ package struct StatusAPI: StatusBackend {
         answer.goneReplicas = sampler.goneReplicas(view, state)
         answer.archive = observer.archiveOverview(view)?.answer
         answer.drill = observer.drillOverview(view).answer
+        let proxies = observer.proxies.statuses()
+        answer.proxies = proxies.isEmpty ? nil : proxies
         return answer
     }
 

@@ -65,6 +65,8 @@ package struct ClusterReport: Codable, Hashable, Sendable {
     var unheard: [String]?
     /// The node's rows of SHOW REPLICAS. Releases before 0.6.0 do not report them.
     var registered: [ReplicaFacts]?
+    /// Releases before 0.7.0 do not report them.
+    package var proxies: [KnownProxies.Sighting]?
 
     /// Whether the node does not ask a registered server about itself, because its secret file lacks the secret for the server's password.
     func cannotAsk(_ server: String) -> Bool {

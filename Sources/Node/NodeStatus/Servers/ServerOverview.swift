@@ -201,6 +201,6 @@ extension PrimaryAnswer {
             case .chosen?: .chosen
             case nil: .none
             }
-        self.init(server: server?.name, address: server?.address, epoch: settings.primary?.epoch ?? 0, step: step)
+        self.init(server: server?.name, address: server?.address, epoch: settings.epoch, step: step)
     }
 }

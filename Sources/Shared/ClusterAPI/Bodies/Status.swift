@@ -53,6 +53,8 @@ package struct StatusAnswer: APIObject {
     /// Releases before 0.6.0 do not send it.
     @Field("From when to when the data can be recovered, as drills have proved.", .newer)
     package var drill: DrillAnswer?
+    @Field("Only if there are any: the proxies that follow the cluster or have gone silent in the last hour, by name.", .occasional)
+    package var proxies: [ProxyStatus]?
 
     package init() {}
 
@@ -95,7 +97,8 @@ package struct AlertAnswer: APIObject {
     package var code: String
     /// Releases before 0.7.0 do not send it.
     @Field(
-        "The name of the member, server or consumer, or the address of the replica. Otherwise cluster, upstream, archive or drill.", .newer)
+        "The name of the member, server, consumer or proxy, or the replica's address. Otherwise cluster, upstream, archive or drill.",
+        .newer)
     package var subject: String?
     @Field("What is wrong, and where.")
     package var message: String

@@ -1,0 +1,77 @@
+import ClusterAPI
+import LogFormat
+import NIOCore
+import NodeAdmin
+import NodeConsensus
+import NodeFailover
+import NodeStatus
+import Synchronization
+
+/// Answers proxies from this node's log, and from what it last heard from the servers.
+final class RoutingAPI: RoutingBackend {
+    /// All waiting requests share one answer until something changes, but not longer than this: a server's answer also gets too old.
+    private static let maxAnswerAge = TimeAmount.milliseconds(200)
+
+    private let consensus: Consensus
+    private let failover: Failover
+    private let observer: ClusterObserver
+    private let last = Mutex<(answer: RoutingAnswer, changes: UInt64, at: NIODeadline)?>(nil)
+
+    init(consensus: Consensus, failover: Failover, observer: ClusterObserver) {
+        self.consensus = consensus
+        self.failover = failover
+        self.observer = observer
+    }
+
+    func routingAnswer(to query: RoutingQuery) async -> RoutingAnswer {
+        let deadline = ContinuousClock.now + RoutingAnswer.maxWait
+        if let sender = query.sender { observer.proxies.note(sender, epoch: query.epoch) }
+        // Usually this node is behind for a moment. If it still is with all that a majority has, the cluster was restored.
+        if query.sender?.isStopping != true, isBehind(query), await catchUp(), isBehind(query) {
+            var answer = newAnswer()
+            answer.confirmed = true
+            return answer
+        }
+        return await observer.serverChanges.value(of: sharedAnswer, until: deadline) { $0.tag != query.after }
+    }
+
+    private func isBehind(_ query: RoutingQuery) -> Bool {
+        let state = consensus.committed.snapshot.state
+        return (state.settings.failover.epoch, state.index) < (query.epoch, query.index)
+    }
+
+    private func catchUp() async -> Bool {
+        await withCheckedContinuation { continuation in
+            consensus.loop.execute { [consensus] in consensus.catchUp(timeout: 1) { continuation.resume(returning: $0) } }
+        }
+    }
+
+    private func sharedAnswer() -> RoutingAnswer {
+        let (changes, now) = (observer.serverChanges.count, NIODeadline.now())
+        if let last = last.withLock({ $0 }), last.changes == changes, now - last.at < Self.maxAnswerAge { return last.answer }
+        let answer = newAnswer()
+        last.withLock { $0 = (answer, changes, now) }
+        return answer
+    }
+
+    private func newAnswer() -> RoutingAnswer {
+        let state = consensus.committed.snapshot.state
+        let settings = state.settings.failover
+        var answer = RoutingAnswer(primary: PrimaryAnswer(settings), index: state.index)
+        if let seen = settings.openPrimary.flatMap(failover.writability) {
+            answer.writable = seen.isWritable
+            answer.seenMilliseconds = UInt64(clamping: (NIODeadline.now() - seen.askedAt).nanoseconds / 1_000_000)
+        }
+        answer.replicas = settings.servers.compactMap { server in
+            failover.lagSeconds(ofReadable: server.name).map {
+                ReadableReplica(name: server.name, address: server.address, zone: server.zone.isEmpty ? nil : server.zone, lagSeconds: $0)
+            }
+        }
+        var hasher = Hasher()
+        hasher.combine(answer.primary)
+        hasher.combine(answer.writable)
+        hasher.combine(answer.replicas)
+        answer.tag = String(UInt(bitPattern: hasher.finalize()), radix: 36)
+        return answer
+    }
+}

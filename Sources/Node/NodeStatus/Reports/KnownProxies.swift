@@ -1,0 +1,86 @@
+import ClusterAPI
+import LogFormat
+import NIOCore
+import Synchronization
+
+/// The last request of each proxy, to this node or to another member. Any thread may use it.
+///
+/// The members pass these on in their reports, so a node knows a proxy that reaches only others, and gets the list back after a restart. The log
+/// does not have them, because a read token must not make it grow.
+package final class KnownProxies: Sendable {
+    /// A request, as a member's report has it.
+    package struct Sighting: Codable, Hashable, Sendable {
+        var sender: RoutingQuery.Sender
+        var epoch: UInt64
+        var ageMilliseconds: UInt32
+    }
+
+    private struct Entry {
+        var sender: RoutingQuery.Sender
+        var epoch: UInt64
+        var at: NIODeadline
+
+        /// Within one process the sequence decides, because a delayed report makes a request look newer than it is.
+        func isNewer(than other: Entry) -> Bool { sender.run == other.sender.run ? sender.sequence > other.sender.sequence : at > other.at }
+    }
+
+    /// A proxy asks each node every two seconds, and gives a request up after five.
+    static let maxSilence = TimeAmount.seconds(15)
+    /// A proxy is forgotten after this time. Its machine may be gone for good.
+    static let maxAge = TimeAmount.hours(1)
+    /// Beyond this number, those that have stopped are forgotten first, and then those that have been silent longest.
+    static let maxCount = 256
+
+    private let entries = Mutex<[String: Entry]>([:])
+
+    /// Notes a request to this node.
+    package func note(_ sender: RoutingQuery.Sender, epoch: UInt64, at now: NIODeadline = .now()) {
+        merge([Entry(sender: sender, epoch: epoch, at: now)])
+    }
+
+    /// Notes what another member has reported.
+    package func take(_ sightings: [Sighting], at now: NIODeadline = .now()) {
+        guard !sightings.isEmpty else { return }
+        merge(sightings.map { Entry(sender: $0.sender, epoch: $0.epoch, at: now - .milliseconds(Int64($0.ageMilliseconds))) })
+    }
+
+    private func merge(_ new: [Entry]) {
+        entries.withLock { entries in
+            for entry in new where entries[entry.sender.name].map(entry.isNewer) != false { entries[entry.sender.name] = entry }
+            guard entries.count > Self.maxCount else { return }
+            func rank(_ entry: Entry) -> (Int, NIODeadline) { (entry.sender.isStopping ? 0 : 1, entry.at) }
+            for entry in entries.values.sorted(by: { rank($0) < rank($1) }).dropLast(Self.maxCount) { entries[entry.sender.name] = nil }
+        }
+    }
+
+    private func recent(at now: NIODeadline) -> [Entry] {
+        entries.withLock { $0.values.filter { now - $0.at < Self.maxAge } }.sorted { $0.sender.name < $1.sender.name }
+    }
+
+    /// For this node's report. It has the proxies that have stopped, too, because a member may have missed their last request.
+    func sightings(at now: NIODeadline = .now()) -> [Sighting] {
+        recent(at: now).map {
+            Sighting(sender: $0.sender, epoch: $0.epoch, ageMilliseconds: UInt32(clamping: (now - $0.at).nanoseconds / 1_000_000))
+        }
+    }
+
+    /// The proxies that have not stopped, ordered by name.
+    func statuses(at now: NIODeadline = .now()) -> [ProxyStatus] {
+        recent(at: now).filter { !$0.sender.isStopping }.map {
+            ProxyStatus(
+                name: $0.sender.name, epoch: $0.epoch, silentSeconds: UInt64(clamping: (now - $0.at).nanoseconds / 1_000_000_000),
+                following: now - $0.at < Self.maxSilence)
+        }
+    }
+
+    /// One for each proxy that is silent, and has not reported that it stops.
+    func alerts(at now: NIODeadline = .now()) -> [AlertAnswer] {
+        statuses(at: now).filter { !$0.following }.map { proxy in
+            AlertAnswer(
+                code: .proxySilent, subject: proxy.name,
+                message: "the proxy \(proxy.name) has not asked any node for \(proxy.silentSeconds) s; if it still runs, its clients stay "
+                    + "at the primary of epoch \(proxy.epoch)",
+                hint: "Check that it runs, and that it reaches the nodes' admin ports. If its machine is gone, this ends after an hour.")
+        }
+    }
+}

@@ -1,0 +1,95 @@
+/// `GET /v1/routing`: where a proxy sends clients, as one node knows it.
+package struct RoutingAnswer: APIObject {
+    /// The longest time for which a node waits for news. The next request shows that the proxy lives, so this is short.
+    package static let maxWait: Duration = .seconds(2)
+
+    @Field("The primary, with its epoch and step.")
+    package var primary: PrimaryAnswer
+    @Field("The last entry that the node has applied. Within an epoch, the answer with the higher one is newer.")
+    package var index: UInt64
+    @Field("Whether a majority has confirmed, after the request came, that the node lacks nothing. It asks only if the proxy is ahead.")
+    package var confirmed: Bool = false
+    @Field("Whether the primary's last answer to the node shows that it accepts writes. Null if it does not answer the node.")
+    package var writable: Bool?
+    @Field("The age of that answer. Null if there is none.")
+    package var seenMilliseconds: UInt64?
+    @Field("The replicas that clients can read from, and whose lag is known.")
+    package var replicas: [ReadableReplica] = []
+    @Field("It changes with the primary, with writable and with the replicas. It is valid only at this node.")
+    package var tag: String = ""
+
+    package init() {}
+
+    package init(primary: PrimaryAnswer, index: UInt64) { (self.primary, self.index) = (primary, index) }
+}
+
+/// A registered server to which a proxy may send readers.
+package struct ReadableReplica: APIObject {
+    @Field("The server's name.")
+    package var name: String
+    @Field("Its address, as host:port.")
+    package var address: String
+    @Field("Where it runs. Null if that is not known.")
+    package var zone: String?
+    @Field("The age of the oldest transaction that it lacks.")
+    package var lagSeconds: UInt64
+
+    package init() {}
+
+    package init(name: String, address: String, zone: String?, lagSeconds: UInt64) {
+        (self.name, self.address, self.zone, self.lagSeconds) = (name, address, zone, lagSeconds)
+    }
+}
+
+/// The query of `GET /v1/routing`. It is not a body, because a proxy has only the read token.
+package struct RoutingQuery: Hashable, Sendable {
+    /// What a proxy reports about itself.
+    package struct Sender: Codable, Hashable, Sendable {
+        /// The longest ``name``.
+        package static let maxNameBytes: Int = 128
+
+        /// Its machine and its port for writers, as in `app1:6446`, in visible ASCII characters.
+        package var name: String
+        /// A random number of its process.
+        package var run: UInt32
+        /// Increases with each request of the process, to whichever node.
+        package var sequence: UInt64
+        /// Whether this is its last request.
+        package var isStopping: Bool
+
+        package init(name: String, run: UInt32, sequence: UInt64, isStopping: Bool = false) {
+            (self.name, self.run, self.sequence, self.isStopping) = (name, run, sequence, isStopping)
+        }
+    }
+
+    /// The tag of this node's last answer; nil for an answer at once.
+    package var after: String?
+    /// The highest epoch that the client knows; 0 for none.
+    package var epoch: UInt64
+    /// The entry of the log at which the client has learned of its primary; 0 for none.
+    package var index: UInt64
+    /// Nil if the client is not to be listed.
+    package var sender: Sender?
+
+    package init(after: String? = nil, epoch: UInt64 = 0, index: UInt64 = 0, sender: Sender? = nil) {
+        (self.after, self.epoch, self.index, self.sender) = (after, epoch, index, sender)
+    }
+}
+
+/// A `kingbus-ctl proxy` that follows the cluster.
+package struct ProxyStatus: APIObject {
+    @Field("Its machine, and its port for writers.")
+    package var name: String
+    @Field("The epoch of the primary that it knows.")
+    package var epoch: UInt64
+    @Field("The time since it last asked a node.")
+    package var silentSeconds: UInt64
+    @Field("False if it has not asked for so long that it may miss a change of the primary.")
+    package var following: Bool
+
+    package init() {}
+
+    package init(name: String, epoch: UInt64, silentSeconds: UInt64, following: Bool) {
+        (self.name, self.epoch, self.silentSeconds, self.following) = (name, epoch, silentSeconds, following)
+    }
+}

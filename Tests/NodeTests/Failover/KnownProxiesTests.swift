@@ -1,0 +1,57 @@
+import ClusterAPI
+import NIOCore
+import Testing
+
+@testable import NodeStatus
+
+@Suite struct KnownProxiesTests {
+    private let start = NIODeadline.uptimeNanoseconds(0) + .hours(2)
+
+    private func sender(_ sequence: UInt64, run: UInt32 = 1, name: String = "app1:6446", stops: Bool = false) -> RoutingQuery.Sender {
+        RoutingQuery.Sender(name: name, run: run, sequence: sequence, isStopping: stops)
+    }
+
+    @Test func `a proxy that goes silent is an alert, until it is back or forgotten`() {
+        let (node, late) = (KnownProxies(), start + KnownProxies.maxSilence)
+        node.note(sender(1), epoch: 4, at: start)
+        #expect(node.statuses(at: start + .seconds(2)) == [ProxyStatus(name: "app1:6446", epoch: 4, silentSeconds: 2, following: true)])
+        #expect(node.alerts(at: start + .seconds(2)).isEmpty && node.statuses(at: start + KnownProxies.maxAge).isEmpty)
+        #expect(node.alerts(at: late).map { "\($0.code) \($0.subject ?? "")" } == ["proxy_silent app1:6446"])
+        node.note(sender(1, run: 2), epoch: 5, at: late)
+        #expect(node.alerts(at: late).isEmpty && node.statuses(at: late).map(\.epoch) == [5])
+    }
+
+    @Test func `a farewell to one node reaches the others, and a delayed report does not undo it`() {
+        let (reached, other) = (KnownProxies(), KnownProxies())
+        other.note(sender(1), epoch: 4, at: start)
+        let delayed = other.sightings(at: start)
+        reached.note(sender(2, stops: true), epoch: 4, at: start + .seconds(1))
+        reached.take(delayed, at: start + .seconds(9))
+        other.take(reached.sightings(at: start + .seconds(9)), at: start + .seconds(9))
+        #expect(reached.statuses(at: start + .minutes(1)).isEmpty && other.statuses(at: start + .minutes(1)).isEmpty)
+    }
+
+    @Test func `a node that has restarted learns of a silent proxy from a report`() {
+        let (old, new, late) = (KnownProxies(), KnownProxies(), start + .minutes(1))
+        old.note(sender(1), epoch: 4, at: start)
+        new.take(old.sightings(at: late), at: late)
+        #expect(new.statuses(at: late) == [ProxyStatus(name: "app1:6446", epoch: 4, silentSeconds: 60, following: false)])
+    }
+
+    @Test func `proxies that have stopped make room first`() {
+        let node = KnownProxies()
+        node.note(sender(1), epoch: 4, at: start)
+        for number in 0..<300 { node.note(sender(1, name: "pod\(number):6446", stops: true), epoch: 4, at: start + .seconds(1)) }
+        #expect(node.sightings(at: start).count == KnownProxies.maxCount && node.statuses(at: start).map(\.name) == ["app1:6446"])
+    }
+
+    @Test func `a change wakes a waiting request, also if it comes just before the wait`() async {
+        let signal = ChangeSignal()
+        async let waiting: Void = signal.wait(after: 0, atMost: .seconds(3600))
+        await signal.wait(after: 0, atMost: .milliseconds(20))
+        signal.announce()
+        await waiting
+        await signal.wait(after: 0, atMost: .seconds(3600))
+        #expect(signal.count == 1)
+    }
+}
