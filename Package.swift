@@ -223,6 +223,9 @@ let package = Package(
         module(
             "Undo", in: "Sources/Jobs",
             ["Archive", "BinlogInput", "BinlogReader", "Common", "Job", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Terminal"]),
+        // kingbus-ctl proxy: follows the nodes, and forwards the application's connections.
+        module(
+            "Proxy", in: "Sources/Jobs", ["ClusterAPI", "Common", "MySQLWire", "Networking", "Terminal", nioCore, nioPosix, unixSignals]),
 
         // MARK: - Programs
 
@@ -240,7 +243,8 @@ let package = Package(
             "kingbus-ctl",
             [
                 "Archive", "BinlogInput", "BinlogReader", "ClusterAPI", "ClusterSetup", "Common", "DataRecovery", "Job", "LogFormat",
-                "LogStore", "MySQLClient", "MySQLWire", "NodeBase", "ObjectStore", "Terminal", "ToolArguments", argumentParser, nioCore,
+                "LogStore", "MySQLClient", "MySQLWire", "NodeBase", "ObjectStore", "Proxy", "Terminal", "ToolArguments", argumentParser,
+                nioCore,
             ]),
         // Prints, searches and verifies binlogs.
         program(
@@ -305,6 +309,8 @@ let package = Package(
                 "Archive", "BinlogInput", "ClusterAPI", "ClusterSetup", "Common", "DataRecovery", "Job", "LogFormat", "MySQLClient",
                 "MySQLWire", "NodeBase", "ObjectStore", "Terminal", "TestSupport", "ToolArguments", "kingbus-ctl", argumentParser, nioHTTP1,
             ]),
+        // The proxy's decisions, and its connections with scripted servers.
+        tests("ProxyTests", ["ClusterAPI", "Common", "MySQLWire", "Proxy", "TestSupport", nioCore, nioPosix]),
         // binlog-inspect, with small files.
         tests(
             "InspectTests",
@@ -334,7 +340,7 @@ let package = Package(
                 "Archive", "BinlogInput", "CZlib", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeFailover",
                 "ObjectStore", "TestSupport", logging, yams,
             ],
-            exclude: ["Clients/Python", "Inspection/SQL"]),
+            exclude: ["Clients/Python", "Inspection/SQL", "Proxy/Pools"]),
     ],
     swiftLanguageModes: [.v6]
 )

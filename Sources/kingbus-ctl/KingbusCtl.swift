@@ -26,8 +26,7 @@ struct KingbusCtl: AsyncParsableCommand {
         version: kingbusVersion,
         subcommands: [
             InitCommand.self, ApplyCommand.self, StatusCommand.self, FailoverCommand.self, BypassCommand.self, ServersCommand.self,
-            RestoreCommand.self,
-            LeaveCommand.self,
+            ProxyCommand.self, RestoreCommand.self, LeaveCommand.self,
         ],
         groupedSubcommands: [
             CommandGroup(

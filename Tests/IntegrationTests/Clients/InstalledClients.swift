@@ -21,6 +21,15 @@ enum InstalledClients {
         return (try? await Command.run(python, ["-c", "import \(modules)"]))?.status == .code(0) ? python : nil
     }
 
+    /// The program and the arguments that run a Java source file with HikariCP; nil if that or Java's compiler is missing.
+    static func java(running file: String) async throws -> (String, [String])? {
+        let jars = "\(try await prepared.value)/jars"
+        guard FileManager.default.fileExists(atPath: jars), FileManager.default.isExecutableFile(atPath: "/usr/bin/javac") else {
+            return nil
+        }
+        return ("/usr/bin/java", ["-cp", "\(jars)/*", file])
+    }
+
     /// - Returns: all of them, with an `AbsentClient` for each that could not be fetched.
     static func all(of site: Site) async throws -> [any MatrixClient] {
         let space = site.network.outside.space

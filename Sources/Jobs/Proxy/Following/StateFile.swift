@@ -1,0 +1,32 @@
+import ClusterAPI
+import Common
+import Terminal
+
+/// The file in which a proxy keeps its primary, so that it can start while no node answers.
+struct StateFile: Sendable {
+    private struct Content: Codable {
+        var nodes: [String]
+        var primary: KnownPrimary
+    }
+
+    let path: String
+    /// The admin addresses of the nodes.
+    let endpoints: [String]
+
+    /// - Returns: nil if there is no file, or if it is about other nodes.
+    /// - Throws: ``ToolError`` if it cannot be read.
+    func read() throws(ToolError) -> KnownPrimary? {
+        guard let text = try TextFile.read(path) else { return nil }
+        guard let content = try? JSON.decode(Content.self, from: Array(text.utf8)) else {
+            throw ToolError(.damaged, file: path, "it is not the state of a proxy")
+        }
+        return Set(content.nodes).isDisjoint(with: endpoints) ? nil : content.primary
+    }
+
+    /// Replaces the file as a whole, and blocks until the disk has it.
+    func write(_ primary: KnownPrimary) throws(ToolError) {
+        if let slash = path.lastIndex(of: "/"), slash > path.startIndex { try TextFile.makeFolder(String(path[..<slash]), mode: 0o700) }
+        let bytes = try JSON.encode(Content(nodes: endpoints, primary: primary))
+        try TextFile.write(String(decoding: bytes, as: UTF8.self) + "\n", to: path, mode: 0o600)
+    }
+}

@@ -1,0 +1,210 @@
+import Common
+import Glibc
+import MySQLWire
+import NIOCore
+import NIOPosix
+import Networking
+
+/// One client's way to a server.
+///
+///     waiting ──▶ connecting ──▶ forwarding
+///        ▲────────────┘
+///
+/// In MySQL's protocol the server speaks first. Until it has, the client has seen nothing, so the connection can still go to another server.
+final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the variables.
+    private enum State {
+        /// For a primary, or for the next attempt.
+        case waiting
+        /// It lasts until the server's first bytes.
+        case connecting(Destination)
+        case forwarding(Destination)
+        case ended
+    }
+
+    /// Longer than the second after which the kernel repeats a lost SYN.
+    private static let connectTimeout = TimeAmount.seconds(2)
+    private static let retryInterval = TimeAmount.milliseconds(100)
+    /// After one side has closed, the other one has this long to read the rest and to close, too.
+    private static let halfClosedTimeout = TimeAmount.seconds(30)
+    /// The kernel asks a silent peer after this many seconds, and again at this interval. It gives up after ``keepaliveProbes`` times.
+    static let keepaliveSeconds: Int = 10
+    static let keepaliveProbes: Int = 3
+
+    private let kind: ClientKind
+    private let loop: any EventLoop
+    private let switchboard: Switchboard
+    private let deadline: NIODeadline
+    private var state = State.waiting
+    private var client: ConnectionEnd?
+    private var server: ConnectionEnd?
+    private var timer: Scheduled<Void>?
+    /// Increases when a server is given up, so that the result of a late attempt is recognised.
+    private var attempt = 0
+    /// The version of the directions by which the server was chosen. Earlier ones may still be on their way here.
+    private var version: UInt64 = 0
+    private var isAtPrimary = false
+    /// The addresses of the replicas that have failed for this client. It never returns to one, so that it gets to the primary in the end.
+    private var failed: Set<String> = []
+
+    private init(_ kind: ClientKind, on loop: any EventLoop, _ switchboard: Switchboard, wait: TimeAmount) {
+        (self.kind, self.loop, self.switchboard, deadline) = (kind, loop, switchboard, .now() + wait)
+    }
+
+    /// Serves a client that was just accepted. Call this on the channel's loop.
+    ///
+    /// - Parameter wait: how long the client may wait for a server.
+    static func serve(_ channel: any Channel, as kind: ClientKind, _ switchboard: Switchboard, wait: TimeAmount) throws {
+        let connection = ForwardedConnection(kind, on: channel.eventLoop, switchboard, wait: wait)
+        try channel.pipeline.syncOperations.addHandler(ConnectionEnd(report: connection.take(fromClient:_:)))
+    }
+
+    /// Any thread may call this.
+    func directionsChanged(to directions: Directions, version: UInt64) {
+        loop.execute { [self] in
+            guard version > self.version else { return }
+            switch state {
+            case .waiting: chooseServer()
+            case .connecting(let destination) where !directions.allows(kind, at: destination):
+                leaveServer(hasFailed: false)
+                chooseServer()
+            // A closed primary may be silent, and its clients would wait for it forever.
+            case .forwarding(let destination) where isAtPrimary && !directions.isPrimary(destination): end()
+            case .connecting(let destination), .forwarding(let destination): isAtPrimary = directions.isPrimary(destination)
+            case .ended: break
+            }
+        }
+    }
+
+    // MARK: - The way to a server
+
+    private func chooseServer() {
+        guard case .waiting = state else { return }
+        timer.take()?.cancel()
+        // MySQL blocks a host after too many connections that end before the login.
+        guard isClientConnected else { return end() }
+        let choice: Directions.Choice
+        (choice, isAtPrimary, version) = switchboard.choose(for: kind, avoiding: failed)
+        switch choice {
+        case .connect(let destination): connect(to: destination)
+        case .wait(let reason): timer = loop.scheduleTask(deadline: deadline) { [self] in refuse(.serverShutdown, reason) }
+        }
+    }
+
+    /// Asks the kernel, because the end of a connection that has waited in the port's queue is not read yet.
+    private var isClientConnected: Bool {
+        guard let socket = client?.channel as? any SocketOptionProvider else { return false }
+        var isConnected = false
+        // On the channel's loop, the answer is there at once.
+        socket.getTCPInfo().assumeIsolated().whenSuccess { isConnected = Int($0.tcpi_state) == Int(TCP_ESTABLISHED) }
+        return isConnected
+    }
+
+    private func connect(to destination: Destination) {
+        state = .connecting(destination)
+        guard let host = HostPort(parsing: destination.address) else { return retry(after: "that is not an address") }
+        // The kernel does not ask a peer that owes an acknowledgement, and no step in the log cuts the connections of a silent replica. Writers
+        // have no such limit, because it would also end a large statement that the primary does not read while it waits for a lock.
+        let sendTimeout = kind == .reader ? Self.keepaliveSeconds * (Self.keepaliveProbes + 1) * 1000 : 0
+        let connector = Connector(timeout: Self.connectTimeout, lookupTimeout: Self.connectTimeout) {
+            $0.channelOption(.tcpOption(.tcp_nodelay), value: 1)
+                .channelOption(.socketOption(.so_keepalive), value: 1)
+                .channelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: Self.keepaliveSeconds)
+                .channelOption(.tcpOption(.init(rawValue: TCP_KEEPINTVL)), value: Self.keepaliveSeconds)
+                .channelOption(.tcpOption(.init(rawValue: TCP_KEEPCNT)), value: Self.keepaliveProbes)
+                .channelOption(.tcpOption(.init(rawValue: TCP_USER_TIMEOUT)), value: sendTimeout)
+                .channelOption(.allowRemoteHalfClosure, value: true)
+                .channelOption(.maxMessagesPerRead, value: 1)
+                .channelOption(.recvAllocator, value: ConnectionEnd.allocator)
+        }
+        let attempt = attempt
+        connector.connect(to: host, on: loop) { [self] channel in
+            guard attempt == self.attempt else { return channel.close(promise: nil) }
+            let end = ConnectionEnd(report: take(fromServer:_:))
+            try channel.pipeline.syncOperations.addHandler(end)
+            server = end
+        }.whenFailure { [self] error in
+            if attempt == self.attempt { retry(after: ConnectionReason.describe(error)) }
+        }
+    }
+
+    private func retry(after failure: String) {
+        guard case .connecting(let destination) = state else { return }
+        leaveServer(hasFailed: true)
+        guard isAtPrimary else {
+            failed.insert(destination.address)
+            return chooseServer()
+        }
+        guard .now() < deadline else {
+            return refuse(.serverShutdown, "the primary \(destination.name) at \(destination.address) cannot be reached: \(failure)")
+        }
+        timer = loop.scheduleTask(in: Self.retryInterval) { [self] in chooseServer() }
+    }
+
+    private func leaveServer(hasFailed: Bool) {
+        switch state {
+        case .connecting(let destination), .forwarding(let destination): switchboard.release(kind, at: destination, hasFailed: hasFailed)
+        case .waiting, .ended: break
+        }
+        (state, attempt) = (.waiting, attempt + 1)
+        server.take()?.close()
+    }
+
+    // MARK: - Events of the sockets
+
+    private func take(fromClient end: ConnectionEnd, _ event: ConnectionEnd.Event) {
+        switch (state, event) {
+        case (.ended, _): break
+        case (_, .opened):
+            client = end
+            guard switchboard.add(self) else {
+                return refuse(.tooManyConnections, "too many connections: its limit of open files allows \(switchboard.limit)")
+            }
+            chooseServer()
+        case (.forwarding, .inputEnded), (.forwarding, .closed): pass(event, to: server)
+        // The client has left. Or it speaks before the server, and so is not a client of MySQL.
+        default: self.end()
+        }
+    }
+
+    private func take(fromServer end: ConnectionEnd, _ event: ConnectionEnd.Event) {
+        guard end === server else { return }
+        switch (state, event) {
+        case (.connecting(let destination), .firstBytes):
+            state = .forwarding(destination)
+            end.other = client
+            client?.other = end
+        case (.connecting, .inputEnded), (.connecting, .closed): retry(after: "it has closed the connection without a greeting")
+        case (.forwarding, .inputEnded), (.forwarding, .closed): pass(event, to: client)
+        default: break
+        }
+    }
+
+    /// Passes the end of one side on to the other one, after the bytes that came before it.
+    private func pass(_ event: ConnectionEnd.Event, to other: ConnectionEnd?) {
+        guard other?.channel?.isActive == true else { return event == .closed ? end() : () }
+        if timer == nil { timer = loop.scheduleTask(in: Self.halfClosedTimeout) { [self] in end() } }
+        other?.finish(event == .closed ? .all : .output)
+    }
+
+    // MARK: - The end
+
+    /// Sends an error in the place of the server's greeting. Pools take both codes for a failure to connect, and try again later.
+    private func refuse(_ code: ErrorCode, _ reason: String) {
+        let payload = ErrorPacket(code, "kingbus-ctl proxy: \(reason)").encoded(for: [])
+        var packet = ByteBuffer()
+        // Three bytes of length, and the sequence number 0.
+        packet.writeInteger(UInt32(payload.count), endianness: .little)
+        packet.writeBytes(payload)
+        let client = client.take()
+        end()
+        client?.finish(.all, with: packet)
+    }
+
+    private func end() {
+        leaveServer(hasFailed: false)
+        state = .ended
+        timer.take()?.cancel()
+        client.take()?.close()
+        switchboard.remove(self)
+    }
+}

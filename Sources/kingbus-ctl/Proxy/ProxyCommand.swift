@@ -1,0 +1,106 @@
+import ArgumentParser
+import ClusterAPI
+import ClusterSetup
+import Common
+import Job
+import LogFormat
+import Proxy
+
+struct ProxyCommand: CtlCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "proxy",
+        abstract: "Leads the application's connections to the primary and the replicas, also after a failover.",
+        discussion: """
+            Run it on each machine of the application. It forwards bytes, so TLS and logins stay between the client and MySQL. When a primary \
+            is closed, its connections are cut, and new ones wait for the next primary. If no node answers, it keeps the last primary. The \
+            read token is enough.
+
+            EXAMPLES
+              sudo kingbus-node install client.bundle
+              sudo systemctl enable --now kingbus-proxy@shop
+              kingbus-ctl -c blog proxy --writers 127.0.0.1:6456 --readers 127.0.0.1:6457
+            """
+    )
+
+    @OptionGroup var connection: ConnectionOptions
+
+    @Option(help: ArgumentHelp("The address that leads to the primary.", valueName: "host:port"))
+    var writers = "127.0.0.1:6446"
+
+    @Option(
+        help: ArgumentHelp(
+            "The address that leads to the replica with the fewest connections, or to the primary if none fits.", valueName: "host:port"))
+    var readers = "127.0.0.1:6447"
+
+    @Option(
+        help: ArgumentHelp("A replica that is further behind gets no new connections. (default: 5s)", valueName: "time"),
+        transform: WaitTime.init(typed:))
+    var maxLag: WaitTime?
+
+    @Option(
+        help: ArgumentHelp(
+            "How long a new connection waits while there is no primary. It then gets a MySQL error. (default: 10s)", valueName: "time"),
+        transform: WaitTime.init(typed:))
+    var wait: WaitTime?
+
+    @Option(help: ArgumentHelp("Prefer the replicas of this zone.", valueName: "name"))
+    var zone: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "The file that keeps the last primary through a restart. (default: one for each cluster in ~/.local/state/kingbus)",
+            valueName: "file"))
+    var stateFile: String?
+
+    func validate() throws {
+        do throws(ToolError) { _ = (try Self.address(writers, of: "--writers"), try Self.address(readers, of: "--readers")) } catch {
+            throw ValidationError(error.description)
+        }
+        guard zone.map({ !$0.isEmpty && RegisteredServer.isName($0) }) != false else {
+            throw ValidationError("a zone has \(RegisteredServer.nameRule)")
+        }
+    }
+
+    func run() async throws {
+        try await exitAfter { () async throws(ToolError) in
+            let access = try ClusterAccess(connection)
+            return try await AdminClient.with(
+                access.endpoints, token: try access.tokenFile.map(SecretFile.read), authority: access.authority, tool: "kingbus-ctl",
+                logLevel: connection.logLevel
+            ) { client async throws(ToolError) in
+                // With a name, no silent node delays the opening of the ports.
+                if let name = access.name { client.require(cluster: name) } else { try await client.identify(named: nil) }
+                do throws(ToolError) { return try await run(client) } catch { throw access.explained(error) }
+            }
+        }
+    }
+
+    func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
+        let service = ProxyService(
+            writers: try Self.address(writers, of: "--writers"), readers: try Self.address(readers, of: "--readers"),
+            maxLag: maxLag?.duration ?? .seconds(5), zone: zone, wait: wait?.duration ?? .seconds(10),
+            statePath: try stateFile ?? Self.defaultStateFile(for: ClusterAccess(connection)), logLevel: connection.logLevel)
+        try await service.run(client)
+        return .success
+    }
+
+    private static func address(_ text: String, of option: String) throws(ToolError) -> HostPort {
+        guard !text.contains("/") else {
+            throw ToolError(
+                .usage, "\(option) cannot be a Unix socket: clients take that for secure, and would send passwords through it in clear")
+        }
+        guard let address = HostPort(parsing: text) else { throw ToolError(.usage, "\(option) is not an address like 127.0.0.1:6446") }
+        return address
+    }
+
+    /// The name does not depend on an answer, because the file is needed if no node answers.
+    static func defaultStateFile(for access: ClusterAccess, environment: Environment = Environment()) throws(ToolError) -> String {
+        // The XDG specification ignores relative paths.
+        let folders = [environment["XDG_STATE_HOME"], environment["HOME"].flatMap { $0.isEmpty ? nil : $0 + "/.local/state" }]
+        guard let folder = folders.compactMap(\.self).first(where: { $0.hasPrefix("/") }) else {
+            throw ToolError(.usage, "there is no home directory in which to keep the last primary", hint: "name a file with --state-file")
+        }
+        let name = access.name ?? access.endpoints.min()?.split(separator: "/").last.map(String.init) ?? ""
+        return "\(folder)/kingbus/proxy-\(name).json"
+    }
+}

@@ -1,0 +1,58 @@
+import Foundation
+import Synchronization
+import TestSupport
+
+/// `kingbus-ctl proxy` on the machine of the clients. It keeps its ports and its state file when it is started again, and is killed when the last
+/// reference is released.
+final class ProxyProcess: Sendable {
+    /// A value of `--wait` with which a busy machine causes no error.
+    static let longWait = "10m"
+
+    let writers = FreePort.next()
+    let readers = FreePort.next()
+    private let site: Site
+    private let folder: TemporaryFolder
+    private let process = Mutex<ChildProcess?>(nil)
+
+    /// Starts it.
+    init(for site: Site, wait: String = longWait) async throws {
+        self.site = site
+        folder = try TemporaryFolder("proxy")
+        try await start(wait: wait)
+    }
+
+    var log: String { folder.text("log") }
+    /// The content of its state file.
+    var saved: String { folder.text("state.json") }
+
+    /// Returns when it listens.
+    func start(wait: String = longWait) async throws {
+        let arguments = [
+            "proxy", "--admin", site.cluster.nodes.map(\.adminURL).joined(separator: ","), "--writers", "127.0.0.1:\(writers)",
+            "--readers", "127.0.0.1:\(readers)", "--state-file", folder.path("state.json"), "--wait", wait,
+            // On a busy machine, a replica may stay far behind.
+            "--max-lag", "1h",
+        ]
+        let space = site.layout == .hosts ? site.network.outside.space : nil
+        let (executable, words) = NetworkNamespace.command(try Repository.program("kingbus-ctl"), arguments, in: space)
+        let child = try ChildProcess(executable, words, standardError: try folder.write("", to: "log"))
+        process.withLock { $0 = child }
+        try await eventually("the proxy to listen, or to end") { log.contains("writers connect to") || !child.isRunning }
+        guard child.isRunning else { throw CommandFailed(description: "the proxy does not start: \(log)") }
+    }
+
+    /// Sends SIGTERM, and waits for its end.
+    @discardableResult
+    func stop() async throws -> ExitStatus? { try await process.withLock { $0 }?.terminate() }
+
+    func kill() async { await process.withLock { $0 }?.kill() }
+
+    /// Waits until a new connection at one of its ports leads to this server.
+    func waitToLead(_ port: Int, to name: String) async throws {
+        do {
+            try await eventually("port \(port) to lead to \(name)") {
+                try await site.query("DO 1", through: port, as: "app", within: .seconds(30)).server == name
+            }
+        } catch { throw CommandFailed(description: "\(error); the proxy's log: \(log)") }
+    }
+}

@@ -1,0 +1,168 @@
+import ClusterAPI
+import NIOCore
+import TestSupport
+import Testing
+
+@testable import Proxy
+
+/// A proxy of the nodes n1, n2 and n3, with a clock that the test moves.
+private struct Listener {
+    var knowledge: ClusterKnowledge
+    var now = NIODeadline.uptimeNanoseconds(0) + .hours(1)
+
+    init(zone: String? = nil, saved: KnownPrimary? = nil) {
+        knowledge = ClusterKnowledge(endpoints: ["n1", "n2", "n3"], rules: .init(maxLagSeconds: 5, zone: zone), saved: saved)
+    }
+
+    var query: RoutingQuery { RoutingQuery(epoch: knowledge.primary?.epoch ?? 0, index: knowledge.primary?.index ?? 0) }
+
+    mutating func hear(_ answer: RoutingAnswer, from node: String = "n1", to query: RoutingQuery? = nil, hasLeader: Bool = true) {
+        now = now + .milliseconds(10)
+        knowledge.take(answer, to: query ?? self.query, from: node, hasLeader: hasLeader, at: now)
+    }
+
+    mutating func lose(_ nodes: String...) { for node in nodes { _ = knowledge.noteFailure(of: node, reason: "refused") } }
+
+    /// The server's name, or why the client waits.
+    func way(_ kind: ClientKind = .writer, readers: [String: Int] = [:], avoided: Set<String> = []) -> String {
+        switch knowledge.directions(at: now).choice(for: kind, readers: readers, avoided: avoided) {
+        case .connect(let server): server.name
+        case .wait(let reason): reason
+        }
+    }
+}
+
+extension RoutingAnswer {
+    fileprivate init(
+        _ step: PrimaryAnswer.Step, _ server: String? = nil, epoch: UInt64, index: UInt64? = nil, writable: Bool? = true, age: UInt64 = 0,
+        confirmed: Bool = false, replicas: [(name: String, zone: String?, lag: UInt64)] = []
+    ) {
+        let primary = PrimaryAnswer(server: server, address: server.map { "\($0):3306" }, epoch: epoch, step: step)
+        self.init(primary: primary, index: index ?? 10 * epoch + (server == nil ? 0 : 2))
+        if server != nil, let writable { (self.writable, seenMilliseconds) = (writable, age) }
+        self.confirmed = confirmed
+        self.replicas = replicas.map { ReadableReplica(name: $0.name, address: "\($0.name):3306", zone: $0.zone, lagSeconds: $0.lag) }
+    }
+}
+
+@Suite struct ClusterKnowledgeTests {
+    private let closed = "the primary is closed, and the next one is not open yet"
+    private let saved = KnownPrimary(RoutingAnswer(.open, "db1", epoch: 4), after: nil)
+
+    @Test func `writers wait from the closing of a primary until a node has seen the next one writable`() {
+        var proxy = Listener()
+        #expect(proxy.way() == "no node has answered yet")
+        proxy.hear(.init(.leaving, "db1", epoch: 1))
+        #expect(proxy.way() == "db1")
+        proxy.hear(.init(.leaving, "db1", epoch: 1, writable: false))
+        #expect(proxy.way() == "the primary db1 does not accept writes" && proxy.way(.reader) == "db1")
+        proxy.hear(.init(.closed, epoch: 2))
+        #expect(proxy.way() == closed && proxy.way(.reader) == closed)
+        proxy.hear(.init(.open, "db2", epoch: 2, writable: nil), from: "n3")
+        #expect(proxy.way() == "no node has seen the primary db2 accept writes yet")
+        proxy.hear(.init(.open, "db2", epoch: 2, writable: false))
+        #expect(proxy.way() == "the primary db2 does not accept writes")
+        proxy.hear(.init(.open, "db2", epoch: 2))
+        #expect(proxy.way() == "db2")
+    }
+
+    @Test func `a node that is behind changes nothing, whether by an epoch or by a step`() {
+        var proxy = Listener()
+        proxy.hear(.init(.open, "db2", epoch: 2))
+        proxy.hear(.init(.open, "db1", epoch: 1, index: 99, replicas: [("db2", nil, 0)]), from: "n2")
+        proxy.hear(.init(.chosen, epoch: 2), from: "n3")
+        #expect(proxy.way() == "db2" && proxy.knowledge.directions(at: proxy.now).replicas.isEmpty)
+    }
+
+    @Test func `the newest answer of the primary decides, also at a node that is some entries behind`() {
+        var proxy = Listener()
+        proxy.hear(.init(.open, "db1", epoch: 1, index: 50, writable: false))
+        proxy.hear(.init(.open, "db1", epoch: 1, index: 48), from: "n2")
+        proxy.hear(.init(.open, "db1", epoch: 1, index: 51, writable: false, age: 90), from: "n3")
+        #expect(proxy.way() == "db1")
+    }
+
+    @Test func `a primary that no node reaches gets writers after a moment`() {
+        var proxy = Listener()
+        proxy.hear(.init(.open, "db1", epoch: 1, writable: nil))
+        #expect(proxy.way() != "db1")
+        proxy.now = proxy.now + ClusterKnowledge.openingTime
+        #expect(proxy.way() == "db1")
+    }
+
+    @Test func `without nodes, all clients go to the last primary, even if that was read-only`() {
+        var proxy = Listener()
+        proxy.hear(.init(.open, "db1", epoch: 1, writable: false, replicas: [("db2", nil, 0)]))
+        #expect(proxy.way() != "db1" && proxy.way(.reader) == "db2")
+        proxy.lose("n1", "n2", "n3")
+        #expect(proxy.way() == "db1" && proxy.way(.reader) == "db1")
+    }
+
+    @Test func `without nodes, a closed primary stays closed, and the reason names both`() {
+        var proxy = Listener(saved: saved)
+        proxy.hear(.init(.closed, epoch: 5))
+        proxy.lose("n1", "n2", "n3")
+        #expect(proxy.way() == closed + ", and no node answers: refused")
+    }
+
+    @Test func `the saved primary is used only after the nodes had their chance`() {
+        var proxy = Listener(saved: saved)
+        proxy.lose("n1")
+        proxy.hear(.init(.open, "db1", epoch: 4), from: "n2", hasLeader: false)
+        #expect(proxy.way() == "no node has answered yet")
+        var (silent, failed, informed) = (proxy, proxy, proxy)
+        silent.knowledge.endStart()
+        failed.lose("n3")
+        informed.hear(.init(.open, "db2", epoch: 5), from: "n3")
+        #expect([silent.way(), failed.way(), informed.way()] == ["db1", "db1", "db2"])
+    }
+
+    @Test func `a majority overrules a higher epoch, and a node from before the restore does not bring it back`() {
+        var proxy = Listener(saved: saved)
+        proxy.hear(.init(.open, "db2", epoch: 2))
+        #expect(proxy.knowledge.primary == saved)
+        proxy.hear(.init(.open, "db2", epoch: 2, confirmed: true))
+        #expect(proxy.way() == "db2")
+        proxy.hear(.init(.open, "db1", epoch: 4), from: "n3", hasLeader: false)
+        #expect(proxy.way() == "db2")
+    }
+
+    @Test func `a confirmation from before the last change overrules nothing`() {
+        var proxy = Listener(saved: saved)
+        let query = proxy.query
+        proxy.hear(.init(.open, "db2", epoch: 5))
+        proxy.hear(.init(.open, "db3", epoch: 3, confirmed: true), from: "n2", to: query)
+        #expect(proxy.way() == "db2")
+    }
+
+    @Test func `after leave, clients stay at the last primary until a server is registered again`() {
+        var (proxy, new) = (Listener(), Listener())
+        proxy.hear(.init(.open, "db2", epoch: 2))
+        proxy.hear(.init(.none, epoch: 2, index: 25))
+        new.hear(.init(.none, epoch: 2, index: 25))
+        #expect(proxy.way() == "db2" && proxy.way(.reader) == "db2" && new.way() == "no MySQL server is registered")
+        proxy.hear(.init(.open, "db1", epoch: 3))
+        #expect(proxy.way() == "db1")
+    }
+
+    @Test func `a reader goes to its zone, then to the fewest connections, and last to the primary`() {
+        let answer = RoutingAnswer(.open, "db1", epoch: 1, replicas: [("db2", nil, 0), ("db3", "west", 5), ("db4", "west", 6)])
+        var (any, west) = (Listener(), Listener(zone: "west"))
+        any.hear(answer)
+        west.hear(answer)
+        #expect(any.way(.reader, readers: ["db2:3306": 2, "db3:3306": 1]) == "db3" && any.way(.reader, readers: ["db3:3306": 1]) == "db2")
+        #expect(west.way(.reader, readers: ["db3:3306": 9]) == "db3" && west.way(.reader, avoided: ["db3:3306"]) == "db2")
+        #expect(west.way(.reader, avoided: ["db2:3306", "db3:3306", "db1:3306"]) == "db1" && west.way() == "db1")
+    }
+
+    @Test func `the state file is used only for the same nodes, and a damaged one is an error`() throws {
+        let folder = try TemporaryFolder()
+        let path = folder.path("new/state.json")
+        #expect(try StateFile(path: path, endpoints: ["n1"]).read() == nil)
+        try StateFile(path: path, endpoints: ["n1", "n2"]).write(saved)
+        #expect(try StateFile(path: path, endpoints: ["n2", "n4"]).read() == saved)
+        #expect(try StateFile(path: path, endpoints: ["n4"]).read() == nil)
+        let damaged = StateFile(path: try folder.write("{", to: "damaged"), endpoints: ["n1"])
+        #expect(throws: (any Error).self) { try damaged.read() }
+    }
+}
