@@ -108,6 +108,21 @@ import Testing
         #expect(throws: ToolError.self) { try folder.write(renews: true) }
     }
 
+    @Test func `the bundle for clients has only the read token, and an older folder gets both with --renew`() throws {
+        let parent = try TemporaryFolder()
+        var folder = try ClusterFolder(name: "shop", nodes: ["kb1"], port: 8707)
+        folder.path = parent.path("shop")
+        func bundle(_ name: String) throws -> NodeBundle { try JSON.decode(NodeBundle.self, from: parent.bytes("shop/\(name).bundle")) }
+        try folder.write(renews: false)
+        #expect(try bundle("client").files.keys.sorted() == ["ca.pem", "read-token"] && bundle("client").admin == ["https://kb1:8707"])
+        for name in ["read-token", "client.bundle"] { try FileManager.default.removeItem(atPath: parent.path("shop/\(name)")) }
+        try folder.write(renews: false)
+        #expect(parent.text("shop/client.bundle").isEmpty)
+        try folder.write(renews: true)
+        let token = try #require(try bundle("client").files["read-token"])
+        #expect(try bundle("kb1").files["read-token"] == token && bundle("kb1").files["token"] != token)
+    }
+
     @Test func `the primary is the only server that accepts writes and does not replicate`() throws {
         func server(_ name: String, writable: Bool, source: String? = nil, of uuid: Int = 1) -> (name: String, plan: HandoverAnswer) {
             var plan = HandoverAnswer()

@@ -27,6 +27,8 @@ struct ClusterFolder {
     var path: String
 
     var file: String { "\(path)/\(name).yaml" }
+    /// The name of the bundle for the application's machines.
+    var clientBundle: String { nodes.contains { $0.name == "client" } ? "client.proxy.bundle" : "client.bundle" }
 
     /// - Parameter nodes: each as `host` or `host:port`.
     init(name: String, nodes: [String], port: UInt16) throws(ToolError) {
@@ -86,10 +88,18 @@ struct ClusterFolder {
         }
         let authority = Certificate(pem: try secret("ca.pem") { "" }, key: try secret("ca.key") { "" })
         files[.authority] = authority.pem
-        for node in nodes where renews || access(file, F_OK) != 0 || access("\(path)/\(node.name).bundle", F_OK) != 0 {
-            let bytes = try JSON.encode(try bundle(for: node, files, authority))
-            try TextFile.write(String(decoding: bytes, as: UTF8.self) + "\n", to: "\(path)/\(node.name).bundle", mode: 0o600)
+        let replacesBundles = renews || access(file, F_OK) != 0
+        func write(_ name: String, _ make: () throws -> NodeBundle) throws {
+            guard replacesBundles || access("\(path)/\(name)", F_OK) != 0 else { return }
+            try TextFile.write(String(decoding: try JSON.encode(try make()), as: UTF8.self) + "\n", to: "\(path)/\(name)", mode: 0o600)
         }
+        // A folder of release 0.6.0 has no read token. It is of use only if the nodes get it, too.
+        if case let tokenFile = NodeBundle.File.readToken.rawValue, replacesBundles || access("\(path)/\(tokenFile)", F_OK) == 0 {
+            files[.readToken] = try keep(tokenFile) { try Sealer.randomText(bytes: 32) + "\n" }
+            let own = files.filter { [.authority, .readToken].contains($0.key) }
+            try write(clientBundle) { NodeBundle(cluster: name, options: [:], admin: nodes.map { "https://\($0.admin)" }, files: own) }
+        }
+        for node in nodes { try write("\(node.name).bundle") { try bundle(for: node, files, authority) } }
         try keep("user.sql") { Self.userScript(password: String(login.prefix { !$0.isNewline })) }
         try keep("\(name).yaml", mode: 0o644) { template }
     }
@@ -163,7 +173,7 @@ struct ClusterFolder {
             #  db2: mysql://kingbus@db2
             #  db3: {url: mysql://kingbus@db3, priority: 50, zone: west}
 
-            # auto or manual. Clients must find a new primary by themselves, for example through a load balancer that asks the nodes.
+            # auto or manual. Clients must find a new primary by themselves, for example through kingbus-ctl proxy.
             failover: auto
 
             # Other replicas and change-data tools log in at the nodes as these users.

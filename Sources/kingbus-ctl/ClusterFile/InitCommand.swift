@@ -35,7 +35,7 @@ struct InitCommand: AsyncParsableCommand {
             valueName: "port"))
     var port: UInt16 = ClusterFile.defaultAdminPort
 
-    @Flag(help: "Make new certificates and bundles for the nodes of the cluster's file.")
+    @Flag(help: "Make new certificates and bundles for the nodes of the cluster's file, and a new client.bundle.")
     var renew = false
 
     func validate() throws {
@@ -63,15 +63,21 @@ struct InitCommand: AsyncParsableCommand {
 
     private func nextSteps(_ folder: ClusterFolder) -> String {
         let bundle = "\(folder.nodes[0].name).bundle"
-        guard !renew else { return "copy each new bundle in \(name)/ to its machine, and run there: sudo kingbus-node install \(bundle)\n" }
+        guard !renew else {
+            return "copy each new bundle in \(name)/ to its machine, and run there: sudo kingbus-node install \(bundle)\n"
+                + "\(folder.clientBundle) is for the machines of the application\n"
+        }
         return """
             \(name)/ has the files of the cluster \(name). Go on with these steps:
               1. Create Kingbus's user at the primary:  mysql -h PRIMARY -u ADMIN -p < \(name)/user.sql
-              2. Copy each bundle to its machine, and run there:
+              2. Copy each node's bundle to its machine, and run there:
                    sudo kingbus-node install \(bundle)
                    sudo systemctl enable --now kingbus@\(name)
               3. Write your servers into \(folder.file)
               4. kingbus-ctl apply \(folder.file)
+              5. Copy \(folder.clientBundle) to each machine of the application, which then connects to 127.0.0.1:6446:
+                   sudo kingbus-node install \(folder.clientBundle)
+                   sudo systemctl enable --now kingbus-proxy@\(name)
 
             """ + (folder.nodes.count < 3 ? "warning: with fewer than three nodes, all commits wait while one is down\n" : "")
     }

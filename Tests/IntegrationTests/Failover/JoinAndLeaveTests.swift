@@ -267,6 +267,21 @@ extension IntegrationTests {
             let check = try await Command.succeed(Repository.program("kingbus-node"), ["--config", options, "--check-config"])
             #expect(check.text == "the configuration can be used\n", "\(check.errors)")
 
+            // A node of release 0.6.0 gets the read token. A proxy needs no more than that, and takes nothing from a node on its machine.
+            let tokenLine = try #require(folder.text("machine/etc/kingbus/shop/kingbus.yaml").firstMatch(of: /admin-read-token-file: .*\n/))
+                .0
+            let older = folder.text("machine/etc/kingbus/shop/kingbus.yaml").replacing(tokenLine, with: "")
+            _ = try folder.write(older, to: "machine/etc/kingbus/shop/kingbus.yaml")
+            try await Command.succeed(Repository.program("kingbus-node"), install)
+            #expect(folder.text("machine/etc/kingbus/shop/kingbus.yaml") == older + tokenLine)
+            for (machine, token) in [("app", "read-token"), ("machine", "token")] {
+                let client = ["install", folder.path("shop/client.bundle"), "--prefix", folder.path(machine)]
+                try await Command.succeed(Repository.program("kingbus-node"), client)
+                #expect(folder.text("\(machine)/etc/kingbus/shop/ctl.yaml").contains("token-file: \(token)\n"))
+            }
+            let installed = try FileManager.default.contentsOfDirectory(atPath: folder.path("app/etc/kingbus/shop"))
+            #expect(installed.sorted() == ["ca.pem", "ctl.yaml", "read-token"])
+
             // A second run keeps what a person has changed.
             _ = try folder.write("another\n", to: "machine/etc/kingbus/shop/token")
             #expect(try await control("init", "shop", "--renew").status == .code(0))
