@@ -76,10 +76,11 @@ struct ProxyCommand: CtlCommand {
     }
 
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
+        let statePath = if let stateFile { stateFile } else { try Self.defaultStateFile(for: ClusterAccess(connection)) }
         let service = ProxyService(
             writers: try Self.address(writers, of: "--writers"), readers: try Self.address(readers, of: "--readers"),
             maxLag: maxLag?.duration ?? .seconds(5), zone: zone, wait: wait?.duration ?? .seconds(10),
-            statePath: try stateFile ?? Self.defaultStateFile(for: ClusterAccess(connection)), logLevel: connection.logLevel)
+            statePath: statePath, logLevel: connection.logLevel)
         try await service.run(client)
         return .success
     }

@@ -76,7 +76,8 @@ struct StatusText {
     /// All proxies, or the silent ones and those with the lowest epochs if there are many.
     private static func text(_ proxies: [ProxyStatus]) -> String {
         var table = Table(["PROXY", "EPOCH", "STATE"])
-        let ordered = proxies.sorted { ($0.following ? 1 : 0, $0.epoch, $0.name) < ($1.following ? 1 : 0, $1.epoch, $1.name) }
+        func rank(_ proxy: ProxyStatus) -> (Int, UInt64, String) { (proxy.following ? 1 : 0, proxy.epoch, proxy.name) }
+        let ordered = proxies.sorted { rank($0) < rank($1) }
         for proxy in ordered.prefix(maxProxies) {
             table.add([proxy.name, "\(proxy.epoch)", proxy.following ? "follows" : "silent for \(Wording.age(proxy.silentSeconds))"])
         }

@@ -85,6 +85,7 @@ private struct Pool {
             throw CommandFailed(description: "\(error): \(folder.text("errors").suffix(2000))")
         }
         let ids = Set(reported.map(String.init))
-        #expect(ids.subtracting(try await server.query("SELECT id FROM safe.t").map { $0[0] }) == [], "\(name) after \(fault)")
+        let stored = try await server.query("SELECT id FROM safe.t").map { $0[0] }
+        #expect(ids.subtracting(stored) == [], "\(name) after \(fault)")
     }
 }
