@@ -146,9 +146,8 @@ private final class TestedPort: Sendable {
         try await db3.accepted[0].expect("still there")
     }
 
-    @Test(arguments: [true, false]) func `a side that does not read holds up only its own connection, and loses nothing`(isClient: Bool)
-        async throws
-    {
+    @Test(.enabled(if: runsAllTests), arguments: [true, false])
+    func `a side that does not read holds up only its own connection, and loses nothing`(isClient: Bool) async throws {
         let db1 = try await ScriptedServer("db1")
         let port = try await TestedPort(to: db1)
         let client = try await port.connect(expecting: "db1")

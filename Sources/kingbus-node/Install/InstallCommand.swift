@@ -107,9 +107,7 @@ struct InstallCommand: ParsableCommand {
         if let own = text.split(whereSeparator: \.isNewline).first(where: { $0.hasPrefix("\(Self.readTokenOption):") }) {
             return own == line ? "" : "it keeps its own \(Self.readTokenOption), so proxies need that token\n"
         }
-        var status = stat()
-        let mode = stat(path, &status) == 0 ? status.st_mode & 0o777 : 0o644
-        try TextFile.write(text + (text.last?.isNewline == false ? "\n" : "") + line + "\n", to: path, mode: mode)
+        try TextFile.write(text + (text.last?.isNewline == false ? "\n" : "") + line + "\n", to: path, mode: 0o644)
         let reload = prefix == nil ? "sudo systemctl reload kingbus@\(cluster)" : "SIGHUP"
         return "it has also got the read token for proxies, and accepts it after: \(reload)\n"
     }
