@@ -172,6 +172,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             onChange()
             self?.wake()
         }
+        endMisplacedWriters(logger: logger)
         thread = WorkerThread { [self] in run() }
     }
 

@@ -25,16 +25,20 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
     private var taken: (id: UInt32, facts: ObservedServer)?
 
     /// Keeps a new login instead of the oldest one if commits at its server wait for ACKs, or will after a bypass. Otherwise it keeps none.
-    func renew(with connection: MySQLConnection, _ facts: ObservedServer) {
+    ///
+    /// - Returns: whether it has kept the connection.
+    @discardableResult
+    func renew(with connection: MySQLConnection, _ facts: ObservedServer) -> Bool {
         // The last connections of a server are for its clients, the dump and the tasks.
-        guard facts.hasFreeConnection else { return }
+        guard facts.hasFreeConnection else { return false }
         func isLow(_ limit: String) -> Bool { (1..<Self.ampleConnections).contains(facts[limit].flatMap { Int($0) } ?? 0) }
         // One is enough to raise max_connections.
         let isAwaited = facts.waitsForACK || facts.wasBypassed && !facts.isReadOnly
         let count = !isAwaited || isLow("max_user_connections") ? 0 : isLow("max_connections") ? 1 : 3
-        guard count == 0 || (try? connection.query("SET SESSION wait_timeout = \(Self.idleSeconds)")) != nil else { return }
+        guard count == 0 || (try? connection.query("SET SESSION wait_timeout = \(Self.idleSeconds)")) != nil else { return false }
         connection.stopProbing()
         monitor.locked { kept = (kept + [Kept(connection: connection, facts: facts)]).suffix(count) }
+        return count > 0
     }
 
     /// Hands a connection over; nil if there is none, or the server does not answer.

@@ -40,11 +40,15 @@ package final class ServerMonitor: Sendable {
         var hasTask = false
     }
 
+    /// Gets a server's name, a new connection to it that is closed afterwards, and its answer over that connection. It may block.
+    typealias LoginAction = @Sendable (String, MySQLConnection, ObservedServer) -> Void
+
     private struct State {
         var watchers: [String: ServerPoller] = [:]
         var isHurried = false
         var isStopped = false
         var onChange: @Sendable () -> Void = {}
+        var onLogin: LoginAction = { _, _, _ in }
     }
 
     private let logger: Logger
@@ -80,6 +84,9 @@ package final class ServerMonitor: Sendable {
     /// `action` is called on any thread if an answer differs from the last one, or a server becomes silent or is back.
     func onChange(_ action: @escaping @Sendable () -> Void) { state.withLock { $0.onChange = action } }
 
+    /// `action` is called about every five seconds for each server that lets this node in, on a thread of that server.
+    func onLogin(_ action: @escaping LoginAction) { state.withLock { $0.onLogin = action } }
+
     private func changed() {
         let action = state.withLock { $0.onChange }
         action()
@@ -93,10 +100,10 @@ package final class ServerMonitor: Sendable {
                 if let known = state.watchers[server.name], known.takeLogin(of: server) {
                     watchers[server.name] = known
                 } else {
-                    watchers[server.name] = ServerPoller(of: server, isHurried: state.isHurried, logger: logger, log: log) {
-                        [weak self] in
-                        self?.changed()
-                    }
+                    watchers[server.name] = ServerPoller(
+                        of: server, isHurried: state.isHurried, logger: logger, log: log,
+                        onLogin: { [weak self] in self?.state.withLock { $0.onLogin }($0, $1, $2) },
+                        onChange: { [weak self] in self?.changed() })
                 }
             }
             let old = state.watchers.filter { watchers[$0.key] !== $0.value }.map(\.value)

@@ -68,6 +68,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     private let logger: Logger
     private let log: @Sendable () -> LogMoment
     private let onChange: @Sendable () -> Void
+    private let onLogin: ServerMonitor.LoginAction
     private let monitor = Monitor()
     private var shared: Shared
     private let stoppers: [Stopper]
@@ -87,12 +88,13 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     /// - Parameter log: returns this node's log as it is now.
     init(
         of target: ServerTarget, isHurried: Bool, logger: Logger, log: @escaping @Sendable () -> LogMoment,
-        onChange: @escaping @Sendable () -> Void
+        onLogin: @escaping ServerMonitor.LoginAction, onChange: @escaping @Sendable () -> Void
     ) {
         name = target.name
         self.logger = logger
         self.log = log
         self.onChange = onChange
+        self.onLogin = onLogin
         shared = Shared(target: target, isHurried: isHurried)
         login = ServerLogin(to: target)
         let second = ServerLogin(to: target)
@@ -299,6 +301,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             let askedAt = NIODeadline.now()
             var answer: ServerMonitor.Answer?
             var failure: ClientError?
+            var unused: MySQLConnection?
             do throws(ClientError) {
                 let (connection, facts, _) = try login.connect(isUnattended: log().isUnattended) {}
                 answer = ServerMonitor.Answer(facts: facts, askedAt: askedAt)
@@ -306,8 +309,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
                     monitor.locked {
                         (shared.replacement, shared.isOutdated) = ((connection, facts), shared.target.url != login.target.url)
                     }
-                } else {
-                    reserve.renew(with: connection, facts)
+                } else if !reserve.renew(with: connection, facts) {
+                    unused = connection
                 }
             } catch { failure = error }
             failures = failure == nil ? 0 : failures + 1
@@ -318,6 +321,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
                 let mayPass = failure.map { $0.isTransient || $0.code == .tls } ?? false
                 shared.failure = mayPass && failures < 3 ? shared.failure : failure
             }
+            if let unused, let answer { onLogin(name, unused, answer.facts) }
         }
     }
 }

@@ -1,0 +1,90 @@
+import Common
+import LogFormat
+import Logging
+import MySQLClient
+import MySQLWire
+import NIOCore
+import NodeBase
+import NodeConsensus
+import Synchronization
+
+/// Ends the sessions of ordinary clients that try to write at a replica.
+///
+/// After a change of the primary, a name in DNS leads to the former one for a while. A pool that connects in that time keeps its connections,
+/// because a refused write does not close them. Without this, it would never look the name up again.
+final class MisplacedWriters: Sendable {
+    /// The sessions that had a write refused in one of their last statements; MySQL keeps ten by default.
+    ///
+    /// The error's argument is `--super-read-only` for an account with SUPER or CONNECTION_ADMIN, and `--read-only` for others, in every
+    /// language. So administrators and Kingbus are left out, also if the privilege comes from a role. So are other causes of this error, such
+    /// as `--secure-file-priv`. The table of errors by thread cannot tell these apart.
+    private static let query: String = """
+        SELECT /*+ MAX_EXECUTION_TIME(\(queryMilliseconds)) */ processlist_id, processlist_user FROM performance_schema.threads \
+        WHERE @@GLOBAL.read_only AND connection_type IS NOT NULL AND processlist_command NOT LIKE 'Binlog Dump%' AND thread_id IN \
+        (SELECT /*+ SEMIJOIN(MATERIALIZATION) */ thread_id FROM performance_schema.events_statements_history \
+        WHERE mysql_errno = \(ErrorCode.optionPreventsStatement.rawValue) AND message_text LIKE '%--read-only%')
+        """
+    private static let queryMilliseconds: UInt64 = 2000
+    /// A client with a wrong address comes back forever, so the log has at most one line for each server in this time.
+    private static let logInterval: TimeAmount = .minutes(1)
+
+    private let logger: Logger
+    private let loggedAt: Mutex<[String: NIODeadline]> = Mutex([:])
+
+    init(logger: Logger) { self.logger = logger }
+
+    /// Whether writers at this server should connect again: it is a read-only replica that Kingbus may change, and another server is the primary.
+    ///
+    /// - Parameter now: seconds since 1970.
+    static func areEnded(at name: String, _ facts: ObservedServer, settings: FailoverSettings, now: UInt64) -> Bool {
+        guard let server = settings[name], let primary = settings.openPrimary, primary.name != name else { return false }
+        return server.standing == .member && !server.isLeaving && server.serverUUID == facts.serverUUID && facts.isReadOnly
+            && [name, ""].allSatisfy { settings.maintenance(of: $0, at: now) == nil }
+    }
+
+    /// Finds and ends the sessions. It finds none without performance_schema, or without the privilege to read it.
+    ///
+    /// - Parameter isCurrent: confirms the leader and the primary. It is called only if there is a session to end.
+    func end(at name: String, over connection: MySQLConnection, isCurrent: () -> Bool) {
+        connection.answerTimeoutMilliseconds = 2 * Self.queryMilliseconds
+        do throws(ClientError) {
+            let sessions = try connection.query(Self.query)
+            let ids = sessions.rows.indices.compactMap { sessions.text(row: $0, column: 0).flatMap { UInt64($0) } }
+            guard !ids.isEmpty, isCurrent() else { return }
+            var batch = StatementBatch()
+            for id in ids { batch.append(Array("KILL \(id)".utf8).span.bytes) }
+            var count = 0
+            try connection.run(batch) { _, answer in
+                if case .refused = answer { return }
+                count += 1
+            }
+            if count > 0 { log(count, at: name, user: sessions.text(row: 0, column: 1) ?? "") }
+        } catch { logger.debug("the sessions that try to write at the replica \(name) cannot be ended: \(error)") }
+    }
+
+    private func log(_ count: Int, at name: String, user: String) {
+        let isDue = loggedAt.withLock { times in
+            times = times.filter { .now() - $0.value < Self.logInterval }
+            guard times[name] == nil else { return false }
+            times[name] = .now()
+            return true
+        }
+        guard isDue else { return }
+        logger.notice(
+            "clients that try to write at the replica \(name) are disconnected, so that they look for the primary again",
+            metadata: ["sessions": "\(count)", "user": "\(TerminalText.escaped(user, upTo: 32))"])
+    }
+}
+
+extension Failover {
+    /// Lets the leader look for ``MisplacedWriters`` at each of its regular logins, which saves another connection to each replica.
+    func endMisplacedWriters(logger: Logger) {
+        let writers = MisplacedWriters(logger: logger)
+        watch.onLogin { [weak self] name, connection, facts in
+            guard let self else { return }
+            let (role, settings) = (consensus.currentRole, consensus.committed.snapshot.state.settings.failover)
+            guard role.isLeader, MisplacedWriters.areEnded(at: name, facts, settings: settings, now: UnixTime.now.seconds) else { return }
+            writers.end(at: name, over: connection, isCurrent: confirmation(term: role.term, epoch: settings.primary?.epoch))
+        }
+    }
+}
