@@ -137,6 +137,10 @@ import Testing
         #expect(throws: (any Error).self) { try ServersCommand.parseAsRoot(["add", "db2", "mysql://db2"]) }
         #expect((try ServersCommand.parseAsRoot(["trim", "/var/lib/mysql"]) as? TrimCommand)?.directory == "/var/lib/mysql")
         #expect(try PrimaryCommand.parse(["--follow"]).follow)
+        #expect(try PrimaryCommand.parse(["--follow", "--repeat", "5s"]).repeatInterval?.duration == .seconds(5))
+        for refused in [["--repeat", "5s"], ["--follow", "--repeat", "0"]] {
+            #expect(throws: (any Error).self) { try PrimaryCommand.parse(refused) }
+        }
         for (body, json) in [
             (FailoverRequest(), "{}"), (FailoverRequest(to: "db2", force: true, epoch: 3), #"{"epoch":3,"force":true,"to":"db2"}"#),
         ] { #expect(String(decoding: try JSON.encode(body), as: UTF8.self) == json) }

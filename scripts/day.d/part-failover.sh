@@ -15,10 +15,10 @@ failover_part() {
     write desk /home/admin/bin/mysql <<'END'
 #!/bin/sh
 for last; do :; done
-echo "$last" | sed -n "s/.*VALUES (10, '\(.*\)', .*/\1/p" >~/primary
+case $last in *UPDATE*) echo "$last" | sed -n "s/.*SET hostname = '\(.*\)', .*/\1/p" >~/primary ;; esac
 END
     on desk chmod +x /home/admin/bin/mysql
-    open_terminal desk proxy docs/after-failover.md "Load balancers" 2
+    with "s/ -c shop//" open_terminal desk proxy docs/after-failover.md ProxySQL 1
     follow_proxy &
 
     say "Change the primary on request"

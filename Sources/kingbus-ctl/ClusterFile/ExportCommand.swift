@@ -9,13 +9,14 @@ import Terminal
 struct ExportCommand: CtlCommand {
     static let configuration = CommandConfiguration(
         commandName: "export",
-        abstract: "Prints the file of a running cluster, for apply.",
+        abstract: "Prints the file of a running cluster, for apply; or a configuration for HAProxy.",
         discussion: """
             The file has no secrets. The cluster keeps the passwords and keys that it has, as long as the file names no others.
 
             EXAMPLES
               kingbus-ctl -c shop export > shop.yaml
               kingbus-ctl export shop > shop.yaml && kingbus-ctl apply shop.yaml
+              kingbus-ctl -c shop export --haproxy > kingbus.cfg
             """
     )
 
@@ -24,12 +25,34 @@ struct ExportCommand: CtlCommand {
     @Argument(help: "For a cluster without a name: the name that apply is to give it.")
     var name: String?
 
+    @Flag(help: "Print a configuration for HAProxy that leads writers to the primary, and readers to the replicas.")
+    var haproxy = false
+
     func validate() throws {
+        guard !haproxy || name == nil else { throw ValidationError("--haproxy takes no name; -c NAME chooses a cluster") }
         guard name.map(ClusterSettings.isName) != false else { throw ValidationError("a cluster's name has \(ClusterSettings.nameRule)") }
     }
 
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         let status = try await client.call(API.status)
+        let text = try await haproxy ? haproxyConfiguration(client, status) : clusterFile(client, status)
+        try print(result: ["file": text]) { text }
+        return .success
+    }
+
+    private func haproxyConfiguration(_ client: AdminClient, _ status: StatusAnswer) async throws(ToolError) -> String {
+        let configuration = try HAProxyConfiguration(
+            endpoints: client.endpoints, hasOwnAuthority: try ClusterAccess(connection).authority != nil,
+            servers: try await client.call(API.servers).servers.map { ($0.name, $0.address) })
+        if client.endpoints.count < status.members.count {
+            warn("HAProxy will ask only \(client.endpoints.count) of \(status.members.count) nodes; name all of them with --admin")
+        }
+        let names = configuration.serversWithoutDomain
+        if !names.isEmpty { report("HAProxy does not search domains; reload it after a change of the address of \(Wording.list(names))") }
+        return configuration.text
+    }
+
+    private func clusterFile(_ client: AdminClient, _ status: StatusAnswer) async throws(ToolError) -> String {
         try status.requireHandover(for: "export")
         guard let name = status.clusterName ?? name else {
             throw ToolError(.usage, "the cluster has no name", hint: "give one: kingbus-ctl export NAME")
@@ -44,9 +67,7 @@ struct ExportCommand: CtlCommand {
         lines += Self.lines(try await client.call(API.archive))
         let users = try await client.call(API.users).users
         if !users.isEmpty { lines += ["users:"] + users.map { "  \(YAMLNode.quoted($0.name)): {definitions: \($0.definitions == true)}" } }
-        let text = lines.map { $0 + "\n" }.joined()
-        try print(result: ["file": text]) { text }
-        return .success
+        return lines.map { $0 + "\n" }.joined()
     }
 
     /// Exactly, in the largest unit that gives a whole number.

@@ -25,6 +25,19 @@ struct PrimaryCommand: CtlCommand {
     @Flag(help: "Print a line after each change.")
     var follow = false
 
+    @Option(
+        name: .customLong("repeat"),
+        help: ArgumentHelp(
+            "With --follow: also print the line at this interval, if a node confirms it. A script can then repeat a step that has failed.",
+            valueName: "time"), transform: WaitTime.init(typed:))
+    var repeatInterval: WaitTime?
+
+    func validate() throws {
+        guard let repeatInterval else { return }
+        guard follow else { throw ValidationError("--repeat needs --follow") }
+        guard repeatInterval.duration >= Self.pause else { throw ValidationError("--repeat needs a time of at least 250ms") }
+    }
+
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         guard !follow else {
             try await follow(client)
@@ -50,6 +63,7 @@ struct PrimaryCommand: CtlCommand {
         }
         let failure = await withTaskGroup(of: ToolError?.self) { group in
             for endpoint in client.endpoints { group.addTask { await Self.follow(endpoint, client, output) } }
+            if let interval = repeatInterval?.duration { group.addTask { await Self.repeatLine(every: interval, client, output) } }
             defer { group.cancelAll() }
             return await group.next() ?? nil
         }
@@ -68,6 +82,18 @@ struct PrimaryCommand: CtlCommand {
             }
             // A node that stops answers at once, and has no news.
             if output.epoch == known { try? await Task.sleep(for: pause) }
+        }
+        return nil
+    }
+
+    /// Each line needs a new answer. A follower that is cut off would otherwise lead its script back to a former primary again and again.
+    ///
+    /// - Returns: the error that ends the command; nil if nobody reads the output any more.
+    private static func repeatLine(every interval: Duration, _ client: AdminClient, _ output: FollowedPrimary) async -> ToolError? {
+        while (try? await Task.sleep(for: interval)) != nil {
+            do throws(ToolError) { guard try output.confirm(try await client.request(API.primary)) else { break } } catch {
+                guard error.isTemporary else { return error }
+            }
         }
         return nil
     }
@@ -91,6 +117,17 @@ private final class FollowedPrimary: Sendable {
             state.silent.remove(answer.endpoint)
             guard primary.epoch > state.epoch, let line = primary.line else { return true }
             state.epoch = primary.epoch
+            return StandardStreams.write(isJSON ? answer.raw.body : Array(line.utf8))
+        }
+    }
+
+    /// Prints the answer if it has the epoch of the last line.
+    ///
+    /// - Returns: false if nobody reads the output any more.
+    func confirm(_ answer: AdminClient.Reply<PrimaryAnswer>) throws(ToolError) -> Bool {
+        let primary = try answer.decoded()
+        return state.withLock { state in
+            guard primary.epoch == state.epoch, let line = primary.line else { return true }
             return StandardStreams.write(isJSON ? answer.raw.body : Array(line.utf8))
         }
     }

@@ -1,8 +1,11 @@
 import Foundation
+import Synchronization
 import TestSupport
 import Testing
 
-/// A real HAProxy with the configuration of `docs/after-failover.md`, on the machine of the clients. It stops when the last reference is released.
+/// A real HAProxy on the machine of the clients. It stops when the last reference is released.
+///
+/// It has the configuration of `docs/after-failover.md`. `HAProxyConfigurationTests` shows that `export --haproxy` prints the same.
 final class HAProxy: Sendable {
     private static let program = "/usr/sbin/haproxy"
     private static let installed = Task {
@@ -16,7 +19,9 @@ final class HAProxy: Sendable {
     let primaryPort = FreePort.next()
     /// Where clients read.
     let replicasPort = FreePort.next()
-    private let process: ChildProcess
+    /// The last one has taken the ports over from the others.
+    private let processes = Mutex<[ChildProcess]>([])
+    private let space: NetworkNamespace?
     private let folder: TemporaryFolder
 
     /// Whether it is installed, or its package can be installed.
@@ -27,21 +32,29 @@ final class HAProxy: Sendable {
         let balancer = try HAProxy(site, site.layout == .hosts ? nil : try await CertificateFolder())
         do {
             try await eventually("HAProxy to lead to the primary, or to end") {
-                if !balancer.process.isRunning { return true }
-                // Before its first check, HAProxy treats every server as the primary, and connects clients to them in turn.
-                for _ in site.names {
-                    let answer = try await site.query("SELECT @@read_only", through: balancer.primaryPort, as: "app", within: .seconds(60))
-                    guard answer.rows == [["0"]] else { return false }
-                }
-                return true
+                if !balancer.isRunning { return true }
+                return try await site.query("SELECT @@read_only", through: balancer.primaryPort, as: "app", within: .seconds(60)).rows
+                    == [["0"]]
             }
         } catch { throw CommandFailed(description: "\(error): \(balancer.log)") }
-        guard balancer.process.isRunning else { throw CommandFailed(description: "HAProxy does not start: \(balancer.log)") }
+        guard balancer.isRunning else { throw CommandFailed(description: "HAProxy does not start: \(balancer.log)") }
         return balancer
     }
 
     /// What it has logged, such as each server that has gone up or down.
-    var log: String { folder.text("log") }
+    var log: String { processes.withLock { $0.indices }.map { folder.text("log\($0)") }.joined() }
+
+    private var isRunning: Bool { processes.withLock { $0.last?.isRunning == true } }
+
+    /// Starts a new process. As with `systemctl reload`, the former one keeps its connections, and accepts no new ones.
+    func reload() throws {
+        try processes.withLock { processes in
+            let (executable, arguments) = NetworkNamespace.command(
+                Self.program, ["-db", "-f", folder.path("haproxy.cfg")] + (processes.last.map { ["-sf", "\($0.pid)"] } ?? []), in: space)
+            let log = folder.path("log\(processes.count)")
+            processes.append(try ChildProcess(executable, arguments, standardOutput: log, standardError: log))
+        }
+    }
 
     /// The manual's configuration needs TLS, but the admin ports of the tests' nodes have none.
     ///
@@ -49,16 +62,17 @@ final class HAProxy: Sendable {
     ///   a site with hosts gives nil, and its checks use no TLS.
     private init(_ site: Site, _ certificates: CertificateFolder?) throws {
         folder = try TemporaryFolder("haproxy")
+        space = site.layout == .hosts ? site.network.outside.space : nil
         let checks = FreePort.next()
         var replacements = [
-            "127.0.0.1:8700": "127.0.0.1:\(checks)", "port 8700": "port \(checks)", "bind :3306": "bind 127.0.0.1:\(primaryPort)",
+            "127.0.0.1:8700": "127.0.0.1:\(checks)", "bind :3306": "bind 127.0.0.1:\(primaryPort)",
             "bind :3316": "bind 127.0.0.1:\(replicasPort)",
         ]
         let tls = " ssl verify required ca-file "
         replacements[tls + "/etc/haproxy/kingbus.pem"] = certificates == nil ? "" : tls + folder.path("ca.pem")
-        // The manual has two servers.
-        var configuration = try Self.documented().replacing(
-            "server db2 db2:3306", with: site.names.dropFirst().map { "server \($0) \($0):3306" }.joined(separator: "\n    "))
+        // The manual has three servers.
+        var configuration = try ManualPage.block(with: "listen primary", in: "after-failover")
+        if site.names.count < 3 { configuration.replace(/\ *server db3.*\n/, with: "") }
         for name in site.names { replacements["\(name):3306"] = "\(site.address(of: name)):\(site[name].port)" }
         for (number, node) in zip(1..., site.cluster.nodes) {
             replacements["kb\(number):8707"] = "\(node.address):\(node.adminPort)"
@@ -83,18 +97,8 @@ final class HAProxy: Sendable {
             }
             configuration = configuration.replacing(text, with: replacement)
         }
-        let (executable, arguments) = NetworkNamespace.command(
-            Self.program, ["-db", "-f", try folder.write(configuration, to: "haproxy.cfg")],
-            in: site.layout == .hosts ? site.network.outside.space : nil)
-        process = try ChildProcess(executable, arguments, standardOutput: folder.path("log"), standardError: folder.path("log"))
-    }
-
-    /// The configuration that the manual prints.
-    private static func documented() throws -> String {
-        let page = try String(contentsOfFile: Repository.root + "/docs/after-failover.md", encoding: .utf8)
-        let section = page.components(separatedBy: "**HAProxy**").last?.components(separatedBy: "**ProxySQL**").first ?? ""
-        return section.split(separator: "\n", omittingEmptySubsequences: false).filter { $0.isEmpty || $0.hasPrefix("    ") }
-            .map { $0.dropFirst(4) + "\n" }.joined()
+        _ = try folder.write(configuration, to: "haproxy.cfg")
+        try reload()
     }
 }
 

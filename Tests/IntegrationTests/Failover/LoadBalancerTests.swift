@@ -36,6 +36,37 @@ extension IntegrationTests.LongFailover {
         try await servers.expectAll(clients)
     }
 
+    @Test("HAProxy sends no writer to a replica at a reload, ends older connections, and lets readers use the primary", .needsHAProxy)
+    func reloadedBalancer() async throws {
+        let site = try await Site.forFailover(layout: .loopback)
+        try await site.insist("failover", "auto", "off")
+        let balancer = try await HAProxy.start(for: site)
+        let older = Task { try await MySQLServer.run("SELECT SLEEP(900)", at: balancer.primaryPort, within: .seconds(900)) }
+        try await eventually("the older connection") { try await !site.primary.sessions(running: "SELECT SLEEP(900)").isEmpty }
+
+        for count in 1...5 {
+            try balancer.reload()
+            var answered: Set<String> = []
+            // The new process logs this after its first check of db2. Clients connect all the time until then.
+            try await eventually("the new process to check db2", pausingUpTo: .milliseconds(1)) {
+                if let answer = try? await site.query("DO 1", through: balancer.primaryPort, as: "app", within: .seconds(60)) {
+                    answered.insert(answer.server)
+                }
+                return balancer.log.ranges(of: "is_primary/db2 is DOWN").count > count && !answered.isEmpty
+            }
+            #expect(answered == ["db1"])
+        }
+        let failure = await #expect(throws: CommandFailed.self) { try await older.value }
+        #expect(failure?.description.contains("closed the connection") == true)
+
+        for (reader, maintenance) in [("db2", nil), ("db1", ["on", "db2", "--for", "1h"]), ("db2", ["off", "db2"])] {
+            if let maintenance { try await eventually { (try? await site.cluster.control(["maintenance"] + maintenance)) != nil } }
+            try await eventually("readers to be at \(reader)") {
+                try await site.query("DO 1", through: balancer.replicasPort, as: "app", within: .seconds(60)).server == reader
+            }
+        }
+    }
+
     /// Waits until all nodes send writers to a server, and returns the time between the first and the last of them.
     private static func disagreement(aboutPrimary name: String, in servers: Site) async throws -> Duration {
         var times: [String: ContinuousClock.Instant] = [:]

@@ -1,0 +1,159 @@
+import Common
+
+/// The sections of a configuration for HAProxy 2.6 or newer that lead writers to the primary, and readers to the replicas.
+///
+/// HAProxy asks the nodes about each server. It never connects to MySQL only for a check, because MySQL blocks a host after too many
+/// unfinished logins.
+struct HAProxyConfiguration {
+    /// Where HAProxy's machine has the CA of the nodes.
+    private static let authorityPath: String = "/etc/haproxy/kingbus.pem"
+    /// The port of HAProxy itself that leads to a node.
+    private static let checkAddress: String = "127.0.0.1:8700"
+
+    /// The admin port of each node, with its options for TLS.
+    private let nodes: [(address: HostPort, tls: String)]
+    private let servers: [(name: String, address: HostPort)]
+
+    /// - Parameters:
+    ///   - endpoints: the URLs of the nodes' admin ports.
+    ///   - hasOwnAuthority: false if a CA that the system trusts has signed the nodes' certificates.
+    ///   - servers: the registered servers, with their addresses as `host:port`.
+    /// - Throws: if there is no server, or an address has a character that HAProxy could read as a part of its language.
+    init(endpoints: [String], hasOwnAuthority: Bool, servers: [(name: String, address: String)]) throws(ToolError) {
+        guard !servers.isEmpty else {
+            throw ToolError(.failure, "no MySQL server is registered", hint: "see kingbus-ctl servers add --help")
+        }
+        let tls = " ssl verify required ca-file \(hasOwnAuthority ? Self.authorityPath : "@system-ca")"
+        nodes = try endpoints.map { (url) throws(ToolError) in
+            let hasTLS = url.hasPrefix("https://")
+            return (try Self.address(url.trimmingPrefix(hasTLS ? "https://" : "http://"), port: hasTLS ? 443 : 80), hasTLS ? tls : "")
+        }
+        self.servers = try servers.map { (server) throws(ToolError) in (server.name, try Self.address(server.address[...], port: 3306)) }
+    }
+
+    private static func address(_ text: Substring, port: UInt16) throws(ToolError) -> HostPort {
+        guard let address = HostPort(parsing: text, defaultPort: port),
+            address.host.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_.:".contains($0)) })
+        else { throw ToolError(.failure, "HAProxy cannot use the address \(TerminalText.escaped(String(text), upTo: 100))") }
+        return address
+    }
+
+    /// The servers whose host names have no domain. HAProxy does not search domains, so it probably cannot follow their addresses.
+    var serversWithoutDomain: [String] { servers.filter { $0.address.isName && !$0.address.host.contains(".") }.map(\.name) }
+
+    var text: String {
+        let hasNames = (nodes.map(\.address) + servers.map(\.address)).contains(where: \.isName)
+        let sections = [Self.global] + (hasNames ? [Self.resolvers] : []) + [Self.defaults, nodeSection, checks, writers, readers]
+        return sections.joined(separator: "\n\n") + "\n"
+    }
+
+    private static let global: String = """
+        global
+            # After a reload, the old process checks nothing, so its clients would miss a failover.
+            hard-stop-after 30s
+            max-spread-checks 10ms
+        """
+
+    private static let resolvers: String = """
+        # The lines with ":dns" follow a name in DNS. The others keep the address that the name had at the start.
+        resolvers dns
+            parse-resolv-conf
+            hold nx 24h
+            hold timeout 24h
+            hold refused 24h
+            hold other 24h
+        """
+
+    private static let defaults: String = """
+        defaults
+            mode tcp
+            option allbackups
+            timeout connect 1s
+            timeout check 2s
+            timeout client 8h
+            timeout server 8h
+            default-server init-addr libc,none resolve-prefer ipv4 resolve-opts allow-dup-ip
+        """
+
+    /// A name that only /etc/hosts or a search domain has is unknown to HAProxy's resolver, which turns its server off after the `hold`
+    /// time. So each name also has a line without the resolver.
+    private static let followingDNS: String = "resolvers dns init-addr none"
+
+    private var nodeSection: String {
+        let lines = zip(1..., nodes).flatMap { number, node in
+            ["server node\(number) \(node.address) check\(node.tls)"]
+                + (node.address.isName ? ["server node\(number):dns \(node.address) check \(Self.followingDNS)\(node.tls)"] : [])
+                + ["server node\(number):any \(node.address) backup\(node.tls)"]
+        }
+        return """
+            # The admin ports of the nodes. The backups are used while no node has a leader.
+            listen kingbus
+                bind \(Self.checkAddress)
+                option httpchk GET /readyz
+                option redispatch 1
+                default-server inter 500ms fall 2 rise 1
+            \(Self.indented(lines))
+            """
+    }
+
+    private var checks: String {
+        let lines = Self.indented(servers.map { "server \($0.name) \(Self.checkAddress)" })
+        return """
+            backend is_primary
+                option httpchk
+                http-check send meth GET uri-lf /v1/servers/%[srv_name]/primary
+                default-server check inter 300ms fastinter 100ms fall 2 rise 1
+            \(lines)
+
+            backend is_replica
+                option httpchk
+                http-check send meth GET uri-lf /v1/servers/%[srv_name]/replica?max_lag=5
+                default-server check inter 1s fall 2 rise 1
+            \(lines)
+            """
+    }
+
+    /// `init-state down` would do this, but needs HAProxy 3.1. A MySQL client sends nothing before the server's greeting, so HAProxy
+    /// evaluates the rules only at the beginning and at the end of the delay.
+    private static let waitForChecks: String = indented([
+        "acl checked nbsrv(is_primary) le 1", "tcp-request inspect-delay 500ms", "tcp-request content accept if checked",
+        "tcp-request content reject if WAIT_END !checked",
+    ])
+
+    private var writers: String {
+        """
+        # Before its first check, each server counts as the primary. New clients wait for that check.
+        listen primary
+            bind :3306
+        \(Self.waitForChecks)
+            default-server on-marked-down shutdown-sessions
+        \(serverLines(tracking: "is_primary"))
+        """
+    }
+
+    private var readers: String {
+        """
+        listen replicas
+            bind :3316
+        \(Self.waitForChecks)
+            use_backend primary if { nbsrv(is_replica) eq 0 }
+        \(serverLines(tracking: "is_replica"))
+        """
+    }
+
+    private func serverLines(tracking backend: String) -> String {
+        Self.indented(
+            servers.flatMap { name, address in
+                let rest = "\(address) track \(backend)/\(name)"
+                guard address.isName else { return ["server \(name) \(rest)"] }
+                return ["server \(name):dns \(rest) \(Self.followingDNS)", "server \(name) \(rest) backup"]
+            })
+    }
+
+    private static func indented(_ lines: [String]) -> String { lines.map { "    " + $0 }.joined(separator: "\n") }
+}
+
+extension HostPort {
+    /// Whether the host is not an IP address.
+    fileprivate var isName: Bool { !host.contains(":") && !host.allSatisfy { $0.isNumber || $0 == "." } }
+}

@@ -1,0 +1,60 @@
+import ArgumentParser
+import Common
+import Foundation
+import Testing
+
+@testable import kingbus_ctl
+
+/// What `export --haproxy` prints. The integration tests run it in a real HAProxy.
+@Suite struct HAProxyConfigurationTests {
+    private static func configuration(
+        nodes: [String] = ["https://kb1:8707"], hasOwnAuthority: Bool = true, _ addresses: String...
+    ) throws(ToolError) -> HAProxyConfiguration {
+        try HAProxyConfiguration(
+            endpoints: nodes, hasOwnAuthority: hasOwnAuthority, servers: zip(1..., addresses).map { ("db\($0)", $1) })
+    }
+
+    @Test("the manual shows the configuration for the site of the short way")
+    func manual() throws {
+        let root = (0..<3).reduce(URL(filePath: #filePath)) { url, _ in url.deletingLastPathComponent() }
+        let page = try String(contentsOf: root.appending(path: "docs/after-failover.md"), encoding: .utf8)
+        let text = try Self.configuration(nodes: (1...3).map { "https://kb\($0):8707" }, "db1:3306", "db2:3306", "db3:3306").text
+        let block = text.split(separator: "\n", omittingEmptySubsequences: false).map { $0.isEmpty ? "" : "    \($0)" }
+        #expect(page.contains("\n\n" + block.joined(separator: "\n") + "\n"), "\(text)")
+    }
+
+    @Test("IP addresses need no resolver, and nodes without TLS no CA")
+    func addresses() throws {
+        let text = try Self.configuration(nodes: ["http://10.0.0.1", "http://[::1]:8707"], "10.0.0.5:3310", "[fd00::5]:3306").text
+        #expect(!text.contains("resolvers") && !text.contains("ssl"))
+        for line in [
+            "server node1 10.0.0.1:80 check", "server node2 [::1]:8707 check", "server db1 10.0.0.5:3310 track is_primary/db1",
+            "server db2 [fd00::5]:3306 track is_replica/db2",
+        ] { #expect(text.contains("    \(line)\n")) }
+    }
+
+    @Test("without a CA of its own, HAProxy trusts those of the system")
+    func systemAuthority() throws {
+        let text = try Self.configuration(nodes: ["https://kb.example.com"], hasOwnAuthority: false, "db1:3306").text
+        #expect(text.contains("server node1 kb.example.com:443 check ssl verify required ca-file @system-ca\n"))
+    }
+
+    @Test("only names without a domain are reported")
+    func domains() throws {
+        #expect(try Self.configuration("db1.example.com:3306", "db2:3306", "10.0.0.3:3306", "[::1]:3306").serversWithoutDomain == ["db2"])
+    }
+
+    @Test("an address cannot add words to the configuration", arguments: ["db1 backup:3306", "db1\nglobal:1", "unix@db1:1", "$HOST:1", ""])
+    func strangeAddress(address: String) {
+        #expect(throws: ToolError.self) { try Self.configuration(address) }
+    }
+
+    @Test("a cluster without servers has no configuration")
+    func noServers() { #expect(throws: ToolError.self) { try Self.configuration() } }
+
+    @Test("--haproxy takes no name")
+    func name() throws {
+        #expect(try ExportCommand.parse(["--haproxy"]).haproxy)
+        #expect(throws: (any Error).self) { try ExportCommand.parse(["--haproxy", "shop"]) }
+    }
+}
