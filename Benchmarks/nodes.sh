@@ -20,9 +20,9 @@ take_turns() {
 
 # Ports
 
-# reserve_ports: chooses all ports from one block. The servers come and go, so a lock keeps other runs away from the block until this one ends.
-reserve_ports() {
-    local base port lock
+# reserve_block: sets base to the first of 20 free ports. The servers come and go, so a lock keeps other runs away from them until this one ends.
+reserve_block() {
+    local port lock
     for ((base = 16400; base < 17400; base += 20)); do
         mkdir -p "/tmp/kingbus-bench-ports.$base"
         exec {lock}<"/tmp/kingbus-bench-ports.$base"
@@ -33,6 +33,12 @@ reserve_ports() {
         exec {lock}<&-
     done
     [ $base -lt 17400 ] || fail "there are no free ports from 16400 to 17399"
+}
+
+# reserve_ports: chooses all ports from one block.
+reserve_ports() {
+    local base
+    reserve_block
     primary_port=$base replica_port=$((base + 1)) intermediate_port=$((base + 2))
     node_port=$((base + 3)) admin_port=$((base + 4)) peer_port=$((base + 5))
     member_mysql=($((base + 6)) $((base + 7)) $((base + 8)))
@@ -54,6 +60,7 @@ end_process() {
 
 end_processes() {
     local pid
+    end_silence
     for pid in $(jobs -pr); do end_process KILL "$pid"; done
 }
 
@@ -264,10 +271,12 @@ end_node() {
 
 # Three nodes
 
+make_secret() { [ -f "$folder/secret" ] || (umask 077 && od -An -tx1 -N32 /dev/urandom | tr -d ' \n' >"$folder/secret"); }
+
 # start_members: starts three empty nodes that form a cluster.
 start_members() {
     local index list=''
-    [ -f "$folder/secret" ] || (umask 077 && od -An -tx1 -N32 /dev/urandom | tr -d ' \n' >"$folder/secret")
+    make_secret
     for index in "${!members[@]}"; do list+=${list:+,}${members[index]}=127.0.0.1:${member_peer[index]}; done
     for index in "${!members[@]}"; do
         # Otherwise wait_for_members could read the log of the previous cluster, before the new process has opened it.
