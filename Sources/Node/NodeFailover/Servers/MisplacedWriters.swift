@@ -4,8 +4,6 @@ import Logging
 import MySQLClient
 import MySQLWire
 import NIOCore
-import NodeBase
-import NodeConsensus
 import Synchronization
 
 /// Ends the sessions of ordinary clients that try to write at a replica.
@@ -73,18 +71,5 @@ final class MisplacedWriters: Sendable {
         logger.notice(
             "clients that try to write at the replica \(name) are disconnected, so that they look for the primary again",
             metadata: ["sessions": "\(count)", "user": "\(TerminalText.escaped(user, upTo: 32))"])
-    }
-}
-
-extension Failover {
-    /// Lets the leader look for ``MisplacedWriters`` at each of its regular logins, which saves another connection to each replica.
-    func endMisplacedWriters(logger: Logger) {
-        let writers = MisplacedWriters(logger: logger)
-        watch.onLogin { [weak self] name, connection, facts in
-            guard let self else { return }
-            let (role, settings) = (consensus.currentRole, consensus.committed.snapshot.state.settings.failover)
-            guard role.isLeader, MisplacedWriters.areEnded(at: name, facts, settings: settings, now: UnixTime.now.seconds) else { return }
-            writers.end(at: name, over: connection, isCurrent: confirmation(term: role.term, epoch: settings.primary?.epoch))
-        }
     }
 }

@@ -1,0 +1,17 @@
+import LogFormat
+import Logging
+import NodeBase
+import NodeConsensus
+
+extension Failover {
+    /// Lets the leader look for ``MisplacedWriters`` at each of its regular logins, which saves another connection to each replica.
+    func endMisplacedWriters(logger: Logger) {
+        let writers = MisplacedWriters(logger: logger)
+        watch.onLogin { [weak self] name, connection, facts in
+            guard let self else { return }
+            let (role, settings) = (consensus.currentRole, consensus.committed.snapshot.state.settings.failover)
+            guard role.isLeader, MisplacedWriters.areEnded(at: name, facts, settings: settings, now: UnixTime.now.seconds) else { return }
+            writers.end(at: name, over: connection, isCurrent: confirmation(term: role.term, epoch: settings.primary?.epoch))
+        }
+    }
+}
