@@ -177,6 +177,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             if let primary = self?.openPrimary { self?.watch.ask(primary) }
             self?.wake()
         }
+        endMisplacedWriters(logger: logger)
         thread = WorkerThread { [self] in run() }
     }
 
