@@ -59,7 +59,7 @@ extension IntegrationTests.LongFailover {
         let failure = await #expect(throws: CommandFailed.self) { try await older.value }
         #expect(failure?.description.contains("closed the connection") == true)
 
-        for (reader, maintenance) in [("db2", nil), ("db1", ["on", "db2", "--for", "1h"]), ("db2", ["off", "db2"])] {
+        for (reader, maintenance) in [("db2", nil), ("db1", ["on", "db2", "--for", "1h", "--reason", "disk"]), ("db2", ["off", "db2"])] {
             if let maintenance { try await eventually { (try? await site.cluster.control(["maintenance"] + maintenance)) != nil } }
             try await eventually("readers to be at \(reader)") {
                 try await site.query("DO 1", through: balancer.replicasPort, as: "app", within: .seconds(60)).server == reader
