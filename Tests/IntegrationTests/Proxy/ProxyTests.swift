@@ -69,7 +69,7 @@ extension IntegrationTests {
             try await site.register()
             try await proxy.waitToLead(proxy.writers, to: "db1")
             try await site.waitFor("leave to name the proxy") {
-                try await site.cluster.tryControl(["leave"])
+                try await site.cluster.tryControl(["leave", "--dry-run"])
             } until: {
                 ($0.text + $0.errors).contains(":\(proxy.writers)")
             }
