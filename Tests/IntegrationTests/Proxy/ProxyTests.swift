@@ -29,7 +29,8 @@ extension IntegrationTests {
                 try await proxy.waitToLead(proxy.readers, to: "db1")
             }
             #expect(try await clients.missing(in: "safe.t", at: site["db1"]) == [])
-            #expect(try await proxy.stop() == .code(0))
+            let status = try await proxy.stop()
+            #expect(status == .code(0), "\(proxy.log)")
         }
 
         @Test("with all nodes dead, a restarted proxy leads to the last primary, and a bypass lets its clients commit")
