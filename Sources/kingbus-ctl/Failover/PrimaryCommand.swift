@@ -129,7 +129,7 @@ private final class FollowedPrimary: Sendable {
     func confirm(_ answer: AdminClient.Reply<PrimaryAnswer>) throws(ToolError) -> Bool {
         let primary = try answer.decoded()
         return state.withLock { state in
-            guard primary.epoch == state.epoch, let line = primary.line else { return true }
+            guard primary.epoch == state.news.epoch, let line = primary.line else { return true }
             return StandardStreams.write(isJSON ? answer.raw.body : Array(line.utf8))
         }
     }
