@@ -41,7 +41,7 @@ struct ControlRules {
             if cause == .silence, let drainSeconds, drainSeconds < Double(settings.policy.detectSeconds) {
                 return "the primary is replaced in its shutdown, \(drainSeconds) s after its last transaction"
             }
-            if hasCrashed, refusedSeconds * 1000 < settings.policy.refusedMilliseconds.map(Double.init) ?? .infinity {
+            if hasCrashed, refusedSeconds * 1000 < settings.policy.refusedMilliseconds.map({ Double($0) }) ?? .infinity {
                 return "the primary is replaced after refusals for \(refusedSeconds) s"
             }
             if cause == .silence, !hasCrashed, quietSeconds < Double(settings.policy.detectSeconds) {
