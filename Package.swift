@@ -225,7 +225,7 @@ let package = Package(
             ["Archive", "BinlogInput", "BinlogReader", "Common", "Job", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Terminal"]),
         // kingbus-ctl proxy: follows the nodes, and forwards the application's connections.
         module(
-            "Proxy", in: "Sources/Jobs", ["ClusterAPI", "Common", "MySQLWire", "Networking", "Terminal", nioCore, nioPosix, unixSignals]),
+            "Proxy", in: "Sources/Jobs", ["ClusterAPI", "Common", "MySQLWire", "Networking", "Terminal", nioCore, nioPosix]),
 
         // MARK: - Programs
 

@@ -1,9 +1,13 @@
 import ClusterAPI
 import Common
+import Glibc
 import NIOCore
 import NIOPosix
+import Synchronization
 import Terminal
-import UnixSignals
+
+/// Whether SIGTERM or SIGINT has come.
+private let isAskedToStop = Atomic(false)
 
 /// `kingbus-ctl proxy`: leads the application's connections to the primary and to the replicas. It forwards bytes, and reads no SQL.
 ///
@@ -42,7 +46,9 @@ package struct ProxyService: Sendable {
     ///
     /// - Throws: ``ToolError`` if a port cannot be opened, or if all nodes refuse the token and no primary is known.
     package func run(_ client: AdminClient) async throws(ToolError) {
-        let signals = await UnixSignalsSequence(trapping: .sigterm, .sigint)
+        // With a signal source of libdispatch, SIGTERM sometimes ends the process at once, and the nodes would then report a silent proxy.
+        isAskedToStop.store(false, ordering: .relaxed)
+        for number in [SIGTERM, SIGINT] { signal(number) { _ in isAskedToStop.store(true, ordering: .relaxed) } }
         let files = Int(clamping: OpenFiles.raiseLimit())
         let switchboard = Switchboard(limit: max(files - Self.reservedFiles, files / 2) / 2)
         // These threads end with the process, and so do the connections that are left.
@@ -56,7 +62,7 @@ package struct ProxyService: Sendable {
         let failure = await withTaskGroup(of: ToolError?.self) { group in
             group.addTask { await follower.run() }
             group.addTask {
-                for await _ in signals { break }
+                while !isAskedToStop.load(ordering: .relaxed), !Task.isCancelled { try? await Task.sleep(for: .milliseconds(100)) }
                 await writing.close()
                 await reading.close()
                 await drain(switchboard)
