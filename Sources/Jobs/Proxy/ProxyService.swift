@@ -46,7 +46,7 @@ package struct ProxyService: Sendable {
     ///
     /// - Throws: ``ToolError`` if a port cannot be opened, or if all nodes refuse the token and no primary is known.
     package func run(_ client: AdminClient) async throws(ToolError) {
-        // With a signal source of libdispatch, SIGTERM sometimes ends the process at once, and the nodes would then report a silent proxy.
+        // A global is initialised at its first use, which must not be in a signal handler.
         isAskedToStop.store(false, ordering: .relaxed)
         for number in [SIGTERM, SIGINT] { signal(number) { _ in isAskedToStop.store(true, ordering: .relaxed) } }
         let files = Int(clamping: OpenFiles.raiseLimit())

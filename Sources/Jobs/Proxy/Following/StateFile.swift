@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import FoundationEssentials
 import Terminal
 
 /// The file in which a proxy keeps its primary, so that it can start while no node answers.
@@ -23,10 +24,13 @@ struct StateFile: Sendable {
         return Set(content.nodes).isDisjoint(with: endpoints) ? nil : content.primary
     }
 
-    /// Replaces the file as a whole, and blocks until the disk has it.
+    /// Replaces the file as a whole. This blocks on the disk.
     func write(_ primary: KnownPrimary) throws(ToolError) {
         if let slash = path.lastIndex(of: "/"), slash > path.startIndex { try TextFile.makeFolder(String(path[..<slash]), mode: 0o700) }
         let bytes = try JSON.encode(Content(nodes: endpoints, primary: primary))
-        try TextFile.write(String(decoding: bytes, as: UTF8.self) + "\n", to: path, mode: 0o600)
+        // TextFile.write would replace the proxy's signal handlers with ones that end the process.
+        do { try Data(bytes).write(to: URL(filePath: path), options: .atomic) } catch {
+            throw ToolError(.failure, file: path, "it cannot be written: \(error)")
+        }
     }
 }
