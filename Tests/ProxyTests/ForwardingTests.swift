@@ -99,6 +99,17 @@ private final class TestedPort: Sendable {
         try await db1.accepted[0].expectEnd()
     }
 
+    @Test(.enabled(if: runsAllTests)) func `a server that never greets costs a reader some seconds, and gives a writer an error`()
+        async throws
+    {
+        let (db1, db2) = (try await ScriptedServer("db1"), try await ScriptedServer("db2", .staysSilent))
+        let (readers, writers) = (try await TestedPort(.reader), try await TestedPort(to: db2, wait: .milliseconds(50)))
+        readers.lead(to: db1, replicas: [db2])
+        let reader = try await readers.connect()
+        #expect(try await writers.refusal().hasSuffix("it has sent no greeting"))
+        try await reader.expect("db1")
+    }
+
     @Test func `a primary that refuses is tried again`() async throws {
         let db1 = try await ScriptedServer("db1", .closes)
         let port = try await TestedPort(to: db1)

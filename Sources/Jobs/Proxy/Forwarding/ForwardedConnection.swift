@@ -23,6 +23,8 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
 
     /// Longer than the second after which the kernel repeats a lost SYN.
     private static let connectTimeout = TimeAmount.seconds(2)
+    /// The kernel of a server that stands still accepts connections. The primary gets longer if the client may wait longer.
+    private static let greetingTimeout = TimeAmount.seconds(5)
     private static let retryInterval = TimeAmount.milliseconds(100)
     /// After one side has closed, the other one has this long to read the rest and to close, too.
     private static let halfClosedTimeout = TimeAmount.seconds(30)
@@ -122,6 +124,8 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
             let end = ConnectionEnd(report: take(fromServer:_:))
             try channel.pipeline.syncOperations.addHandler(end)
             server = end
+            let limit = max(.now() + Self.greetingTimeout, isAtPrimary ? deadline : .distantPast)
+            timer = loop.scheduleTask(deadline: limit) { [self] in retry(after: "it has sent no greeting") }
         }.whenFailure { [self] error in
             if attempt == self.attempt { retry(after: ConnectionReason.describe(error)) }
         }
@@ -146,6 +150,7 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
         case .waiting, .ended: break
         }
         (state, attempt) = (.waiting, attempt + 1)
+        timer.take()?.cancel()
         server.take()?.close()
     }
 
@@ -171,6 +176,7 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
         switch (state, event) {
         case (.connecting(let destination), .firstBytes):
             state = .forwarding(destination)
+            timer.take()?.cancel()
             end.other = client
             client?.other = end
         case (.connecting, .inputEnded), (.connecting, .closed): retry(after: "it has closed the connection without a greeting")
@@ -203,7 +209,6 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
     private func end() {
         leaveServer(hasFailed: false)
         state = .ended
-        timer.take()?.cancel()
         client.take()?.close()
         switchboard.remove(self)
     }
