@@ -145,6 +145,13 @@ extension RoutingAnswer {
         #expect(proxy.way() == "db1")
     }
 
+    @Test func `a proxy that has missed a change before leave does not stay at the former primary`() {
+        var proxy = Listener()
+        proxy.hear(.init(.open, "db1", epoch: 1))
+        proxy.hear(.init(.none, epoch: 2, index: 25))
+        #expect(proxy.way() == "no MySQL server is registered")
+    }
+
     @Test func `a reader goes to its zone, then to the fewest connections, and last to the primary`() {
         let answer = RoutingAnswer(.open, "db1", epoch: 1, replicas: [("db2", nil, 0), ("db3", "west", 5), ("db4", "west", 6)])
         var (any, west) = (Listener(), Listener(zone: "west"))

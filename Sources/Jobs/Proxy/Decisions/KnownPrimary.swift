@@ -15,7 +15,8 @@ struct KnownPrimary: Codable, Hashable, Sendable {
         let primary = answer.primary
         (epoch, index, isRegistered) = (primary.epoch, answer.index, primary.step != .none)
         server = primary.server.flatMap { name in primary.address.map { Destination(name: name, address: $0) } }
-        if !isRegistered { server = last?.server }
+        // A higher epoch shows that the last known server was replaced before `leave`. Below feature level 7, the nodes report the epoch 0.
+        if !isRegistered, epoch == 0 || epoch == last?.epoch { server = last?.server }
     }
 
     /// Whether both send clients the same way, although they are from different entries of the log.
