@@ -63,7 +63,7 @@ struct ExportCommand: CtlCommand {
         var lines = ["cluster: \(name)", "nodes: [\(client.endpoints.map(YAMLNode.quoted).joined(separator: ", "))]"]
         lines += files.compactMap { key, path in path.map { "\(key): \(YAMLNode.quoted(TextFile.absolute($0)))" } }
         lines += Self.lines(try await client.call(API.retention))
-        lines += Self.lines(try await client.call(API.servers))
+        lines += Self.lines(try await client.call(API.servers), hasRefusalTime: status.featureLevel ?? 0 >= FeatureLevel.seven.rawValue)
         lines += Self.lines(try await client.call(API.archive))
         let users = try await client.call(API.users).users
         if !users.isEmpty { lines += ["users:"] + users.map { "  \(YAMLNode.quoted($0.name)): {definitions: \($0.definitions == true)}" } }
@@ -89,7 +89,8 @@ struct ExportCommand: CtlCommand {
         ]
     }
 
-    private static func lines(_ answer: ServersAnswer) -> [String] {
+    /// - Parameter hasRefusalTime: false if the cluster would refuse that setting.
+    private static func lines(_ answer: ServersAnswer, hasRefusalTime: Bool) -> [String] {
         guard !answer.servers.isEmpty, let settings = answer.settings else { return [] }
         let servers = answer.servers.map { server in
             let url = YAMLNode.quoted(server.url ?? "")
@@ -98,12 +99,13 @@ struct ExportCommand: CtlCommand {
                 + (server.zone.map { ", zone: \(YAMLNode.quoted($0))" } ?? "")
             return "  \(YAMLNode.quoted(server.name)): \(more.isEmpty ? url : "{url: \(url)\(more)}")"
         }
+        let refused: [String] = hasRefusalTime ? ["  refused-after: \(settings.refusalTime?.text ?? "none")"] : []
         return ["servers:"] + servers + [
             "failover:", "  mode: \(answer.automatic ? "auto" : "manual")", "  detect-after: \(age(settings.detectAfter))",
             "  stuck-after: \(age(settings.stuckAfter))", "  max-per-hour: \(settings.maxPerHour)",
             "  enable-events: \(settings.enableEvents)",
-            "  cross-zones: \(settings.crossZones != false)", "  refused-after: \(settings.refusalTime?.text ?? "none")",
-        ]
+            "  cross-zones: \(settings.crossZones != false)",
+        ] + refused
     }
 
     private static func lines(_ archive: ArchiveAnswer) -> [String] {
