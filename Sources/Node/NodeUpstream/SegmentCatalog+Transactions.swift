@@ -10,6 +10,9 @@ extension SegmentCatalog {
     /// The most segments that are read to find a transaction.
     private static let maxSearchedSegments = 3
 
+    /// A transaction of this size is sent again in a moment. For a larger one, the server must save a scan of eight times as much.
+    private static let maxResentBytes: UInt64 = 4 << 20
+
     /// The last of some transactions that can show whether a server has the log's history.
     ///
     /// An empty transaction from another server shows nothing. People commit one at the primary to cover a GTID that only a replica has, and that
@@ -45,9 +48,9 @@ extension SegmentCatalog {
         return nil
     }
 
-    /// The last complete transaction of the log.
+    /// The last complete transaction of the log, with which a dump can begin.
     ///
-    /// - Returns: nil if it is not in the upstream's file in which the log ends.
+    /// - Returns: nil if it is not in the upstream's file in which the log ends, or if sending it again would take longer than a scan of that file.
     /// - Throws: ``LogError`` or ``CodecError`` if a segment cannot be read.
     func lastTransaction(of state: LogState) throws -> HeldTransaction? {
         let segments = segments().filter { $0.firstIndex <= state.visibleIndex }
@@ -62,7 +65,8 @@ extension SegmentCatalog {
                 return last != nil
             }
         }
-        return last.flatMap { $0.place.file == state.file && $0.place.offset < state.position ? $0 : nil }
+        guard let last, last.place.file == state.file, last.place.offset < state.position else { return nil }
+        return state.position - last.place.offset <= max(Self.maxResentBytes, last.place.offset / 8) ? last : nil
     }
 }
 

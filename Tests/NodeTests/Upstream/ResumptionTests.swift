@@ -72,6 +72,11 @@ import Testing
         #expect(try last() == nil)
     }
 
+    @Test func `a large transaction is not asked for again`() throws {
+        try fixture.append(transaction(1, row: [UInt8](repeating: 7, count: 5 << 20)))
+        #expect(try last() == nil)
+    }
+
     // MARK: - Asking for it
 
     @Test(arguments: [("", true, true), ("1", true, true), ("1-2", true, false), ("", false, false)])
