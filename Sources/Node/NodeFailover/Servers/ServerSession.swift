@@ -211,8 +211,8 @@ struct ServerSession {
         guard try run("SELECT @@GLOBAL.super_read_only").text(row: 0, column: 0) == "1", try waitsForACK() != true else { return }
         let status = try run(ReplicationWords(of: ServerVersion(parsing: connection.serverVersion)).showBinlogStatus)
         guard status.text(row: 0, column: "Position").flatMap({ UInt64($0) }) ?? 0 > Self.maxScannedBytes else { return }
-        // Without the privilege RELOAD, the change only takes longer.
-        do throws(ServerTaskError) { try run("FLUSH BINARY LOGS") } catch { if !error.isDenied { throw error } }
+        // If this fails, as without the privilege RELOAD, the change only takes longer.
+        _ = try? connection.query("FLUSH BINARY LOGS")
     }
 
     /// Several tasks may do this at one primary, so it needs no ``TaskLock``, but only ``ServerTarget/confirm()`` after the login. Before a former
