@@ -63,10 +63,14 @@ extension IntegrationTests {
                 }
             }
             try await site.waitForConnections(to: "db1")
-            try await site.live(with: [.accountJob]) { judge in
+            try await site.live(with: []) { judge in
                 try await judge.expectCommit()
                 await site.cluster.kill(["n2", "n3"])
+                // If the GRANT were the first commit to wait, it could catch a question of the node, which would then lose its connection.
+                try await judge.alert("primary_stuck")
+                async let grant: Void = site.primary.execute("GRANT PROCESS ON *.* TO app", within: .seconds(600))
                 try await judge.endPause(by: "primary_stuck", naming: "the cluster has no leader; nobody can log in there")
+                try await grant
                 try await expectEnd(at: site, judge)
             }
         }
