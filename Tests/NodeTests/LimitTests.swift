@@ -61,6 +61,8 @@ import Testing
             "connections of a node to the upstream for definitions": ["Node/NodeServing/Definitions/Definitions maxConnections"],
             "connections to a node's admin port": ["\(http) maxConnections"],
             "time for TLS and the first request there": ["\(http) firstRequestTimeout"],
+            "proxies": [], "clients of a proxy": [],
+            "time after one side of a proxy's connection has closed": ["Jobs/Proxy/Forwarding/ForwardedConnection halfClosedTimeout"],
             "connections to a node's peer port": ["Node/NodePeers/Peers maxConnections", "Node/NodePeers/Peers maxStrangers"],
             "time for TLS and the greeting there": ["Node/NodePeers/InboundPeer handshakeTimeout"],
             "open files of a node": [],

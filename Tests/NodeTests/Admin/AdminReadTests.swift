@@ -25,7 +25,8 @@ import Testing
                 "name":"repl@127.0.0.1","node":"n1","server_id":2,"server_uuid":"u2","user":"repl"}],\
                 "leader":null,"maintenance":[],"members":[{"admin":"127.0.0.1:8707","applied_index":null,\
                 "disk_free_bytes":1,"disk_stalled_seconds":null,"feature_level":null,"match_index":42,"mysql":"127.0.0.1:3307","name":"n1","peer":"127.0.0.1:7707",\
-                "reachable":true,"role":"leader","silent_seconds":null,"version":"1.0","zone":"east"}],"node":"n1","purged_gtid_set":"",\
+                "reachable":true,"role":"leader","silent_seconds":null,"version":"1.0","zone":"east"}],"node":"n1",\
+                "proxies":[{"epoch":4,"following":true,"name":"app1:6446","silent_seconds":1}],"purged_gtid_set":"",\
                 "refused":[{"address":"10.0.0.9","code":1236,"count":2,"first":"2026-01-31T10:20:30Z","host":"db7",\
                 "last":"2026-01-31T10:20:40Z","node":"n2","reason":"r","server_id":7,"server_uuid":null,"user":"repl"}],\
                 "replicas":[{"acknowledged_gtid":null,"address":"127.0.0.1:5000","bounded":true,"id":7,"lag_seconds":0.5,"lag_transactions":0,\

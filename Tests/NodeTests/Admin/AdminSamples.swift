@@ -113,6 +113,7 @@ enum AdminSamples {
         answer.drill = AdminFixture().drillAnswer()
         answer.replicas[0].name = "db2"
         answer.replicas[0].bounded = true
+        answer.proxies = [ProxyStatus(name: "app1:6446", epoch: 4, silentSeconds: 1, following: true)]
         answer.goneReplicas = [GoneReplica(plainStatus.replicas[0], lastSeen: "2026-01-31T10:20:30Z")]
         return answer
     }()
