@@ -36,7 +36,7 @@ struct KingbusCtl: AsyncParsableCommand {
                 name: "Server and reader",
                 subcommands: [
                     MaintenanceCommand.self, DoctorCommand.self, AttachCommand.self, UpstreamCommand.self, UsersCommand.self,
-                    ConsumersCommand.self,
+                    RotateCommand.self, ConsumersCommand.self,
                 ]),
             CommandGroup(
                 name: "Recovery",

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import LogFormat
 import MySQLWire
 import Testing
 
@@ -92,7 +93,7 @@ import Testing
         let recipient = CloneSubject(replica: ReplicaServer(facts: ObservedServer()))
         let error = await #expect(throws: ToolError.self) {
             try await ServerStandIns.provider.withValue(full) {
-                try await CloneCopy(logins: [login], report: { _ in }).run(at: recipient, from: login, plugins: [])
+                try await CloneCopy(logins: [login], report: { _ in }).run(at: recipient, from: login, tls: LinkTLS(), plugins: [])
             }
         }
         #expect(error?.has(.notCopied) == true)

@@ -72,6 +72,9 @@ import Testing
         ("servers: {db1: mysql://k@db1", "line 3: a comma or the closing }"), ("failover: “auto”", "line 3: it has typographic quotes"),
         ("failover: yes", "line 3: failover must be auto or manual"), ("failover:auto", "line 3: this is not a setting"),
         ("failover:\n  detect-after: 1s", "line 4: detect-after must be from 3"), ("tls-ca: 'ca.pem", "line 3: the quotes are not closed"),
+        ("tls: {ssl-mode: verify-ca}", "line 3: ssl-mode verify-ca needs ssl-ca"),
+        ("tls: {ssl-ca: ca.pem}", "line 3: ssl-ca must be an absolute"),
+        ("tls:\n  replicas: {ssl-cert: /c}", "line 4: ssl-cert and ssl-key belong"),
         ("archive:\n  url: file:///a\n  interval: soon", "line 5: "),
         ("users: " + String(repeating: "[", count: 9999), "line 3: it is nested"),
     ])
@@ -93,11 +96,11 @@ import Testing
         let order = [
             "secret", "token", "repl.password", "kingbus.password", "ca.key", "ca.pem", "kb1.bundle", "kb3.bundle", "user.sql", "shop.yaml",
         ]
-        try folder.write(renews: false)
+        try folder.write()
         for first in order.indices {
             let kept = try order[..<first].filter { $0 != "ca.key" && !$0.hasSuffix("bundle") }.map { ($0, try read($0)) }
             for name in order[first...] { try FileManager.default.removeItem(atPath: "\(folder.path)/\(name)") }
-            try folder.write(renews: false)
+            try folder.write()
             for (name, text) in kept { #expect(try read(name) == text) }
             let bundle = try JSON.decode(NodeBundle.self, from: Array(try read("10.0.0.2.bundle").utf8))
             #expect(try bundle.files["secret"] == read("secret") && bundle.files["ca.pem"] == read("ca.pem"))
@@ -105,7 +108,7 @@ import Testing
         }
         #expect(try ClusterFile(reading: folder.file).access.endpoints.first == "https://kb1:8717")
         try FileManager.default.removeItem(atPath: "\(folder.path)/secret")
-        #expect(throws: ToolError.self) { try folder.write(renews: true) }
+        #expect(throws: ToolError.self) { try folder.write(renewal: .init()) }
     }
 
     @Test func `the bundle for clients has only the read token, and an older folder gets both with --renew`() throws {
@@ -113,12 +116,12 @@ import Testing
         var folder = try ClusterFolder(name: "shop", nodes: ["kb1"], port: 8707)
         folder.path = parent.path("shop")
         func bundle(_ name: String) throws -> NodeBundle { try JSON.decode(NodeBundle.self, from: parent.bytes("shop/\(name).bundle")) }
-        try folder.write(renews: false)
+        try folder.write()
         #expect(try bundle("client").files.keys.sorted() == ["ca.pem", "read-token"] && bundle("client").admin == ["https://kb1:8707"])
         for name in ["read-token", "client.bundle"] { try FileManager.default.removeItem(atPath: parent.path("shop/\(name)")) }
-        try folder.write(renews: false)
+        try folder.write()
         #expect(parent.text("shop/client.bundle").isEmpty)
-        try folder.write(renews: true)
+        try folder.write(renewal: .init())
         let token = try #require(try bundle("client").files["read-token"])
         #expect(try bundle("kb1").files["read-token"] == token && bundle("kb1").files["token"] != token)
     }
@@ -134,6 +137,9 @@ import Testing
         for servers in [[replica], [primary, server("c", writable: true)], [primary, server("c", writable: false, source: "v", of: 2)]] {
             #expect(throws: ToolError.self) { try ApplyPlan.indexOfPrimary(servers) }
         }
+        var passive = server("c", writable: false, source: "v")
+        passive.plan.serverUUID = "u"
+        #expect(#expect(throws: ToolError.self) { try ApplyPlan.indexOfPrimary([replica, passive]) }?.message.hasSuffix("from c") == true)
     }
 
     @Test func `a name leads to its own addresses, whatever the variables say`() throws {

@@ -34,6 +34,7 @@ import Testing
         try Data("s3cret\n".utf8).write(to: URL(filePath: path))
         var warnings: [String] = []
         #expect(try command.newPassword.read(for: "repl") { warnings.append($0) } == "s3cret")
+        #expect(warnings.popLast()?.contains("can be guessed") == true)
         // MySQL counts bytes: each of these letters has two.
         for (letters, warningCount) in [(16, 0), (17, 1)] {
             try Data(String(repeating: "\u{e9}", count: letters).utf8).write(to: URL(filePath: path))

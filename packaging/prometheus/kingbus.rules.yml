@@ -2,6 +2,7 @@
 #
 # They expect the scrape job `kingbus`, with all nodes as its targets. Clusters with names can share that job: their metrics have the label
 # `cluster`. A cluster without a name needs a job of its own; then change job="kingbus" to job=~"one|two".
+# If the targets have a label `cluster`, too, Prometheus renames that of the metrics to `exported_cluster`.
 groups:
   - name: kingbus
     rules:
@@ -16,100 +17,100 @@ groups:
       - alert: KingbusNoLeader
         # The other parts count if no node of a cluster answers. `up` does not have the label `cluster`.
         expr: >-
-          max by (job, cluster) (kingbus_leader) == 0
-          or (max by (job, cluster) (0 * max_over_time(kingbus_leader{cluster!=""}[1d]) and on (job, instance) up == 0)
-          unless on (job, cluster) kingbus_leader)
+          max by (job, cluster, exported_cluster) (kingbus_leader) == 0
+          or (max by (job, cluster, exported_cluster) (0 * max_over_time(kingbus_leader{cluster!=""}[1d]) and on (job, instance) up == 0)
+          unless on (job, cluster, exported_cluster) kingbus_leader)
           or (max by (job) (up{job="kingbus"}) == 0 unless on (job) max_over_time(kingbus_leader{cluster!=""}[1d]))
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}No node leads, and nothing is stored."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}No node leads, and nothing is stored."
           runbook: docs/monitoring.md#kingbusnoleader
 
       - alert: KingbusNotReading
-        expr: max by (job, cluster) (kingbus_upstream_running) == 0
+        expr: max by (job, cluster, exported_cluster) (kingbus_upstream_running) == 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}Kingbus does not read from the primary."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}Kingbus does not read from the primary."
           runbook: docs/monitoring.md#kingbusnotreading
 
       - alert: KingbusCannotWrite
-        expr: max by (job, cluster, code) (kingbus_alerts{code=~"no_primary|primary_gone|primary_closed|primary_stuck"}) > 0
+        expr: max by (job, cluster, exported_cluster, code) (kingbus_alerts{code=~"no_primary|primary_gone|primary_closed|primary_stuck"}) > 0
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}Clients cannot write: {{ $labels.code }}."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}Clients cannot write: {{ $labels.code }}."
           runbook: docs/monitoring.md#kingbuscannotwrite
 
       - alert: KingbusCommitsAtRisk
-        expr: max by (job, cluster, code) (kingbus_alerts{code=~"bypass|primary_login|primary_semi_sync|server_writable|upstream_other_transactions"}) > 0
+        expr: max by (job, cluster, exported_cluster, code) (kingbus_alerts{code=~"bypass|primary_login|primary_semi_sync|server_writable|upstream_other_transactions"}) > 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}Commits can be lost: {{ $labels.code }}."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}Commits can be lost: {{ $labels.code }}."
           runbook: docs/monitoring.md#kingbuscommitsatrisk
 
       - alert: KingbusPrimaryReplaced
-        expr: max by (job, cluster) (kingbus_primary_epoch) > max by (job, cluster) (kingbus_primary_epoch offset 15m)
+        expr: max by (job, cluster, exported_cluster) (kingbus_primary_epoch) > max by (job, cluster, exported_cluster) (kingbus_primary_epoch offset 15m)
         labels: { severity: info }
         annotations:
-          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The MySQL primary was replaced."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The MySQL primary was replaced."
           runbook: docs/monitoring.md#kingbusprimaryreplaced
 
       - alert: KingbusBehindPrimary
-        expr: max by (job, cluster) (kingbus_upstream_lag_seconds) > 30
+        expr: max by (job, cluster, exported_cluster) (kingbus_upstream_lag_seconds) > 30
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}Kingbus is {{ $value | humanizeDuration }} behind the primary."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}Kingbus is {{ $value | humanizeDuration }} behind the primary."
           runbook: docs/monitoring.md#kingbusbehindprimary
 
       - alert: KingbusReplicaBehind
-        expr: max by (job, cluster, user, server_uuid) (kingbus_replica_lag_seconds) > 60
+        expr: max by (job, cluster, exported_cluster, user, server_uuid) (kingbus_replica_lag_seconds) > 60
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The replica {{ $labels.server_uuid }} ({{ $labels.user }}) is {{ $value | humanizeDuration }} behind."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The replica {{ $labels.server_uuid }} ({{ $labels.user }}) is {{ $value | humanizeDuration }} behind."
           runbook: docs/monitoring.md#kingbusreplicabehind
 
       - alert: KingbusReplicaGone
         # A node that was started again does not remember the replicas that it had. The primary is not meant to be connected, and
         # neither is a server that was given back.
         expr: >-
-          count by (job, cluster, user, server_uuid) (max_over_time(kingbus_replica_connections{server_uuid!=""}[1d]) > 0)
+          count by (job, cluster, exported_cluster, user, server_uuid) (max_over_time(kingbus_replica_connections{server_uuid!=""}[1d]) > 0)
           unless on (job, server_uuid) (kingbus_replica_connections > 0 or (max_over_time(kingbus_server_info[1d])
           unless on (job, server_uuid) (kingbus_server_info and on (job, instance, server) kingbus_server_primary == 0)))
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The replica {{ $labels.server_uuid }} ({{ $labels.user }}) is not connected to any node."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The replica {{ $labels.server_uuid }} ({{ $labels.user }}) is not connected to any node."
           runbook: docs/monitoring.md#kingbusreplicagone
 
       - alert: KingbusConsumerBehind
-        expr: max by (job, cluster, consumer) (kingbus_consumer_held_bytes / kingbus_consumer_hold_bytes) > 0.8
+        expr: max by (job, cluster, exported_cluster, consumer) (kingbus_consumer_held_bytes / kingbus_consumer_hold_bytes) > 0.8
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The log that {{ $labels.consumer }} needs may soon be purged."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The log that {{ $labels.consumer }} needs may soon be purged."
           runbook: docs/monitoring.md#kingbusconsumerbehind
 
       - alert: KingbusArchiveBehind
         # The nodes' own alert allows for a long --interval.
-        expr: max by (job, cluster) (kingbus_archive_lag_seconds) > 0 and on (job, cluster) kingbus_alerts{code=~"archive_behind|archive_paused"} > 0
+        expr: max by (job, cluster, exported_cluster) (kingbus_archive_lag_seconds) > 0 and on (job, cluster, exported_cluster) kingbus_alerts{code=~"archive_behind|archive_paused"} > 0
         for: 15m
         labels: { severity: critical }
         annotations:
-          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The archive is {{ $value | humanizeDuration }} behind, and the nodes cannot purge their logs."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The archive is {{ $value | humanizeDuration }} behind, and the nodes cannot purge their logs."
           runbook: docs/monitoring.md#kingbusarchivebehind
 
       - alert: KingbusNotRecoverable
         # A cluster without any drill does not have this metric.
-        expr: max by (job, cluster) (kingbus_drill_recoverable) == 0
+        expr: max by (job, cluster, exported_cluster) (kingbus_drill_recoverable) == 0
         for: 15m
         labels: { severity: critical }
         annotations:
-          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}No backup is known from which the data could be recovered to now."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}No backup is known from which the data could be recovered to now."
           runbook: docs/monitoring.md#kingbusnotrecoverable
 
       - alert: KingbusDiskFillsUp
@@ -123,7 +124,7 @@ groups:
           runbook: docs/monitoring.md#kingbusdiskfillsup
 
       - alert: KingbusSlowDisk
-        expr: histogram_quantile(0.99, sum by (job, cluster, instance, le) (rate(kingbus_fsync_seconds_bucket[5m]))) > 0.1
+        expr: histogram_quantile(0.99, sum by (job, cluster, exported_cluster, instance, le) (rate(kingbus_fsync_seconds_bucket[5m]))) > 0.1
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -131,18 +132,18 @@ groups:
           runbook: docs/monitoring.md#kingbusslowdisk
 
       - alert: KingbusSlowCommits
-        expr: histogram_quantile(0.99, sum by (job, cluster, le) (rate(kingbus_commit_seconds_bucket[5m]))) > 0.5
+        expr: histogram_quantile(0.99, sum by (job, cluster, exported_cluster, le) (rate(kingbus_commit_seconds_bucket[5m]))) > 0.5
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}A majority of the nodes needs up to {{ $value | humanizeDuration }} to store events."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}A majority of the nodes needs up to {{ $value | humanizeDuration }} to store events."
           runbook: docs/monitoring.md#kingbusslowcommits
 
       - alert: KingbusLeaderChanges
-        expr: round(max by (job, cluster) (increase(kingbus_leader_changes_total[1h]))) > 4
+        expr: round(max by (job, cluster, exported_cluster) (increase(kingbus_leader_changes_total[1h]))) > 4
         labels: { severity: warning }
         annotations:
-          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The leader has changed {{ $value | humanize }} times in an hour."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The leader has changed {{ $value | humanize }} times in an hour."
           runbook: docs/monitoring.md#kingbusleaderchanges
 
       - alert: KingbusLimitReached
@@ -157,7 +158,7 @@ groups:
         # The nodes warn later about certificates that only live for days.
         expr: >-
           kingbus_certificate_expiry_timestamp_seconds - time() < 21 * 86400
-          and on (job, cluster) kingbus_alerts{code="certificate_expires"} > 0
+          and on (job, cluster, exported_cluster) kingbus_alerts{code="certificate_expires"} > 0
         for: 1h
         labels: { severity: warning }
         annotations:
@@ -167,19 +168,19 @@ groups:
           runbook: docs/monitoring.md#kingbuscertificateexpires
 
       - alert: KingbusMixedReleases
-        expr: count by (job, cluster) (count by (job, cluster, version) (kingbus_build_info)) > 1
+        expr: count by (job, cluster, exported_cluster) (count by (job, cluster, exported_cluster, version) (kingbus_build_info)) > 1
         for: 1d
         labels: { severity: info }
         annotations:
-          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}The nodes run different releases."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The nodes run different releases."
           runbook: docs/monitoring.md#kingbusmixedreleases
 
       - alert: KingbusNeedsAttention
         expr: >-
-          max by (job, cluster, code) (kingbus_alerts{
+          max by (job, cluster, exported_cluster, code) (kingbus_alerts{
           code!~"no_primary|primary_gone|primary_closed|primary_stuck|bypass|primary_login|primary_semi_sync|server_writable|upstream_other_transactions"}) > 0
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ with $labels.cluster }}{{ . }}: {{ end }}Kingbus reports {{ $labels.code }}."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}Kingbus reports {{ $labels.code }}."
           runbook: docs/monitoring.md#kingbusneedsattention

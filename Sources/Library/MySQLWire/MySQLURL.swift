@@ -110,12 +110,17 @@ public struct MySQLURL: Hashable, Sendable {
         }
         // If the URL names a certificate authority, the server's certificate is checked, as in MySQL's own clients.
         sslMode = mode ?? (sslCA == nil ? .preferred : .verifyCA)
+        // That text is stored, and read again.
+        guard withoutPassword.utf8.count <= Self.maxBytes else {
+            throw CodecError(
+                .invalid, at: 0, "a MySQL URL has at most \(Self.maxBytes) bytes, also with percent signs for other characters")
+        }
     }
 
     /// The URL without its password.
     public var withoutPassword: String {
         var text = Self.scheme
-        if !user.isEmpty { text += Self.percentEncoded(user) + "@" }
+        if !user.isEmpty || path.contains("@") { text += Self.percentEncoded(user) + "@" }
         text += HostPort(host: host, port: port).description
         if !path.isEmpty { text += "/" + path }
         var options: [String] = []

@@ -10,6 +10,8 @@ struct AccessMiddleware: RouterMiddleware {
     private let isLoopback: Bool
     private let connections: ConnectionBudget
     private let refusedChanges: RefusedChanges
+    /// A monitor with a wrong token must not use up the lines for changes.
+    private let refusedReads: RefusedChanges
     /// Probes and the live page need no token, and may use any host name.
     private static let openPaths = [
         API.page.path, API.health.path, API.readiness.path, API.primaryCheck.template.path, API.replicaCheck.template.path,
@@ -17,7 +19,7 @@ struct AccessMiddleware: RouterMiddleware {
     .map(AdminPath.init)
 
     init(tokens: Reloadable<AdminTokens>, listen: HostPort, connections: ConnectionBudget = AdminLimits.budget(), logger: Logger) {
-        refusedChanges = RefusedChanges(logger: logger)
+        (refusedChanges, refusedReads) = (RefusedChanges(logger: logger), RefusedChanges(logger: logger))
         self.tokens = tokens
         self.connections = connections
         isLoopback = listen.isLoopback
@@ -44,7 +46,11 @@ struct AccessMiddleware: RouterMiddleware {
             do throws(AdminError) {
                 context.token = try tokens.value.authorize(request.headers[.authorization], isChange: isChange)
             } catch {
-                if isChange { refusedChanges.note(ChangeOrigin(request, context), reason: error.message) }
+                if isChange {
+                    refusedChanges.note(ChangeOrigin(request, context), reason: error.message)
+                } else if request.headers.contains(.authorization) {
+                    refusedReads.note(ChangeOrigin(request, context), reason: error.message, kind: "read")
+                }
                 throw error
             }
             connections.keep(context.channel)

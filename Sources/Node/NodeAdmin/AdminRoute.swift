@@ -12,6 +12,8 @@ struct AdminRequest: Sendable {
     var query: [String: String] = [:]
     /// Empty if the method is GET.
     var body = ByteBuffer()
+    /// Whether its token allows changes.
+    var mayChange = true
 
     /// A parameter that the path's template has.
     subscript(parameter: String) -> String { parameters[parameter] ?? "" }

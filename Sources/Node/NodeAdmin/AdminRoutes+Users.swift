@@ -15,12 +15,12 @@ extension AdminRoutes {
             .read(API.users, "The users of the MySQL port.", node.usersAnswer),
             .change(API.addUser, "Adds a user of the MySQL port.", body: node.addUser),
             .change(
-                API.changePassword, "Changes a user's password. The old one can be kept for some time. Connections stay open.",
+                API.changePassword, "Changes a user's password. The old one can be kept for some time.",
                 body: node.changePassword),
             .change(
-                API.removeUserByBody, "Removes a user. Its connections stay open.",
+                API.removeUserByBody, "Removes a user, and ends its connections.",
                 body: { (removal: UserRemoval) async throws(AdminError) in try await node.removeUser(removal.name) }),
-            .change(API.removeUser, "Removes a user. Its connections stay open.", name: node.removeUser),
+            .change(API.removeUser, "Removes a user, and ends its connections.", name: node.removeUser),
             .change(
                 API.setDefinitions, "Decides whether nodes pass a user's questions about the definitions of tables to the upstream.",
                 nameAndBody: node.setDefinitions),

@@ -19,7 +19,7 @@ package struct MetricsWriter {
         var text: String
     }
 
-    /// The label `cluster` of all later samples; empty for none.
+    /// The labels `cluster` and `kingbus_cluster` of all later samples; empty for none. Prometheus renames the first if a target has it, too.
     package var cluster: String = ""
 
     private var families: [Family] = []
@@ -78,7 +78,7 @@ package struct MetricsWriter {
     }
 
     private func text(_ own: KeyValuePairs<String, String>) -> String {
-        let labels = (cluster.isEmpty ? [] : [(key: "cluster", value: cluster)]) + own
+        let labels = (cluster.isEmpty ? [] : ["cluster", "kingbus_cluster"].map { (key: $0, value: cluster) }) + own
         guard !labels.isEmpty else { return "" }
         let pairs = labels.map { name, value in
             assert(MetricName.isValid(label: name), "\(name) is not a label name")

@@ -9,15 +9,29 @@ import NodeConsensus
 /// statements, and throws a ``NodeError`` with the reason as a clause.
 extension Failover {
     /// A replica stops only after the transaction that it applies.
-    private static let handoverTime = Duration.seconds(30)
+    static let handoverTime = Duration.seconds(30)
     /// How long the commits that wait for the cluster may need to end, and the leader to connect as a listener.
     private static let drainTime = Duration.seconds(2)
 
     /// - Parameter server: it need not be registered.
-    package func perform(_ takeover: Takeover, at server: RegisteredServer) async throws(NodeError) {
-        guard !takeover.plugins.isEmpty || takeover.movesReplication else { return }
+    /// - Returns: a warning, if there is one.
+    package func perform(_ takeover: Takeover, at server: RegisteredServer) async throws(NodeError) -> String? {
+        guard !takeover.plugins.isEmpty || takeover.movesReplication || takeover.update != nil else { return nil }
         let login = nodeLogin()
-        try await change(server) { (session) throws(ServerTaskError) in try session.perform(takeover, login) }
+        return try await change(server) { (session) throws(ServerTaskError) in try session.perform(takeover, login) }
+    }
+
+    /// Prepares a replica in maintenance for an update of Debian's package.
+    ///
+    /// - Returns: false if it does not have that package, or does not answer.
+    package func allowPackageUpdate(at server: RegisteredServer) async throws(NodeError) -> Bool {
+        guard server.standing == .member, watch.answers[server.name]?.facts.isReadOnly == true,
+            consensus.committed.snapshot.state.settings.failover.primary.map({ $0.step == .open && $0.server != server.name }) == true
+        else { return false }
+        // It does not take the lock: a task that has begun there is finished.
+        return try await visit(server, within: .seconds(3)) { (target) throws(ServerTaskError) in
+            try ServerSession(at: target).allowPackageUpdate()
+        }
     }
 
     /// Asks a registered server. Nothing is changed there.
@@ -39,6 +53,7 @@ extension Failover {
             } catch {
                 guard let login, let now = try? session.inventory() else { throw error }
                 try session.runTogether(["STOP REPLICA"] + login.statements(at: now.replica) + ["START REPLICA"])
+                try session.tryToVerifyNodes(with: login.authority)
                 return "\(error.reason); it replicates from the nodes again"
             }
         }
@@ -79,12 +94,14 @@ extension Failover {
         }
     }
 
-    private func change<Value: Sendable>(
-        _ server: RegisteredServer, _ body: @escaping @Sendable (ServerSession) throws(ServerTaskError) -> Value
+    /// Like ``visit(_:within:_:)``, in a session with the ``TaskLock``.
+    func change<Value: Sendable>(
+        _ server: RegisteredServer, within time: Duration = handoverTime,
+        _ body: @escaping @Sendable (ServerSession) throws(ServerTaskError) -> Value
     ) async throws(NodeError) -> Value {
         noteRequest(at: server.name, isRunning: true)
         defer { noteRequest(at: server.name, isRunning: false) }
-        return try await visit(server, within: Self.handoverTime) { (target) throws(ServerTaskError) in
+        return try await visit(server, within: time) { (target) throws(ServerTaskError) in
             try ServerSession.change(target, body)
         }
     }

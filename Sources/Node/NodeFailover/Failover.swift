@@ -61,6 +61,8 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     private let tools: ServerTools
     /// The address at which replicas connect to this node.
     private let address: HostPort?
+    /// See ``NodeLogin/authority``.
+    private let authority: String?
     private var cluster: (@Sendable () -> any PrimaryWitnesses)?
     private var onChange: @Sendable () -> Void = {}
     private let logger: Logger
@@ -78,9 +80,12 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     private var wasDumpSuspect = false
     private var thread: WorkerThread?
 
-    /// - Parameter hook: the program that the leader runs around a change of the primary.
+    /// - Parameters:
+    ///   - authority: the file from which MySQL servers may be able to read the CA of the nodes; nil if there is none.
+    ///   - hook: the program that the leader runs around a change of the primary.
     package init(
-        consensus: Consensus, upstream: Upstream, sealer: Sealer, times: LogTimes, address: HostPort?, hook: FailoverHook?, logger: Logger
+        consensus: Consensus, upstream: Upstream, sealer: Sealer, times: LogTimes, address: HostPort?, authority: String? = nil,
+        hook: FailoverHook?, logger: Logger
     ) {
         self.times = times
         hookRunner = hook.map { HookRunner($0, logger: logger) }
@@ -90,7 +95,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         committed = consensus.committed
         self.upstream = upstream
         self.sealer = sealer
-        self.address = address
+        (self.address, self.authority) = (address, authority)
         self.logger = logger
         watch = ServerMonitor(logger: logger) { [committed = consensus.committed] in times.moment(of: committed.snapshot.state) }
         tools = ServerTools(
@@ -230,9 +235,18 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         // Each server that is added begins at the next node.
         let first = settings.failover.servers.count % sources.serving.count
         let nodes = sources.serving[first...] + sources.serving[..<first] + sources.lost.sorted { "\($0)" < "\($1)" }
+        let usual = watch.lastAnswers.sorted { $0.key < $1.key }.compactMap { $0.value.facts.channel?.tls.withoutNodeAuthority }.filter(
+            \.isOn)
         return NodeLogin(
             nodes: nodes.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }, password: SecretBytes(password.utf8),
-            staleSource: settings.formerSettings.last(where: \.wasPrimary)?.channel?.source)
+            staleSource: settings.formerSettings.last(where: \.wasPrimary)?.channel?.source, wanted: wantedChannel,
+            usualTLS: usual.max { $0.link.isWeaker(than: $1.link) }, authority: authority)
+    }
+
+    package var wantedChannel: WantedChannel {
+        var wanted = WantedChannel()
+        (wanted.nodes, wanted.tls) = (cluster?().sources.all ?? [], committed.snapshot.state.settings.tls.ofReplicas)
+        return wanted
     }
 
     /// Notes that a person's request begins or ends to change a server.
@@ -587,6 +601,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         if ended.task.isRestoring {
             logger.notice("\(name): settings that Kingbus needs are set", metadata: ["goal": "\(ended.task.goal)"])
         }
+        if ended.task == .renewLogin { logger.notice("\(name) has got the present password for the nodes") }
         if case .receive(let address) = ended.task { logger.notice("\(name) replicates from the node at \(address) now") }
         // Try to pull from the server at once: ``Upstream`` may have refused it because it still replicated.
         if ended.task == .endReplication || ended.task == .open { upstream.tryAgain() }

@@ -43,6 +43,8 @@ extension AdminRoutes {
             controls: ControlsAPI(committed: committed, failover: failover, proposer: proposer, node: identity.name),
             metrics: metrics,
             probes: probes, cluster: NameAPI(committed: committed, proposer: proposer), handover: servers,
-            routing: RoutingAPI(consensus: consensus, failover: failover, observer: observer))
+            routing: RoutingAPI(consensus: consensus, failover: failover, observer: observer),
+            access: AccessAPI(
+                sealer: sealer, committed: committed, upstream: upstream, failover: failover, observer: observer, proposer: proposer))
     }
 }

@@ -97,7 +97,13 @@ package struct ClusterObserver: Sendable {
             hasServerLogin: !state.settings.sealedServerLogin.isEmpty)
         overview.readers = overview.view.facts.mapValues { $0.readers.besides(state) }
         (overview.openRun, overview.isUpstreamStarted) = (state.openRun, state.settings.upstream.isStarted)
+        overview.tls = state.settings.tls
         return overview
+    }
+
+    package var tlsAnswer: TLSAnswer {
+        let files = certificates.value.filter { ["mysql-tls-cert", "admin-tls-cert"].contains($0.option) }.map(\.file)
+        return TLSAnswer(committed.snapshot.state.settings.tls, sharedCertificate: files.count == 2 && files[0] == files[1])
     }
 
     /// Nil if the cluster has no archive.

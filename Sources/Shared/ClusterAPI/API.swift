@@ -47,6 +47,14 @@ package enum API {
     package static let removeUser: ItemRoute<NoParameters, UsersAnswer> = .init(.delete, "/v1/users/{name}")
     package static let removeUserByBody: Route<UserRemoval, UsersAnswer> = .init(.delete, "/v1/users")
 
+    // MARK: TLS and passwords
+
+    package static let token: Route<NoParameters, TokenAnswer> = .init(.get, "/v1/token")
+    package static let setTLS: Route<TLSChange, TLSAnswer> = .init(.put, "/v1/tls")
+    package static let comparePassword: Route<PasswordQuestion, PasswordAnswer> = .init(.post, "/v1/passwords/compare")
+    package static let changeServerPassword: Route<ServerPasswordChange, RotationAnswer> = .init(.post, "/v1/passwords/servers")
+    package static let changeReplicaPassword: Route<NoParameters, RotationAnswer> = .init(.post, "/v1/passwords/replicas")
+
     // MARK: The upstream
 
     package static let upstream: Route<NoParameters, UpstreamAnswer> = .init(.get, "/v1/upstream")

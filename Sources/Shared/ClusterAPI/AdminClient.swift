@@ -22,7 +22,8 @@ package struct AdminClient: Sendable {
 
     /// Addresses of nodes, without a slash at the end. The client tries them in turn.
     package let endpoints: [String]
-    private let token: String?
+    /// The file with the CA that signs the nodes' certificates; nil for the CAs that the system trusts.
+    package let authority: String?
     private let http: HTTPClients
     private let tool: String
     private let option: String
@@ -32,6 +33,7 @@ package struct AdminClient: Sendable {
 
     private final class Known: Sendable {
         let addresses = Mutex(KnownAddresses())
+        let token = Mutex<String?>(nil)
         /// The name or the UUID of the cluster that requests are for, and its name; nil for any cluster.
         let cluster = Mutex<(wanted: String, name: String?)?>(nil)
     }
@@ -103,23 +105,36 @@ package struct AdminClient: Sendable {
         _ endpoints: [String], token: String? = nil, authority: String? = nil, tool: String, option: String = "--admin",
         logLevel: LogLevel = .notice, timeout: Duration = .seconds(10), _ body: (AdminClient) async throws(ToolError) -> Result
     ) async throws(ToolError) -> Result {
-        var configuration = HTTPClient.Configuration(redirectConfiguration: .disallow)
-        // Otherwise the library retries an address that refuses connections until the timeout.
-        configuration.connectionPool.retryConnectionEstablishment = false
-        if let authority {
-            do {
-                configuration.tlsConfiguration = .makeClientConfiguration()
-                configuration.tlsConfiguration?.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(authority))
-            } catch { throw ToolError(.usage, "the certificates in \(authority) cannot be read: \(ConnectionReason.describe(error))") }
-        }
-        let http = HTTPClients(configuration, connectTimeout: connectTimeout)
+        let http = HTTPClients(try configuration(trusting: authority), connectTimeout: connectTimeout)
         let client = AdminClient(
-            endpoints: endpoints, token: token, http: http, tool: tool, option: option, threshold: logLevel,
+            endpoints: endpoints, authority: authority, http: http, tool: tool, option: option, threshold: logLevel,
             requestTimeout: TimeAmount(timeout))
+        client.known.token.withLock { $0 = token }
         let outcome: Swift.Result<Result, ToolError>
         do throws(ToolError) { outcome = .success(try await body(client)) } catch { outcome = .failure(error) }
         http.shutDown()
         return try outcome.get()
+    }
+
+    private static func configuration(trusting authority: String?) throws(ToolError) -> HTTPClient.Configuration {
+        var configuration = HTTPClient.Configuration(redirectConfiguration: .disallow)
+        // Otherwise the library retries an address that refuses connections until the timeout.
+        configuration.connectionPool.retryConnectionEstablishment = false
+        guard let authority else { return configuration }
+        do {
+            configuration.tlsConfiguration = .makeClientConfiguration()
+            configuration.tlsConfiguration?.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(authority))
+        } catch { throw ToolError(.usage, "the certificates in \(authority) cannot be read: \(ConnectionReason.describe(error))") }
+        return configuration
+    }
+
+    /// Uses another token from now on, and reads ``authority`` again. Requests that are under way may fail.
+    ///
+    /// - Throws: if that file cannot be used. Nothing is changed then.
+    package func renew(token: String?) throws(ToolError) {
+        let configuration = try Self.configuration(trusting: authority)
+        known.token.withLock { $0 = token }
+        http.replace(configuration)
     }
 
     /// The longest time to wait for a better answer than the first one.
@@ -195,12 +210,13 @@ package struct AdminClient: Sendable {
             do throws(ToolError) {
                 return try await send(method, path, body, to: endpoint, isRetried: endpoints.count == 1)
             } catch {
-                guard error.code == .unreachable else { throw error }
+                // While the token is being changed, some nodes still have the old one.
+                guard error.code == .unreachable || error.has(.unauthorized) else { throw error }
                 LogLevel.debug.logLine(error.message, tool: tool, threshold: threshold)
                 failures.append(error)
             }
         }
-        throw Self.noAnswer(failures, option: option)
+        throw failures.first { $0.has(.unauthorized) } ?? Self.noAnswer(failures, option: option)
     }
 
     // MARK: - Which cluster
@@ -316,7 +332,7 @@ package struct AdminClient: Sendable {
         // For the node's audit trail.
         request.headers.add(name: "From", value: Self.person)
         if let cluster = known.cluster.withLock({ $0?.wanted }) { request.headers.add(name: Self.clusterHeader, value: cluster) }
-        if let token { request.headers.add(name: "Authorization", value: "Bearer \(token)") }
+        if let token = known.token.withLock({ $0 }) { request.headers.add(name: "Authorization", value: "Bearer \(token)") }
         if let body {
             request.headers.add(name: "Content-Type", value: "application/json")
             request.body = .bytes(ByteBuffer(bytes: body))

@@ -11,20 +11,18 @@ import Synchronization
 /// ``Connector`` finds an address that accepts connections, and each such address has a client. Requests and TLS still have the name.
 final class HTTPClients: Sendable {
     private struct State {
+        var configuration: HTTPClient.Configuration
         /// By the name and its address. The client for endpoints without a name has the empty key.
         var clients: [[String: String]: HTTPClient] = [:]
         /// The address in use for each endpoint with a name.
         var addresses: [String: String] = [:]
     }
 
-    private let configuration: HTTPClient.Configuration
     private let connectTimeout: TimeAmount
-    private let state = Mutex(State())
+    private let state: Mutex<State>
 
     init(_ configuration: HTTPClient.Configuration, connectTimeout: TimeAmount) {
-        var configuration = configuration
-        configuration.timeout.connect = connectTimeout
-        self.configuration = configuration
+        state = Mutex(State(configuration: configuration))
         self.connectTimeout = connectTimeout
     }
 
@@ -45,8 +43,8 @@ final class HTTPClients: Sendable {
         }
         return state.withLock { state in
             if let client = state.clients[override] { return client }
-            var configuration = configuration
-            configuration.dnsOverride = override
+            var configuration = state.configuration
+            (configuration.dnsOverride, configuration.timeout.connect) = (override, connectTimeout)
             let client = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
             state.clients[override] = client
             return client
@@ -56,10 +54,16 @@ final class HTTPClients: Sendable {
     /// Lets the next request look up the endpoint's name again. Call this after a failure.
     func forgetAddress(of endpoint: String) { state.withLock { $0.addresses[endpoint] = nil } }
 
+    /// Closes all connections, and opens later ones with another configuration.
+    func replace(_ configuration: HTTPClient.Configuration) {
+        state.withLock { $0.configuration = configuration }
+        shutDown()
+    }
+
     /// Closes all connections. It does not wait, because that lasts until the last attempt to connect has failed.
     func shutDown() {
         // It can only fail if the client is already shut down.
-        for client in state.withLock({ Array($0.clients.values) }) { Task.detached { try? await client.shutdown() } }
+        for client in state.withLock({ exchange(&$0.clients, with: [:]) }).values { Task.detached { try? await client.shutdown() } }
     }
 
     private func findAddress(of host: HostPort, within time: TimeAmount) async throws -> String? {

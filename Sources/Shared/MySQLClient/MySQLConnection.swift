@@ -49,6 +49,8 @@ package final class MySQLConnection {
 
     /// The version in the server's greeting.
     package var serverVersion: String { standIn?.serverVersion ?? handshake.serverVersion }
+    /// Whether the account has the plugin mysql_native_password.
+    package var hasNativePassword: Bool { standIn == nil && handshake.plugin == .nativePassword }
     package var isMariaDB: Bool { serverVersion.lowercased().contains("mariadb") }
     /// The connection's number on the server.
     package var connectionID: UInt32 { standIn?.connectionID ?? handshake.connectionID }

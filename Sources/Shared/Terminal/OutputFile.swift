@@ -42,11 +42,11 @@ package struct OutputFile: ~Copyable {
         temporaryPath = ""
     }
 
-    /// The permissions for a file that replaces the one at `path`, if there is one.
+    /// The permissions for a file with rows: those of the one at `path` that it replaces, or else only for its owner.
     ///
     /// - Throws: ``ToolError`` if that file is one of the inputs, which are still to be read, or is not an ordinary file.
     package static func mode(replacing path: String?, inputs: [String]) throws(ToolError) -> mode_t {
-        guard let path, let old = status(path) else { return 0o666 }
+        guard let path, let old = status(path) else { return 0o600 }
         guard old.st_mode & S_IFMT == S_IFREG else {
             throw ToolError(.failure, file: path, "it is not an ordinary file", hint: "leave out the file, and redirect stdout there")
         }

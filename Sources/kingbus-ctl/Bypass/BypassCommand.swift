@@ -93,7 +93,10 @@ struct BypassCommand: CtlCommand {
                 return try await access.connect(logLevel: connection.logLevel) { client async throws(ToolError) in try await run(client) }
             }
             let paths = access.name.map { KnownClusters().files(describing: $0, access) } ?? []
-            let applied = paths.compactMap { try? ClusterFile(reading: $0) }.first { $0.name == access.name }
+            let inFolder = (connection.cluster ?? Environment()["KINGBUS_CLUSTER"]).flatMap {
+                $0.contains("/") ? try? ClusterFile(in: $0) : nil
+            }
+            let applied = inFolder ?? paths.compactMap { try? ClusterFile(reading: $0) }.first { $0.name == access.name }
             let listed = (cluster ?? applied)?.logins(passwordFile: passwordFile) ?? []
             let servers = BypassJob.Servers(named: (try? logins()) ?? [], listed: listed, passwordFile: passwordFile ?? access.passwordFile)
             if urls.isEmpty, access.isDefault, let name = access.knownNames.first {

@@ -15,7 +15,7 @@ struct ConnectionOptions: ParsableArguments {
     @Option(
         name: [.long, .customShort("c")],
         help: ArgumentHelp(
-            "The cluster's name. It stands for the addresses and the token, and other clusters refuse the command. (default: KINGBUS_CLUSTER)",
+            "The cluster's name, or its folder as ./shop. It stands for the addresses and the token, and other clusters refuse the command. (default: KINGBUS_CLUSTER)",
             valueName: "name"), completion: .custom(NameCompletion.clusters))
     var cluster: String?
 
@@ -47,7 +47,7 @@ struct ConnectionOptions: ParsableArguments {
     var logLevel = LogLevel.notice
 
     func validate() throws {
-        guard cluster.map(ClusterSettings.isName) != false else {
+        guard cluster.map({ ClusterSettings.isName($0) || $0.contains("/") }) != false else {
             throw ValidationError("a cluster's name has \(ClusterSettings.nameRule)")
         }
         guard let admin else { return }
@@ -62,6 +62,12 @@ extension ClusterAccess {
     init(_ options: ConnectionOptions, environment: Environment = Environment()) throws(ToolError) {
         self.init(endpoints: [])
         name = (options.cluster ?? environment["KINGBUS_CLUSTER"]).flatMap { $0.isEmpty ? nil : $0 }
+        if let folder = name, folder.contains("/") {
+            let file = try ClusterFile(in: folder)
+            self = try file.access(with: options)
+            name = file.name
+            return
+        }
         let known = name.flatMap { KnownClusters(environment).path(of: $0) }
         // The variables are for another cluster than the one that is named.
         let variables = known == nil ? environment : Environment(variables: [:])
@@ -76,7 +82,8 @@ extension ClusterAccess {
             let names = KnownClusters(environment).names
             throw ToolError(
                 .usage, "the cluster \(name) is not known here\(Similarity.question(name, among: names))",
-                hint: "kingbus-ctl apply FILE makes it known" + (names.isEmpty ? "" : "; known are \(Wording.list(names))"))
+                hint: "name its folder, as in -c ./\(name); kingbus-ctl apply FILE makes it known"
+                    + (names.isEmpty ? "" : "; known are \(Wording.list(names))"))
         }
         passwordFile = file[.passwordFile]
         if admin ?? file[.admin] == nil { (knownNames, isDefault) = (KnownClusters(environment).names, true) }

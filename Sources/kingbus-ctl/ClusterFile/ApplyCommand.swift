@@ -7,7 +7,7 @@ import Job
 struct ApplyCommand: CtlCommand {
     static let configuration = CommandConfiguration(
         commandName: "apply",
-        abstract: "Makes a cluster as its file describes it: servers, failover, retention, archive and users.",
+        abstract: "Makes a cluster as its file describes it: nodes, servers, TLS, failover, retention, archive and users.",
         discussion: """
             The command prints what it will change, also at each MySQL server, and asks. It is safe to repeat. The file never says which \
             server is the primary, so a failover does not change it. A setting that the file leaves out stays as it is, \
@@ -22,6 +22,9 @@ struct ApplyCommand: CtlCommand {
                 db2: {url: mysql://kingbus@db2, zone: east, priority: 50}
               failover: auto
 
+            A password whose file is missing stays as it is, and so does one whose file has a former password. For --dry-run, the read \
+            token is enough.
+
             The page install.md of the manual has all keys. Afterwards, -c shop finds the cluster.
 
             EXAMPLES
@@ -29,7 +32,7 @@ struct ApplyCommand: CtlCommand {
               kingbus-ctl apply shop/shop.yaml --yes
 
             EXIT CODES
-              0 the cluster is as the file describes it, 2 with --dry-run: it is not; or a registered server could not be compared, \
+              0 the cluster is as the file describes it, 2 with --dry-run: it is not; or a node or a registered server could not be compared, \
             64 the file is wrong
             """
     )
@@ -40,7 +43,7 @@ struct ApplyCommand: CtlCommand {
     @Argument(help: "The cluster's file.", completion: .file(extensions: ["yaml", "yml"]))
     var file: String
 
-    @Flag(help: "Also remove the servers and users that are missing in these lists of the file.")
+    @Flag(help: "Also remove the nodes, servers and users that are missing in these lists of the file.")
     var prune = false
 
     func run() async throws {

@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterSetup
 import Common
+import FoundationEssentials
 import Glibc
 import MySQLClient
 import NodeBase
@@ -10,25 +11,24 @@ import Terminal
 ///
 /// Each file is written as a whole, the secrets first and the cluster's file last, and none is replaced. So a run that was killed can be repeated.
 struct ClusterFolder {
-    struct Node: Hashable {
-        var name: String
-        var admin: HostPort
-
-        var peer: HostPort { HostPort(host: admin.host, port: admin.port - ClusterFolder.peerDistance) }
-        var mysql: HostPort { HostPort(host: admin.host, port: admin.port - ClusterFolder.mysqlDistance) }
+    /// What `init --renew` can replace.
+    enum Secret: String, CaseIterable {
+        case token, authority, secret
+        case readToken = "read-token"
     }
 
-    /// How far the other ports are below the admin port.
-    private static let (peerDistance, mysqlDistance): (UInt16, UInt16) = (8707 - 7707, 8707 - 3307)
-
     let name: String
-    let nodes: [Node]
+    let nodes: [NodeAddress]
     /// The folder's path.
     var path: String
 
     var file: String { "\(path)/\(name).yaml" }
     /// The name of the bundle for the application's machines.
     var clientBundle: String { nodes.contains { $0.name == "client" } ? "client.proxy.bundle" : "client.bundle" }
+    /// The same for the machines of MySQL servers that have no node.
+    var databaseBundle: String { nodes.contains { $0.name == "database" } ? "database.server.bundle" : "database.bundle" }
+    var endpoints: [String] { nodes.map { "https://\($0.admin)" } }
+    var authorityChange: AuthorityChange { AuthorityChange(folder: path) }
 
     /// - Parameter nodes: each as `host` or `host:port`.
     init(name: String, nodes: [String], port: UInt16) throws(ToolError) {
@@ -36,33 +36,39 @@ struct ClusterFolder {
             guard let address = HostPort(parsing: text, defaultPort: port), !address.isWildcard,
                 address.host.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_.:".contains($0)) })
             else { throw ToolError(.usage, "'\(text.onOneLine)' is not a machine", hint: "write --nodes kb1,kb2,kb3") }
-            guard address.port > Self.mysqlDistance + 1023 else {
+            guard address.port >= NodeAddress.lowestPort else {
                 throw ToolError(
-                    .usage, "the admin port must be at least \(Self.mysqlDistance + 1024), because the other ports are below it")
+                    .usage, "the admin port must be at least \(NodeAddress.lowestPort), because the other ports are below it")
             }
             return address
         }
         guard !addresses.isEmpty, Set(addresses).count == addresses.count else {
             throw ToolError(.usage, "name each node once, as in --nodes kb1,kb2,kb3")
         }
-        let isShared = Set(addresses.map(\.host)).count < addresses.count
-        self.nodes = addresses.map { Node(name: $0.host.replacing(":", with: "-") + (isShared ? "-\($0.port)" : ""), admin: $0) }
+        self.nodes = addresses.compactMap { NodeAddress(admin: $0, among: addresses) }
         (self.name, path) = (name, name)
     }
 
-    /// - Parameter renews: whether to replace the bundles.
-    func write(renews: Bool) throws(ToolError) {
-        if !renews, access(file, F_OK) == 0, try ClusterFile(reading: file).access.endpoints != nodes.map({ "https://\($0.admin)" }) {
+    /// What a run replaces, besides all bundles.
+    struct Renewal {
+        var replaced: [Secret] = []
+        /// See ``AuthorityChange/prepareRound(isLast:)``.
+        var endsAuthorityChange = false
+    }
+
+    /// - Parameter renewal: nil to replace nothing.
+    func write(renewal: Renewal? = nil) throws(ToolError) {
+        if renewal == nil, access(file, F_OK) == 0, try ClusterFile(reading: file).access.endpoints != endpoints {
             throw ToolError(
                 .failure, "\(file) has other nodes",
-                hint: "if that cluster was never started, remove the folder; to add a node, see members add")
+                hint: "if that cluster was never started, remove the folder; to change its nodes, edit that file, and use --renew")
         }
-        do { try writeFiles(renews: renews) } catch let error as ToolError { throw error } catch {
+        do { try writeFiles(renewal) } catch let error as ToolError { throw error } catch {
             throw ToolError(.failure, "\(error)")
         }
     }
 
-    private func writeFiles(renews: Bool) throws {
+    private func writeFiles(_ renewal: Renewal?) throws {
         try TextFile.makeFolder(path, mode: 0o700)
         // A checkout of the folder has no secrets. New ones would not fit the nodes that run.
         let isComplete = access(file, F_OK) == 0 || access("\(path)/ca.pem", F_OK) == 0
@@ -77,8 +83,7 @@ struct ClusterFolder {
         try keep(".gitignore", mode: 0o644) { "*\n!.gitignore\n!\(name).yaml\n!ca.pem\n" }
         var files: [NodeBundle.File: String] = [:]
         for file in [NodeBundle.File.secret, .token] { files[file] = try secret(file.rawValue) { try Sealer.randomText(bytes: 32) + "\n" } }
-        // A replica takes at most 32 characters, and MySQL's validate_password wants all kinds of them.
-        func password() throws -> String { "Kb0-\(try Sealer.randomText(bytes: 14))\n" }
+        func password() throws -> String { try RotateJob.makePassword() + "\n" }
         files[.replicaPassword] = try secret(NodeBundle.File.replicaPassword.rawValue, password)
         let login = try secret("kingbus.password", password)
         if !isComplete {
@@ -86,22 +91,77 @@ struct ClusterFolder {
             try TextFile.write(made.key, to: "\(path)/ca.key", mode: 0o600)
             try TextFile.write(made.pem, to: "\(path)/ca.pem", mode: 0o644)
         }
-        let authority = Certificate(pem: try secret("ca.pem") { "" }, key: try secret("ca.key") { "" })
-        files[.authority] = authority.pem
-        let replacesBundles = renews || access(file, F_OK) != 0
-        func write(_ name: String, _ make: () throws -> NodeBundle) throws {
-            guard replacesBundles || access("\(path)/\(name)", F_OK) != 0 else { return }
-            try TextFile.write(String(decoding: try JSON.encode(try make()), as: UTF8.self) + "\n", to: "\(path)/\(name)", mode: 0o600)
-        }
+        var signer = AuthorityChange.Signer(authority: Certificate(pem: try secret("ca.pem") { "" }, key: try secret("ca.key") { "" }))
+        let oldTrust = [NodeBundle.File.authority: signer.authority.pem]
+        let earlier = try earlierBundles()
+        try checkNodes(after: earlier)
+        if renewal?.replaced.contains(.authority) == true { try authorityChange.begin(for: name, after: signer.authority) }
+        signer = try authorityChange.prepareRound(isLast: renewal?.endsAuthorityChange == true) ?? signer
+        files[.authority] = try secret("ca.pem") { "" }
+        let replacesBundles = renewal != nil || access(file, F_OK) != 0
         // A folder of release 0.6.0 has no read token. It is of use only if the nodes get it, too.
         if case let tokenFile = NodeBundle.File.readToken.rawValue, replacesBundles || access("\(path)/\(tokenFile)", F_OK) == 0 {
             files[.readToken] = try keep(tokenFile) { try Sealer.randomText(bytes: 32) + "\n" }
-            let own = files.filter { [.authority, .readToken].contains($0.key) }
-            try write(clientBundle) { NodeBundle(cluster: name, options: [:], admin: nodes.map { "https://\($0.admin)" }, files: own) }
         }
-        for node in nodes { try write("\(node.name).bundle") { try bundle(for: node, files, authority) } }
+        // The machines have the present files also if their bundles were deleted here.
+        let former = earlier + [NodeBundle(cluster: name, options: [:], admin: endpoints, files: files.merging(oldTrust) { $1 })]
+        try replace(renewal?.replaced ?? [], in: &files)
+        func write(_ name: String, _ make: () throws -> NodeBundle) throws {
+            guard replacesBundles || access("\(path)/\(name)", F_OK) != 0 else { return }
+            var bundle = try make()
+            bundle.succeed(former)
+            try TextFile.write(String(decoding: try JSON.encode(bundle), as: UTF8.self) + "\n", to: "\(path)/\(name)", mode: 0o600)
+        }
+        for (file, token) in [(clientBundle, NodeBundle.File.readToken), (databaseBundle, .token)] where files[token] != nil {
+            let own = files.filter { [.authority, token].contains($0.key) }
+            try write(file) { NodeBundle(cluster: name, options: [:], admin: endpoints, files: own) }
+        }
+        for node in nodes { try write("\(node.name).bundle") { try bundle(for: node, files, signer) } }
+        try removeBundlesOfFormerNodes()
         try keep("user.sql") { Self.userScript(password: String(login.prefix { !$0.isNewline })) }
         try keep("\(name).yaml", mode: 0o644) { template }
+    }
+
+    private var bundleNames: [String] {
+        ((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []).filter { $0.hasSuffix(".bundle") }
+    }
+
+    private func readBundle(_ name: String) throws -> NodeBundle? {
+        try TextFile.read("\(path)/\(name)").flatMap { try? JSON.decode(NodeBundle.self, from: Array($0.utf8)) }
+    }
+
+    private func earlierBundles() throws -> [NodeBundle] { try bundleNames.compactMap(readBundle) }
+
+    /// Empty nodes that are among themselves would found another cluster with this name.
+    private func checkNodes(after earlier: [NodeBundle]) throws {
+        guard access(file, F_OK) == 0, !earlier.isEmpty, Set(earlier.flatMap(\.admin)).isDisjoint(with: endpoints) else { return }
+        throw ToolError(
+            .failure, "\(file) has none of the former nodes",
+            hint: "keep one of them in the file, and replace it after the others; if the cluster was never started, remove the bundles")
+    }
+
+    /// They have secrets, and only the old ones.
+    private func removeBundlesOfFormerNodes() throws {
+        for file in bundleNames where !nodes.contains(where: { file == "\($0.name).bundle" }) {
+            guard let bundle = try readBundle(file), bundle.cluster == name, file == "\(bundle.options["name"] ?? "").bundle" else {
+                continue
+            }
+            unlink("\(path)/\(file)")
+        }
+    }
+
+    private func replace(_ secrets: [Secret], in files: inout [NodeBundle.File: String]) throws {
+        // Backups and the archive need the older secrets.
+        guard !secrets.contains(.secret) || NodeBundle.parts(of: .secret, in: files[.secret] ?? "").count < KeyFile.maxKeys else {
+            throw ToolError(
+                .failure, "\(path)/secret has \(KeyFile.maxKeys) lines, and no more are possible",
+                hint: "move the last ones to a safe place; only old backups and an old archive need them")
+        }
+        for file in secrets.compactMap({ NodeBundle.File(rawValue: $0.rawValue) }) {
+            let text = try Sealer.randomText(bytes: 32) + "\n" + (file == .secret ? files[file] ?? "" : "")
+            try TextFile.write(text, to: "\(path)/\(file.rawValue)", mode: 0o600)
+            files[file] = text
+        }
     }
 
     /// The content of a file, which is made if it is missing.
@@ -113,7 +173,7 @@ struct ClusterFolder {
         return text
     }
 
-    private func bundle(for node: Node, _ shared: [NodeBundle.File: String], _ authority: Certificate) throws -> NodeBundle {
+    private func bundle(for node: NodeAddress, _ shared: [NodeBundle.File: String], _ signer: AuthorityChange.Signer) throws -> NodeBundle {
         let host = node.admin.host
         let isAddress = host.contains(":") || host.allSatisfy { $0.isNumber || $0 == "." }
         let certificate = try Certificate(
@@ -121,7 +181,7 @@ struct ClusterFolder {
             extensions: [
                 "basicConstraints": "critical,CA:FALSE", "extendedKeyUsage": "serverAuth,clientAuth", "authorityKeyIdentifier": "keyid",
                 "subjectAltName": "\(isAddress ? "IP" : "DNS"):\(host)",
-            ], issuer: authority)
+            ], issuer: signer.authority)
         var options = [
             "name": node.name, "cluster-name": name, "replica-user": "repl",
             "initial-cluster": nodes.map { "\($0.name)=\($0.peer)" }.joined(separator: ","),
@@ -132,18 +192,21 @@ struct ClusterFolder {
             options["\(port)-advertise"] = "\(address)"
         }
         return NodeBundle(
-            cluster: name, options: options, admin: nodes.map { "https://\($0.admin)" },
-            files: shared.merging([.certificate: certificate.pem, .key: certificate.key]) { $1 })
+            cluster: name, options: options, admin: endpoints,
+            files: shared.merging([.certificate: certificate.pem + signer.chain, .key: certificate.key]) { $1 })
     }
 
     private static func userScript(password: String) -> String {
         """
         -- Run this on the primary. The replicas get the user, too.
-        CREATE USER IF NOT EXISTS kingbus IDENTIFIED BY \(SQLText.quoted(password)) PASSWORD EXPIRE NEVER;
+        CREATE USER IF NOT EXISTS kingbus IDENTIFIED WITH caching_sha2_password BY \(SQLText.quoted(password)) REQUIRE SSL PASSWORD EXPIRE NEVER
+          PASSWORD HISTORY 0 PASSWORD REUSE INTERVAL 0 DAY;
         -- To read the binlog, and to change the primary.
         GRANT REPLICATION SLAVE, REPLICATION CLIENT, PROCESS, RELOAD, SYSTEM_VARIABLES_ADMIN, PERSIST_RO_VARIABLES_ADMIN, CONNECTION_ADMIN,
           REPLICATION_SLAVE_ADMIN, SYSTEM_USER ON *.* TO kingbus;
-        -- To install plugins, and to bring back a former primary with changes of its own.
+        -- To install plugins, to rotate this password, and to bring back a former primary with changes of its own. This can read and change
+        -- all rows and accounts. If you install the plugins yourself, and give such a server a new copy, these two lines can be replaced with:
+        -- GRANT SELECT ON performance_schema.* TO kingbus;
         GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, DROP, TRIGGER, EVENT ON *.* TO kingbus;
         GRANT REPLICATION_APPLIER /*!80300 , TRANSACTION_GTID_TAG */ ON *.* TO kingbus;
         -- For servers add --clone.
@@ -179,6 +242,9 @@ struct ClusterFolder {
             # Other replicas and change-data tools log in at the nodes as these users.
             users:
               repl: {password-file: repl.password}
+
+            # Without ssl-ca here, nobody checks the certificates of the MySQL servers. The page secrets.md of the manual has the keys.
+            # tls: {readers: required}
 
             # archive: {url: 's3://binlogs/\(name)?region=eu-west-1', key-file: archive.key, retain-age: 730d}
 

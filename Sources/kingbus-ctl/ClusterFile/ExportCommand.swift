@@ -4,6 +4,7 @@ import ClusterSetup
 import Common
 import Job
 import LogFormat
+import MySQLWire
 import Terminal
 
 struct ExportCommand: CtlCommand {
@@ -61,9 +62,13 @@ struct ExportCommand: CtlCommand {
         let access = try ClusterAccess(connection)
         let files = [("token-file", access.tokenFile), ("tls-ca", access.authority), ("password-file", access.passwordFile)]
         var lines = ["cluster: \(name)", "nodes: [\(client.endpoints.map(YAMLNode.quoted).joined(separator: ", "))]"]
-        lines += files.compactMap { key, path in path.map { "\(key): \(YAMLNode.quoted(TextFile.absolute($0)))" } }
+        // apply finds the files of a cluster that is known by its name, and the file is for other machines, too.
+        if access.name.flatMap(KnownClusters().path(of:)) == nil || connection.tokenFile ?? connection.tlsCa != nil {
+            lines += files.compactMap { key, path in path.map { "\(key): \(YAMLNode.quoted(TextFile.absolute($0)))" } }
+        }
+        lines += Self.lines(status.tlsSettings)
         lines += Self.lines(try await client.call(API.retention))
-        lines += Self.lines(try await client.call(API.servers), hasRefusalTime: status.featureLevel ?? 0 >= FeatureLevel.seven.rawValue)
+        lines += Self.lines(try await client.call(API.servers), status.tlsSettings, hasRefusalTime: status.hasRotation)
         lines += Self.lines(try await client.call(API.archive))
         let users = try await client.call(API.users).users
         if !users.isEmpty { lines += ["users:"] + users.map { "  \(YAMLNode.quoted($0.name)): {definitions: \($0.definitions == true)}" } }
@@ -90,10 +95,12 @@ struct ExportCommand: CtlCommand {
     }
 
     /// - Parameter hasRefusalTime: false if the cluster would refuse that setting.
-    private static func lines(_ answer: ServersAnswer, hasRefusalTime: Bool) -> [String] {
+    private static func lines(_ answer: ServersAnswer, _ tls: TLSSettings, hasRefusalTime: Bool) -> [String] {
         guard !answer.servers.isEmpty, let settings = answer.settings else { return [] }
         let servers = answer.servers.map { server in
-            let url = YAMLNode.quoted(server.url ?? "")
+            let plain = server.url.flatMap { try? MySQLURL(parsing: String($0.prefix { $0 != "?" })) }
+            let isImplied = tls.servers != nil && plain?.completed(by: tls.servers).withoutPassword == server.url
+            let url = YAMLNode.quoted((isImplied ? plain?.withoutPassword : server.url) ?? "")
             let more =
                 (server.priority == RegisteredServer.defaultPriority ? "" : ", priority: \(server.priority)")
                 + (server.zone.map { ", zone: \(YAMLNode.quoted($0))" } ?? "")
@@ -106,6 +113,16 @@ struct ExportCommand: CtlCommand {
             "  enable-events: \(settings.enableEvents)",
             "  cross-zones: \(settings.crossZones != false)",
         ] + refused
+    }
+
+    private static func lines(_ tls: TLSSettings) -> [String] {
+        func lines(_ link: LinkTLS?, indent: String) -> [String] {
+            let values = [("mode", link?.mode.rawValue), ("ca", link?.authority), ("cert", link?.certificate), ("key", link?.key)]
+            return values.compactMap { name, value in value.map { "\(indent)ssl-\(name): \(YAMLNode.quoted($0))" } }
+        }
+        guard tls != TLSSettings() else { return [] }
+        let replicas = tls.replicas == tls.servers || tls.replicas == nil ? [] : ["  replicas:"] + lines(tls.replicas, indent: "    ")
+        return ["tls:"] + lines(tls.servers, indent: "  ") + replicas + ["  readers: \(tls.isRequired ? "required" : "optional")"]
     }
 
     private static func lines(_ archive: ArchiveAnswer) -> [String] {

@@ -12,12 +12,13 @@ struct InitCommand: AsyncParsableCommand {
         abstract: "Makes a folder with all that a new cluster needs: its file, secrets, certificates, and a bundle for each machine.",
         discussion: """
             The folder has the cluster's name. Keep it safe: all files but NAME.yaml and ca.pem are secret, and its .gitignore leaves them \
-            out. The command never replaces a secret, so it is safe to repeat. It changes no server and no node.
+            out. Without --replace, the command replaces no secret, so it is safe to repeat. It changes no server and no node.
 
             EXAMPLES
               kingbus-ctl init shop --nodes kb1,kb2,kb3
               kingbus-ctl init blog --nodes kb1,kb2,kb3 --port 8717
               kingbus-ctl init shop --renew
+              kingbus-ctl init shop --renew --replace token read-token authority secret
             """
     )
 
@@ -35,11 +36,17 @@ struct InitCommand: AsyncParsableCommand {
             valueName: "port"))
     var port: UInt16 = ClusterFile.defaultAdminPort
 
-    @Flag(help: "Make new certificates and bundles for the nodes of the cluster's file, and a new client.bundle.")
+    @Flag(help: "Make new certificates and bundles for the nodes of the cluster's file, and for the other machines.")
     var renew = false
+
+    @Option(
+        parsing: .upToNextOption,
+        help: ArgumentHelp("With --renew: also make these new. A new authority needs two rounds.", valueName: "what"))
+    var replace: [ClusterFolder.Secret] = []
 
     func validate() throws {
         guard ClusterSettings.isName(name) else { throw ValidationError("a cluster's name has \(ClusterSettings.nameRule)") }
+        guard renew || replace.isEmpty else { throw ValidationError("--replace needs --renew") }
         guard renew == (nodes == nil) else { throw ValidationError("Give either --nodes or --renew") }
     }
 
@@ -50,23 +57,47 @@ struct InitCommand: AsyncParsableCommand {
                 addresses = try ClusterFile(reading: "\(name)/\(name).yaml").access.endpoints.map { $0.split(separator: "/").last ?? "" }
             }
             let folder = try ClusterFolder(name: name, nodes: addresses.map(String.init), port: port)
-            try folder.write(renews: renew)
+            let change = folder.authorityChange
+            let lacking = renew && change.isUnderWay ? await change.nodesWithoutNewCertificate(among: folder.endpoints) : nil
+            try folder.write(renewal: renew ? .init(replaced: replace, endsAuthorityChange: lacking?.isEmpty == true) : nil)
             if let warning = KnownClusters().add(name, try ClusterFile(reading: folder.file).access) {
                 LogLevel.warning.logLine(warning, tool: "kingbus-ctl", threshold: .notice)
             }
-            StandardStreams.write(Array(nextSteps(folder).utf8))
+            StandardStreams.write(Array((renew ? renewalSteps(folder, lacking: lacking) : nextSteps(folder)).utf8))
         } catch {
             error.report(as: .table)
             throw ExitCode(error.code.exitCode)
         }
     }
 
+    /// - Parameter lacking: the nodes that keep a change of the authority in its first round; nil if none was under way.
+    private func renewalSteps(_ folder: ClusterFolder, lacking: [String]?) -> String {
+        let isChanging = folder.authorityChange.isUnderWay
+        var lines: [String] = []
+        if isChanging {
+            lines.append("round 1 of 2: all machines learn the new authority, and the nodes get its certificates")
+            if let lacking { lines.append("round 2 must wait, because these nodes show no such certificate: \(Wording.list(lacking))") }
+        } else if lacking != nil {
+            lines.append("round 2 of 2: all machines stop trusting the old authority")
+        }
+        lines.append(
+            "copy each new bundle in \(name)/ to its machine, and run there: sudo kingbus-node install \(folder.nodes[0].name).bundle")
+        lines.append(
+            "\(folder.clientBundle) is for the machines of the application, and \(folder.databaseBundle) for MySQL servers without a node")
+        if replace.contains(.readToken) {
+            lines.append("begin with one node, then the application's machines, so that each proxy always has a node")
+        }
+        if replace.contains(.token) || replace.contains(.readToken) {
+            lines.append("the old token works at each node until it has its bundle")
+        }
+        if isChanging {
+            lines.append("give \(name)/ca.pem to all others who check the nodes; then run for round 2: kingbus-ctl init \(name) --renew")
+        }
+        return lines.map { $0 + "\n" }.joined()
+    }
+
     private func nextSteps(_ folder: ClusterFolder) -> String {
         let bundle = "\(folder.nodes[0].name).bundle"
-        guard !renew else {
-            return "copy each new bundle in \(name)/ to its machine, and run there: sudo kingbus-node install \(bundle)\n"
-                + "\(folder.clientBundle) is for the machines of the application\n"
-        }
         return """
             \(name)/ has the files of the cluster \(name). Go on with these steps:
               1. Create Kingbus's user at the primary:  mysql -h PRIMARY -u ADMIN -p < \(name)/user.sql
@@ -82,3 +113,5 @@ struct InitCommand: AsyncParsableCommand {
             """ + (folder.nodes.count < 3 ? "warning: with fewer than three nodes, all commits wait while one is down\n" : "")
     }
 }
+
+extension ClusterFolder.Secret: ExpressibleByArgument {}

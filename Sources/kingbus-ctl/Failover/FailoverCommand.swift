@@ -80,7 +80,7 @@ struct FailoverCommand: AsyncParsableCommand {
             var begin = ContinuousClock.now
             let outcome = away ? try await prepareNodesForReboot(client) : .success
             let known = try await client.call(API.primary)
-            if away, known.address.map(ThisMachine.has) != true {
+            if away, try !isOnThisMachine(known) {
                 let result = known.server.map { JSONResult(server: $0, epoch: known.epoch, seconds: 0) }
                 try print(result: result) { "no primary runs on this machine\n" }
                 return outcome
@@ -132,21 +132,37 @@ struct FailoverCommand: AsyncParsableCommand {
             return plan.next == nil ? .refused : .success
         }
 
+        private func isOnThisMachine(_ primary: PrimaryAnswer) throws(ToolError) -> Bool {
+            guard let address = primary.address else { return false }
+            guard let isHere = ThisMachine.has(address) else {
+                throw ToolError(
+                    .failure,
+                    "it is not known whether \(primary.server ?? "the primary") runs here, because \(address) cannot be looked up",
+                    hint: "if it does, run kingbus-ctl failover")
+            }
+            return isHere
+        }
+
         /// Transfers leadership if the leader runs on this machine. Otherwise commits would wait for an election while the machine stops.
         ///
         /// - Returns: `degraded` if the nodes on the other machines are no majority.
         private func prepareNodesForReboot(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let status = try await client.call(API.status)
-            let (here, elsewhere) = (
-                status.members.filter { ThisMachine.has($0.peer) }, status.members.filter { !ThisMachine.has($0.peer) }
-            )
+            let places = status.members.map { (member: $0, isHere: ThisMachine.has($0.peer)) }
+            let (here, elsewhere) = (places.filter { $0.isHere == true }.map(\.member), places.filter { $0.isHere == false }.map(\.member))
+            let unknown = places.filter { $0.isHere == nil && $0.member.reachable }.map(\.member.name)
+            if !unknown.isEmpty {
+                warn("it is not known whether these nodes run here, because their names cannot be looked up: \(Wording.list(unknown))")
+            }
             let next = elsewhere.filter { $0.reachable && $0.role == .follower }.max { $0.matchIndex ?? 0 < $1.matchIndex ?? 0 }
             if here.contains(where: { $0.name == status.leader }), let next {
                 do throws(ToolError) { try await client.request(API.transferLeadership, LeaderTransfer(to: next.name)) } catch {
                     warn("the leader stays on this machine: \(error)")
                 }
             }
-            guard let warning = Self.majorityWarning(members: status.members, leaving: here.map(\.name)) else { return .success }
+            guard let warning = Self.majorityWarning(members: status.members, leaving: here.map(\.name)) else {
+                return unknown.isEmpty ? .success : .degraded
+            }
             warn(warning)
             return .degraded
         }

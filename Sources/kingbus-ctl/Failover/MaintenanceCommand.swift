@@ -21,7 +21,8 @@ struct MaintenanceCommand: AsyncParsableCommand {
             abstract: "Begins a maintenance, or gives it another end. That of another person can only be extended.",
             discussion: """
                 With a name, Kingbus changes nothing at this server, and does not choose it. Only alerts about writes remain. Load \
-                balancers send no readers there. If it is the primary, it is not replaced automatically.
+                balancers send no readers there. If it is the primary, it is not replaced automatically. A replica with Debian's package \
+                starts with read_only instead of super_read_only meanwhile, so that the package can be updated.
 
                 Without a name, Kingbus changes nothing at any server and replaces no primary. A primary that restarts stays read-only. The \
                 cluster still stores and acknowledges commits, and kingbus-ctl failover works.
@@ -58,6 +59,7 @@ struct MaintenanceCommand: AsyncParsableCommand {
             let answer = try await client.request(
                 API.beginMaintenance, MaintenanceRequest(server: name, seconds: duration.seconds, reason: reason))
             try print(answer) { () throws(ToolError) in try answer.decoded().text }
+            try answer.decoded().note.map(report)
             return .success
         }
     }

@@ -5,6 +5,7 @@ import Common
 import Job
 import LogFormat
 import Proxy
+import Terminal
 
 struct ProxyCommand: CtlCommand {
     static let configuration = CommandConfiguration(
@@ -70,6 +71,8 @@ struct ProxyCommand: CtlCommand {
             ) { client async throws(ToolError) in
                 // With a name, no silent node delays the opening of the ports.
                 if let name = access.name { client.require(cluster: name) } else { try await client.identify(named: nil) }
+                let watch = Task { await follow(access, with: client) }
+                defer { watch.cancel() }
                 do throws(ToolError) { return try await run(client) } catch { throw access.explained(error) }
             }
         }
@@ -83,6 +86,21 @@ struct ProxyCommand: CtlCommand {
             statePath: statePath, logLevel: connection.logLevel)
         try await service.run(client)
         return .success
+    }
+
+    /// Takes a new token and a new CA from their files. A restart would cut the application's connections.
+    private func follow(_ access: ClusterAccess, with client: AdminClient) async {
+        func states() -> [FileState?] {
+            [access.tokenFile, access.authority].map { $0.flatMap(FileState.init).flatMap { $0.isRegular ? $0 : nil } }
+        }
+        var used = states()
+        while await Deadline.pause(for: .seconds(1)) {
+            guard case let present = states(), exchange(&used, with: present) != present else { continue }
+            do throws(ToolError) {
+                try client.renew(token: try access.tokenFile.map(SecretFile.read))
+                report("the token or the CA has changed, and is in use now")
+            } catch { warn("the former token and CA stay in use: \(error)") }
+        }
     }
 
     private static func address(_ text: String, of option: String) throws(ToolError) -> HostPort {

@@ -23,7 +23,8 @@ extension ServersCommand {
                 With --clone, the server first gets a copy of a sound replica, or else of the primary. THAT DELETES ALL ITS DATA AND ACCOUNTS, \
                 and restarts it. Use it for a new server, for the successor of a dead one, and for a held one.
 
-                The password is taken from the same places as for upstream set, or from the password-file of the cluster.
+                The password is taken from the same places as for upstream set, or from the password-file of the cluster. A URL without \
+                options for TLS gets those that the server or the cluster has.
 
                 EXAMPLES
                   kingbus-ctl servers add db1 mysql://kingbus@db1 --password-file kingbus.password
@@ -77,8 +78,9 @@ extension ServersCommand {
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let server = try UpstreamURLs(parsing: [url])
-            var addition = ServerAddition(
-                name: name, url: server.urls[0], password: try await password(for: server, client), priority: priority)
+            let (status, known) = (try await client.call(API.status), try await client.call(API.servers).servers.first { $0.name == name })
+            var addition = ServerAddition(name: name, url: completedURL(known, status.tlsSettings), priority: priority)
+            addition.password = try await password(for: server, known, status, client)
             addition.zone = zone
             let dialogue = connection.dialogue(with: confirmation)
             let answer: AdminClient.Reply<ServersAnswer>?
@@ -95,8 +97,19 @@ extension ServersCommand {
             return .success
         }
 
+        /// The URL with the TLS of the cluster. One without any option for TLS also keeps those with which the server is registered.
+        func completedURL(_ known: ServerStatus?, _ tls: TLSSettings) -> String {
+            guard var completed = try? MySQLURL(parsing: url) else { return url }
+            if !url.contains("ssl-"), let own = known?.url.flatMap(LinkTLS.init(ofURL:)), LinkTLS(of: completed).isWeaker(than: own) {
+                completed = completed.completed(by: own)
+            }
+            return completed.completed(by: tls.servers).withoutPassword
+        }
+
         /// - Returns: nil if the leader is to use the stored one.
-        private func password(for server: UpstreamURLs, _ client: AdminClient) async throws(ToolError) -> String? {
+        private func password(for server: UpstreamURLs, _ known: ServerStatus?, _ status: StatusAnswer, _ client: AdminClient)
+            async throws(ToolError) -> String?
+        {
             // With --login, MYSQL_PWD is that user's password.
             let isGiven =
                 passwordFile ?? server.password != nil
@@ -104,8 +117,19 @@ extension ServersCommand {
             guard !isGiven, let file = try ClusterAccess(connection).passwordFile else {
                 return try server.password(file: passwordFile, connection.logLevel)
             }
-            let registered = try await client.call(API.servers).servers.first { $0.name == name }
-            return registered?.url == server.urls[0] && !clone ? nil : try SecretFile.read(file)
+            guard let known, !clone, let typed = try? MySQLURL(parsing: url), let own = try? MySQLURL(parsing: known.url ?? ""),
+                (own.user, own.host, own.port) == (typed.user, typed.host, typed.port)
+            else { return try SecretFile.read(file) }
+            // The leader does not send the stored one over a weaker link.
+            let isWeaker = LinkTLS(ofURL: completedURL(known, status.tlsSettings))?.isWeaker(than: LinkTLS(of: own)) == true
+            // Release 0.6.0 uses it only for the same URL.
+            let isStored = status.hasRotation || known.url == completedURL(known, status.tlsSettings)
+            guard !isWeaker, isStored else { return try SecretFile.read(file) }
+            // Only a server that answers can show that a new password is right.
+            guard status.hasRotation, !known.reachedBy.isEmpty, let password = try? SecretFile.read(file) else { return nil }
+            let age = try await client.call(API.comparePassword, PasswordQuestion(user: typed.user, server: name, password: password)).age
+            if age == .former { warn("\(file) has a password that the cluster has replaced, so it is not set") }
+            return age == .new ? password : nil
         }
 
         /// The users that `--clone` tries at the server, in this order.

@@ -132,15 +132,15 @@ extension ServersAnswer {
         guard !servers.isEmpty else {
             return "no MySQL server is registered\nregister the primary first: kingbus-ctl servers add NAME URL\n"
         }
-        let hasZones = servers.contains { $0.zone != nil }
-        var table = Table(["SERVER", "ADDRESS", "ROLE", "PRIORITY", "VERSION", "LAG", "REACHED BY"] + (hasZones ? ["ZONE"] : []))
+        let columns = ServerTable.optionalColumns(for: servers)
+        var table = Table(["SERVER", "ADDRESS", "ROLE", "PRIORITY", "VERSION", "LAG", "REACHED BY"] + columns.map(\.title))
         for server in servers {
             table.add(
                 [
                     server.name, server.address, "\(server.shownRole)", "\(server.priority)", server.version ?? Wording.absent,
                     server.lagSeconds.map { "\($0) s" } ?? Wording.absent,
                     server.reachedBy.isEmpty ? Wording.absent : server.reachedBy.joined(separator: ","),
-                ] + (hasZones ? [server.zone ?? Wording.absent] : []))
+                ] + columns.map { $0.cell(server) ?? Wording.absent })
         }
         var lines = ["", "automatic failover is \(automatic ? "on" : "off")" + (paused.map { ", but paused: \($0)" } ?? "")]
         if let server = servers.first(where: { $0.name == next }) { lines.append("\(server.name) would be next: \(server.choice ?? "")") }

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import Job
+import LogFormat
 
 /// The registered MySQL servers as a part of a view of the whole cluster.
 struct ServerTable {
@@ -11,11 +12,22 @@ struct ServerTable {
     /// A heading, and a line for each server. The address is at the end, because it can be long, and a narrow window cuts the end of lines.
     var lines: [String] {
         guard !servers.isEmpty else { return [] }
-        var table = Table(["SERVER", "ROLE", "LAG", "MISSING", "ADDRESS"])
+        let columns = Self.optionalColumns(for: servers)
+        var table = Table(["SERVER", "ROLE", "LAG", "MISSING"] + columns.map(\.title) + ["ADDRESS"])
         for server in servers {
-            table.add([server.name, Self.role(of: server), Self.lag(of: server), Self.missing(at: server), server.address])
+            let cells = [server.name, Self.role(of: server), Self.lag(of: server), Self.missing(at: server)]
+            table.add(cells + columns.map { $0.cell(server) ?? Wording.absent } + [server.address])
         }
         return table.lines
+    }
+
+    /// The zones if there are any, and each kind of link if one of them checks or shows a certificate. A weaker one then stands out.
+    static func optionalColumns(for servers: [ServerStatus]) -> [(title: String, cell: (ServerStatus) -> String?)] {
+        let links: [(title: String, cell: (ServerStatus) -> String?)] = [
+            ("TLS", { $0.url.flatMap(LinkTLS.init(ofURL:))?.description }), ("REPLICATION TLS", { $0.replicationTLS }),
+        ]
+        let shown = links.filter { link in servers.compactMap(link.cell).contains { $0.hasPrefix("verify") || $0.hasSuffix("+cert") } }
+        return (servers.contains { $0.zone != nil } ? [("ZONE", { $0.zone })] : []) + shown
     }
 
     /// `left (undoing)`: a former primary, and how far it has come on its way back.

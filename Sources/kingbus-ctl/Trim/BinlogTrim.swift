@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import Job
 
 /// Removes the transactions that only a crashed primary has, before the server starts again. With them, it could not replicate from the
 /// cluster.
@@ -31,6 +32,8 @@ struct BinlogTrim {
 
     let directory: String
     let index: String?
+    /// How long to wait for the network after a boot, and for a failover after a crash. The unit of MySQL waits meanwhile.
+    var timeout: Duration = .zero
 
     /// - Throws: ``ToolError`` if the server's files cannot be used. The server can start in any case.
     func run(servers: Servers, claim: Claim) async throws -> Result {
@@ -48,7 +51,11 @@ struct BinlogTrim {
         let surplus: GTIDSet
         let answer: TrimAnswer
         do throws(ToolError) {
-            guard let server = try await servers().servers.first(where: { $0.serverUUID == stopped.serverUUID }) else {
+            guard
+                let server = try await settled(servers, for: stopped.serverUUID).servers.first(where: {
+                    $0.serverUUID == stopped.serverUUID
+                })
+            else {
                 return Result(reason: "the server is not registered (see kingbus-ctl servers add)", needsAttention: true)
             }
             let content = BinlogContent(gtidSet: "\(binlog.transactions)", earlierGTIDSet: "\(earlier)")
@@ -63,6 +70,19 @@ struct BinlogTrim {
             return Result(reason: reason, needsAttention: true)
         }
         return Result(gtidSet: "\(surplus)", keptIn: try binlog.cut(surplus, keepingIn: stopped.directory))
+    }
+
+    /// The servers, as soon as a node answers and no automatic failover away from this server is due.
+    private func settled(_ servers: Servers, for serverUUID: String) async throws(ToolError) -> ServersAnswer {
+        let deadline = Deadline(after: timeout, pollingEvery: .milliseconds(500))
+        while true {
+            do throws(ToolError) {
+                let answer = try await servers()
+                let isPrimary = answer.servers.contains { $0.serverUUID == serverUUID && $0.name == answer.primary.server }
+                let isDue = answer.automatic && answer.paused == nil && answer.next != nil && (isPrimary || answer.primary.server == nil)
+                guard isDue, await deadline.pause() else { return answer }
+            } catch { guard error.isTemporary, await deadline.pause() else { throw error } }
+        }
     }
 
     private static func set(_ answer: TrimAnswer) throws(ToolError) -> GTIDSet {

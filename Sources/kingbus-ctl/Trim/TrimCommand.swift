@@ -34,10 +34,15 @@ struct TrimCommand: CtlCommand {
         help: ArgumentHelp("The file of the server's log_bin_index. (default: the one in the data directory)", valueName: "file"))
     var logBinIndex: String?
 
+    @Option(
+        help: ArgumentHelp("After a crash, the longest time to wait for a node and for the failover. (default: 30s)", valueName: "time"),
+        transform: WaitTime.init(typed:))
+    var timeout: WaitTime?
+
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         let result: BinlogTrim.Result
         do {
-            result = try await BinlogTrim(directory: directory, index: logBinIndex).run(
+            result = try await BinlogTrim(directory: directory, index: logBinIndex, timeout: timeout?.duration ?? .seconds(30)).run(
                 servers: { () async throws(ToolError) in try await client.call(API.servers) },
                 claim: { (name, content) async throws(ToolError) in
                     try await client.call(API.trimServer(name), content)

@@ -6,6 +6,8 @@ import Terminal
 
 /// The new password of a user: from a file, or typed twice.
 struct NewPassword: ParsableArguments {
+    private static let minLength = 12
+
     @Option(help: ArgumentHelp("A file with the password in its first line (default: ask for it).", valueName: "file"))
     var passwordFile: String?
 
@@ -15,6 +17,9 @@ struct NewPassword: ParsableArguments {
         // A password that is not UTF-8 would be stored with other characters.
         guard !password.contains("\u{fffd}") else { throw ToolError(.usage, "the password is not valid UTF-8") }
         ReplicaPassword.objection(toByteCount: password.utf8.count).map(warn)
+        if password.count < Self.minLength {
+            warn("a password with fewer than \(Self.minLength) characters can be guessed, and this one reads all rows")
+        }
         return password
     }
 

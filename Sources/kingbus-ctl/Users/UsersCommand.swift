@@ -8,7 +8,7 @@ struct UsersCommand: AsyncParsableCommand {
         commandName: "users",
         abstract: "Shows or changes the users that replicas and tools log in as at the MySQL port.",
         discussion: """
-            Changes apply to all nodes, and to new logins. Connections stay open.
+            Changes apply to all nodes.
 
             EXAMPLES
               kingbus-ctl users add cdc
@@ -77,6 +77,7 @@ struct UsersCommand: AsyncParsableCommand {
                 EXAMPLES
                   kingbus-ctl users passwd repl --password-file new.txt --keep-old 1d
                   kingbus-ctl users passwd repl --password-file new.txt
+                  kingbus-ctl users passwd cdc --disconnect
                 """
         )
 
@@ -91,8 +92,12 @@ struct UsersCommand: AsyncParsableCommand {
         )
         var keepOld: AgeAmount?
 
+        @Flag(help: "Also end all connections of the user. Without it, they stay open.")
+        var disconnect = false
+
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let change = PasswordChange(name: name, password: try newPassword.read(for: name, warn: warn), keepOld: keepOld)
+            var change = PasswordChange(name: name, password: try newPassword.read(for: name, warn: warn), keepOld: keepOld)
+            if disconnect { change.disconnect = true }
             let answer = try await client.request(API.changePassword, change)
             try print(answer) { () throws(ToolError) in
                 let end = try answer.decoded().users.first { $0.name == name }?.oldPasswordUntil
@@ -140,7 +145,7 @@ struct UsersCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Removes a user.",
             discussion: """
-                Its connections stay open, but it cannot log in any more. The last user cannot be removed.
+                Its connections are ended at all nodes. The last user cannot be removed.
 
                 EXAMPLES
                   kingbus-ctl users remove cdc
@@ -154,13 +159,15 @@ struct UsersCommand: AsyncParsableCommand {
         var name: String
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let users = try await client.call(API.users).users
-            guard let user = users.first(where: { $0.name == name }) else {
+            let present = try await client.call(API.users)
+            guard let user = present.all.first(where: { $0.name == name }) else {
                 throw ToolError(.failure, "there is no user '\(name)'", hint: "kingbus-ctl users list shows all users")
             }
             let answer = try await client.request(API.removeUser(name))
-            let connected =
-                "\(user.replicas) \(user.replicas == 1 ? "replica is" : "replicas are") connected as \(name), and cannot reconnect\n"
+            var connected = "\(Wording.count(user.replicas, "reader was", "readers were")) connected as \(name)"
+            // Nodes before release 0.7.0 end no connections.
+            let isEnded = user.replicas == 0 ? true : try await client.call(API.status).hasRotation
+            connected += isEnded ? ", and lost the connection\n" : "; restart the nodes that run an older release to end that\n"
             try print(answer) { "user \(name) removed\n" + (user.replicas > 0 ? connected : "") }
             return .success
         }
@@ -168,6 +175,9 @@ struct UsersCommand: AsyncParsableCommand {
 }
 
 extension UsersAnswer {
+    /// With the user of the registered servers.
+    var all: [UserStatus] { users + [serverUser].compactMap(\.self) }
+
     var text: String {
         guard !users.isEmpty else {
             return """
@@ -178,7 +188,7 @@ extension UsersAnswer {
         }
         let showsDefinitions = users.contains { $0.definitions == true }
         var table = Table(["USER", "REPLICAS", "OLD PASSWORD UNTIL"] + (showsDefinitions ? ["DEFINITIONS"] : []))
-        for user in users {
+        for user in all {
             let definitions = showsDefinitions ? [user.definitions == true ? "on" : "off"] : []
             table.add([user.name, "\(user.replicas)", user.oldPasswordUntil ?? Wording.absent] + definitions)
         }

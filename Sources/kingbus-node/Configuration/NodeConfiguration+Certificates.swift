@@ -1,8 +1,19 @@
+import Glibc
+import MySQLClient
 import NIOSSL
 import NodeBase
 import NodeStatus
 
 extension NodeConfiguration {
+    /// The copy of the nodes' CA that `kingbus-node install` has made for MySQL servers; nil if there is none.
+    var publicAuthority: String? {
+        guard let peerTLS, mysqlTLS?.certificate == peerTLS.certificate, let slash = peerTLS.authority.lastIndex(of: "/") else {
+            return nil
+        }
+        let path = ChannelTLS.nodeAuthority(beside: String(peerTLS.authority[..<slash]))
+        return access(path, R_OK) == 0 ? path : nil
+    }
+
     /// The certificates of the ports, and of the authorities that sign those of other nodes and clients.
     ///
     /// - Throws: ``NodeError`` if a file has none.

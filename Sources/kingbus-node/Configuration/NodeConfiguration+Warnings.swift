@@ -18,7 +18,8 @@ extension NodeConfiguration {
     ///
     /// - Parameter now: seconds since 1970.
     func warnings(at now: Int64) -> [String] {
-        optionWarnings + directoryWarnings + tokenWarnings + sizeWarnings + missingFileWarnings + certificateWarnings(at: now)
+        optionWarnings + directoryWarnings + tokenWarnings + hookWarnings + sizeWarnings + missingFileWarnings
+            + certificateWarnings(at: now)
     }
 
     func logWarnings(_ logger: Logger) {
@@ -50,6 +51,15 @@ extension NodeConfiguration {
             )
         }
         return warnings
+    }
+
+    /// Hooks have always got these, and may need them to change DNS.
+    private var hookWarnings: [String] {
+        let inherited = ["AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"].filter { (name: String) in getenv(name) != nil }
+        guard failoverHook != nil, !inherited.isEmpty else { return [] }
+        return [
+            "the --failover-hook gets \(inherited.joined(separator: " and ")); if it must not, store the archive's key with kingbus-ctl archive set"
+        ]
     }
 
     private var sizeWarnings: [String] {

@@ -3,6 +3,7 @@ import ClusterAPI
 import Common
 import Glibc
 import LogFormat
+import MySQLClient
 import NodeBase
 import Terminal
 
@@ -12,9 +13,10 @@ struct InstallCommand: ParsableCommand {
         abstract: "Installs the files of this machine's node or proxy from a bundle that kingbus-ctl init has made.",
         discussion: """
             The files go to /etc/kingbus/CLUSTER/, and the node will keep its log in /var/lib/kingbus-CLUSTER/. If the node is installed \
-            already, only its certificate is replaced, so that changed options and secrets stay. A node without a read token gets that, too.
+            already, it gets its new certificate, and what init --renew has replaced. Its options stay. So do tokens and secrets that the \
+            bundle does not know; the command names them, and ends with the exit code 2.
 
-            client.bundle is for the machines of the application. It has what kingbus-ctl proxy needs.
+            client.bundle is for the machines of the application, and database.bundle for those of MySQL servers without a node.
 
             EXAMPLES
               sudo kingbus-node install kb1.bundle
@@ -34,17 +36,23 @@ struct InstallCommand: ParsableCommand {
     @Option(help: ArgumentHelp("Put this folder before both paths, to run a node or proxy without the service.", valueName: "folder"))
     var prefix: String?
 
+    @Flag(help: "Take the tokens and the secret of the bundle also if it does not know the present ones.")
+    var replace = false
+
     func run() throws {
-        do { print(try install(), terminator: "") } catch {
+        let result: (text: String, isComplete: Bool)
+        do { result = try install() } catch {
             writeToStandardError(UsageText.ofProcess.withoutPasswords("kingbus-node: \(error)\n"))
             throw ExitCode.failure
         }
+        print(result.text, terminator: "")
+        if !result.isComplete { throw ExitCode(2) }
     }
 
     /// Each file is replaced as a whole, and the options come last. So a run that was killed can be repeated.
     ///
-    /// - Returns: the text for the user.
-    private func install() throws -> String {
+    /// - Returns: the text for the user, and whether the machine has the tokens and the secret of the bundle.
+    private func install() throws -> (text: String, isComplete: Bool) {
         let bundle = try read()
         if let prefix { try TextFile.makeFolder(prefix, mode: 0o700) }
         let root = prefix.map(TextFile.absolute) ?? ""
@@ -52,29 +60,26 @@ struct InstallCommand: ParsableCommand {
         func path(_ file: NodeBundle.File) -> String { "\(folder)/\(file.rawValue)" }
         let (options, name) = ("\(folder)/kingbus.yaml", bundle.options["name"] ?? "")
         let present = try TextFile.read(options)
-        if let authority = try TextFile.read(path(.authority)), authority != bundle.files[NodeBundle.File.authority.rawValue] {
+        let merge = BundleMerge(bundle: bundle, isForced: replace)
+        if let authority = try TextFile.read(path(.authority)), !merge.fits(authority: authority) {
             throw NodeError(
-                "\(folder) has the files of another cluster with this name; if that one is gone, remove the folder and its log first")
+                "\(folder) trusts no authority of this bundle, so the bundle is an old one or for another cluster with this name; "
+                    + "nothing was changed. Make a new one in the folder of this cluster: kingbus-ctl init \(bundle.cluster) --renew")
         }
         if !bundle.isForClient, let other = present?.firstMatch(of: /(?m)^name: *"?([^"\s]+)/)?.1, other != name {
             throw NodeError("this machine has the node \(other) of \(bundle.cluster), and the bundle is for \(name)")
         }
+        guard prefix != nil || getpwnam(Self.user) != nil else {
+            throw NodeError(
+                "the services run as the user \(Self.user), which does not exist; make it: useradd --system --user-group \(Self.user)")
+        }
+        let isFirst = access(path(.authority), F_OK) != 0
         try TextFile.makeFolder(folder, mode: 0o700)
         try giveToService(folder)
-        // A machine without a node has nothing that a person may have changed, so it follows the bundle.
-        let replaced: [NodeBundle.File] = present == nil ? [.certificate, .key, .readToken] : [.certificate, .key]
-        for file in NodeBundle.File.allCases {
-            guard let content = bundle.files[file.rawValue] else { continue }
-            if replaced.contains(file) || access(path(file), F_OK) != 0 { try TextFile.write(content, to: path(file), mode: 0o600) }
-            try giveToService(path(file))
-        }
-        if present == nil || access("\(folder)/ctl.yaml", F_OK) != 0 {
-            let token: NodeBundle.File = bundle.isForClient ? .readToken : .token
-            let text = "admin: \(bundle.admin.joined(separator: ","))\ntoken-file: \(token.rawValue)\ntls-ca: ca.pem\n"
-            try TextFile.write(text, to: "\(folder)/ctl.yaml", mode: 0o644)
-            try giveToService("\(folder)/ctl.yaml")
-        }
-        guard !bundle.isForClient else { return clientText(bundle, folder) }
+        let changes = try installFiles(merge, in: folder)
+        // A bundle of release 0.6.0 was not meant to replace them.
+        let isComplete = bundle.former == nil || !changes.kept.contains { [.token, .readToken, .secret].contains($0) }
+        guard !bundle.isForClient else { return (clientText(bundle, folder, isFirst: isFirst) + changes.text, isComplete) }
         let hasReadToken = bundle.files[NodeBundle.File.readToken.rawValue] != nil
         var note = ""
         if let present {
@@ -94,9 +99,54 @@ struct InstallCommand: ParsableCommand {
         try giveToService(options)
         let start =
             prefix == nil ? "sudo systemctl enable --now kingbus@\(bundle.cluster)" : "kingbus-node --config \(ShellText.word(options))"
-        return "the node \(name) of \(bundle.cluster) is installed in \(folder)\n"
-            + (present == nil ? "start it with: \(start)\n" : "only its certificate was replaced; a running node loads it by itself\n")
-            + note
+        let text =
+            "the node \(name) of \(bundle.cluster) is installed in \(folder)\n"
+            + (present == nil ? "start it with: \(start)\n" : "its certificate was replaced; a running node loads it by itself\n")
+        return (text + changes.text + note, isComplete)
+    }
+
+    private struct Changes {
+        /// The files with a new content, apart from the node's certificate.
+        var replaced: [NodeBundle.File] = []
+        /// The files that stay, although the bundle has another content.
+        var kept: [NodeBundle.File] = []
+        var hasNewNodes = false
+
+        var text: String {
+            func names(_ files: [NodeBundle.File]) -> String { files.map(\.rawValue).joined(separator: ", ") }
+            return (replaced.isEmpty ? "" : "replaced: \(names(replaced)); a running node or proxy loads that by itself\n")
+                + (hasNewNodes ? "ctl.yaml has other nodes now; a proxy learns them at its next start\n" : "")
+                + (kept.isEmpty
+                    ? "" : "NOT replaced, because the bundle does not know the present one: \(names(kept)); --replace does it\n")
+        }
+    }
+
+    private func installFiles(_ merge: BundleMerge, in folder: String) throws -> Changes {
+        let bundle = merge.bundle
+        var changes = Changes()
+        for file in NodeBundle.File.allCases {
+            let path = "\(folder)/\(file.rawValue)"
+            let present = try TextFile.read(path)
+            guard let content = merge.content(of: file, present: present) else { continue }
+            if content != present { try TextFile.write(content, to: path, mode: 0o600) }
+            try giveToService(path)
+            if present != nil, content != present, ![.certificate, .key].contains(file) { changes.replaced.append(file) }
+            if merge.differs(file, content: content) { changes.kept.append(file) }
+            guard file == .authority else { continue }
+            // A MySQL server on this machine can check the nodes with it.
+            let copy = ChannelTLS.nodeAuthority(beside: folder)
+            try TextFile.write(content, to: copy, mode: 0o644)
+            chmod(copy, 0o644)
+        }
+        let path = "\(folder)/ctl.yaml"
+        let present = try TextFile.read(path)
+        var text = present.map(merge.addresses) ?? "admin: \(bundle.addresses)\ntoken-file: \(bundle.token.rawValue)\ntls-ca: ca.pem\n"
+        changes.hasNewNodes = present != nil && text != present
+        // The machine had only a proxy until now.
+        if bundle.token == .token { text.replace("token-file: read-token\n", with: "token-file: token\n") }
+        if text != present { try TextFile.write(text, to: path, mode: 0o644) }
+        try giveToService(path)
+        return changes
     }
 
     /// Lets a node of release 0.6.0 accept the read token, unless it has one of its own.
@@ -112,13 +162,17 @@ struct InstallCommand: ParsableCommand {
         return "it has also got the read token for proxies, and accepts it after: \(reload)\n"
     }
 
-    private func clientText(_ bundle: NodeBundle, _ folder: String) -> String {
+    private func clientText(_ bundle: NodeBundle, _ folder: String, isFirst: Bool) -> String {
+        guard bundle.token == .readToken else {
+            return "the files for the commands of \(bundle.cluster) are installed in \(folder)\n"
+                + (isFirst && prefix == nil ? "for reboots, run: sudo systemctl enable --now kingbus-handover@\(bundle.cluster)\n" : "")
+        }
         let start =
             prefix == nil
             ? "sudo systemctl enable --now kingbus-proxy@\(bundle.cluster)"
-            : "kingbus-ctl proxy --admin \(ShellText.word(bundle.admin.joined(separator: ","))) "
+            : "kingbus-ctl proxy --admin \(ShellText.word(bundle.addresses)) "
                 + "--token-file \(ShellText.word("\(folder)/read-token")) --tls-ca \(ShellText.word("\(folder)/ca.pem"))"
-        return "the files for a proxy of \(bundle.cluster) are installed in \(folder)\nstart it with: \(start)\n"
+        return "the files for a proxy of \(bundle.cluster) are installed in \(folder)\n" + (isFirst ? "start it with: \(start)\n" : "")
     }
 
     private func read() throws -> NodeBundle {

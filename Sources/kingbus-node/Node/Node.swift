@@ -120,7 +120,7 @@ final class Node: Sendable {
         }
         failover = Failover(
             consensus: consensus, upstream: upstream, sealer: sealer, times: times, address: configuration.mysqlAdvertise,
-            hook: configuration.failoverHook, logger: logger)
+            authority: configuration.publicAuthority, hook: configuration.failoverHook, logger: logger)
         let upstream = upstream
         let reporter = Reloadable<Reporter?>(nil)
         self.reporter = reporter
@@ -318,6 +318,7 @@ final class Node: Sendable {
             }
             consensus.onSettingsChange = { [self] settings in
                 secretRotation.applyPasswords(in: settings)
+                mysql.endRevokedConnections(requiringTLS: settings.tls.isRequired)
                 upstream.settingsChanged(settings.upstream)
                 failover.settingsChanged(settings.failover)
                 observer.serverChanges.announce()
@@ -364,6 +365,7 @@ final class Node: Sendable {
         membership.checkMembership()
         membership.disconnectReplicasIfCutOff()
         secretRotation.keepSecret()
+        mysql.endRevokedConnections(requiringTLS: committed.snapshot.state.settings.tls.isRequired)
         let isAlone = committed.snapshot.state.membership.members.count < 2
         upstream.setLacksSpace(!isAlone && observer.clusterView().isFullElsewhere, on: .others)
         guard !isAlone else { return }

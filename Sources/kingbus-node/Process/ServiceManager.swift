@@ -55,7 +55,8 @@ final class ServiceManager: Sendable {
         let reports = shared.map { manager in
             Task {
                 while !Task.isCancelled {
-                    manager.report(phase.value.fullMessage, isReady: false)
+                    // The other phases wait for other members or for a person. That must stop neither a boot nor a package's update.
+                    manager.report(phase.value.fullMessage, isReady: !phase.value.isShort)
                     try await Task.sleep(for: .seconds(1))
                 }
             }

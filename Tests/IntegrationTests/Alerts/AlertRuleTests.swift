@@ -49,6 +49,12 @@ extension IntegrationTests {
                     fired["KingbusNoLeader"]?.contains("blog: No node leads") == true && fired["KingbusNoLeader"]?.contains("shop") == false
                 )
             }
+            // Prometheus renames the label if the targets have it, too.
+            let renamed = both.merging([series("kingbus_leader", "blog"): 0]) { $1 }.map { name, value in
+                (name.replacing(",cluster=", with: ",cluster=\"prod\",exported_cluster="), value)
+            }
+            let leaderless = try await Promtool.alerts(after: [.held(scrape(Dictionary(uniqueKeysWithValues: renamed)))])
+            #expect(leaderless["KingbusNoLeader"]?.contains("blog: No node leads") == true)
             let changes = [
                 reader: 0.0, series("kingbus_primary_epoch", "shop"): 2, series("kingbus_alerts", "shop", #",code="primary_stuck""#): 1,
             ]

@@ -23,15 +23,21 @@ enum AdminSamples {
         (answer.next, answer.settings, answer.maintenance) = ("db2", failoverSettings, maintenance.maintenance)
         (answer.servers[0].zone, answer.servers[0].isCandidate) = ("east", false)
         answer.servers[0].url = "mysql://k@db1:3306"
+        answer.servers[0].replicationTLS = "verify-ca"
         answer.servers[0].problemCodes = ["advice"]
         return answer
     }()
 
     static let failoverSettings = FailoverSettingsAnswer(FailoverPolicy())
 
-    static let maintenance = MaintenanceListAnswer(maintenance: [
-        MaintenanceStatus(server: nil, since: "2026-01-31T10:20:30Z", until: "2026-01-31T10:21:30Z", secondsLeft: 9, reason: "r", by: "ann")
-    ])
+    static let maintenance = {
+        var answer = MaintenanceListAnswer(maintenance: [
+            MaintenanceStatus(
+                server: nil, since: "2026-01-31T10:20:30Z", until: "2026-01-31T10:21:30Z", secondsLeft: 9, reason: "r", by: "ann")
+        ])
+        answer.note = "n"
+        return answer
+    }()
 
     static let history = HistoryAnswer(
         events: (1...3).map {
@@ -63,6 +69,7 @@ enum AdminSamples {
             UserStatus(name: "cdc", oldPasswordUntil: nil, replicas: 0),
         ])
         (answer.users[0].definitions, answer.users[1].definitions, answer.warning) = (false, true, "w")
+        answer.serverUser = answer.users[0]
         return answer
     }()
 
@@ -114,6 +121,7 @@ enum AdminSamples {
         answer.replicas[0].name = "db2"
         answer.replicas[0].bounded = true
         answer.proxies = [ProxyStatus(name: "app1:6446", epoch: 4, silentSeconds: 1, following: true)]
+        answer.tls = TLSAnswer(TLSSettings(), sharedCertificate: true)
         answer.goneReplicas = [GoneReplica(plainStatus.replicas[0], lastSeen: "2026-01-31T10:20:30Z")]
         return answer
     }()

@@ -1,10 +1,15 @@
 import ClusterAPI
 import Hummingbird
+import LogFormat
 
 @testable import NodeAdmin
 
 /// The registered servers of the made-up node: db1 is the primary, and every other one a replica that is 5 seconds behind.
-extension AdminFixture: ServersBackend, ErrantBackend, BalancersBackend, FailoverBackend, HandoverBackend, RoutingBackend {
+extension AdminFixture: ServersBackend, ErrantBackend, BalancersBackend, FailoverBackend, HandoverBackend, RoutingBackend, AccessBackend {
+    func setTLS(_ change: TLSChange) -> TLSAnswer { TLSAnswer(.init(), sharedCertificate: false) }
+    func comparePassword(_ question: PasswordQuestion) -> PasswordAnswer { PasswordAnswer(age: .new) }
+    func changeServerPassword(_ change: ServerPasswordChange) -> RotationAnswer { RotationAnswer(accounts: [], behind: []) }
+    func changeReplicaPassword() -> RotationAnswer { RotationAnswer(accounts: [], behind: []) }
     func prepareServer(_ name: String, _ preparation: ServerPreparation) -> HandoverAnswer { HandoverAnswer() }
     func giveBack(_ name: String, _ leaving: ServerLeaving) -> HandoverAnswer { HandoverAnswer() }
     func serversAnswer() -> ServersAnswer { AdminSamples.servers }

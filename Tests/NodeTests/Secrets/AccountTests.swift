@@ -74,9 +74,9 @@ import Testing
         try settings.addUser("cdc", verifier("two"), sealer)
         #expect(settings == both)
         #expect(code { try settings.addUser("cdc", verifier("three"), sealer) } == "user_exists")
-        for _ in 0..<2 { try settings.removeUser("repl") }
+        for _ in 0..<2 { try settings.removeUser("repl", sealer) }
         #expect(settings.users.map(\.name) == ["cdc"])
-        #expect(code { try settings.removeUser("cdc") } == "last_user")
+        #expect(code { try settings.removeUser("cdc", sealer) } == "last_user")
         #expect(code { try change(&settings, to: "two") } == "unknown_user")
         for name in ["", "a\nb", "a\u{202e}b", "a\u{9b}b", String(repeating: "ü", count: 49)] {
             #expect(code { try settings.addUser(name, verifier("two"), sealer) } == "bad_request")

@@ -294,7 +294,7 @@ final class SimulatedServer {
         case .removeMark: mark = nil
         case .restoreWaiting:
             if !isReadOnly || !hasSavedSwitch { (waitsForACK, isTampered, isBypassing) = (sabotage != .opensWithoutACKs, false, false) }
-        case .endEarlierTask, .restorePrimary, .resetChannel, .enableEvents: break
+        case .endEarlierTask, .restorePrimary, .resetChannel, .enableEvents, .renewLogin: break
         case .endLocks: hasBackupLock = false
         case .restoreReplica: if isReadOnly { waitsForACK = false }
         case .makeReadOnly: isReadOnly = true

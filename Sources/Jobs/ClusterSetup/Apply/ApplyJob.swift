@@ -18,13 +18,13 @@ package struct ApplyJob: PlannedJob {
 
     /// What it changes, each as a line.
     package var changes: [String] { plan.steps.flatMap(\.changes) }
-    /// Whether a registered server could not be compared with the file.
+    /// Whether a node or a registered server could not be compared with the file.
     package var isIncomplete: Bool { plan.isIncomplete }
 
-    /// - Parameter prunes: whether servers and users that the file's lists do not have are removed.
+    /// - Parameter prunes: whether nodes, servers and users that the file's lists do not have are removed.
     package init(_ file: ClusterFile, _ client: AdminClient, prunes: Bool, dialogue: Dialogue) async throws(ToolError) {
         try await Self.waitForLeader(client)
-        plan = try await ApplyPlan(file, client, prunes: prunes, report: dialogue.report)
+        plan = try await ApplyPlan(file, client, prunes: prunes, isDryRun: dialogue.isDryRun, report: dialogue.report)
         name = file.name
     }
 
@@ -41,6 +41,9 @@ package struct ApplyJob: PlannedJob {
                     separator: " ")
                 throw failure
             }
+        }
+        if plan.addsServer, !dialogue.isJSON, let links = (try? await plan.client.call(API.servers))?.unverifiedLinks(plan.tls) {
+            dialogue.report(links)
         }
         try dialogue.print(result: JSONResult(changed: !changes.isEmpty, changes: changes, warnings: plan.warnings)) {
             "\(name): "

@@ -3,7 +3,6 @@ import ClusterAPI
 import Common
 import Job
 import LogFormat
-import MySQLClient
 import NodeBase
 import ObjectStore
 
@@ -16,34 +15,63 @@ struct ApplyPlan {
     }
 
     private(set) var steps: [Step] = []
-    private(set) var warnings: [String] = []
-    /// Whether a registered server could not be compared with the file.
-    private(set) var isIncomplete: Bool = false
+    var warnings: [String] = []
+    /// Whether a node or a registered server could not be compared with the file.
+    var isIncomplete: Bool = false
+    var addsServer: Bool = false
+    /// Whether the replicas need other nodes or other TLS afterwards.
+    var changesChannels: Bool = false
 
-    private let file: ClusterFile
-    private let client: AdminClient
-    private let prunes: Bool
-    private let report: (String) -> Void
+    let file: ClusterFile
+    let client: AdminClient
+    let status: StatusAnswer
+    let prunes: Bool
+    let isDryRun: Bool
+    /// False in a dry run with the read token. The leader then compares no password, and visits no server.
+    let mayChange: Bool
+    let report: (String) -> Void
 
-    /// The limit of the log and the archive come before the servers, whose commits then depend on them.
-    init(_ file: ClusterFile, _ client: AdminClient, prunes: Bool, report: @escaping (String) -> Void) async throws(ToolError) {
-        (self.file, self.client, self.prunes, self.report) = (file, client, prunes, report)
+    /// The settings for TLS afterwards.
+    var tls: TLSSettings { file.tls ?? status.tlsSettings }
+
+    /// The nodes, the limit of the log and the archive come before the servers, whose commits then depend on them.
+    init(_ file: ClusterFile, _ client: AdminClient, prunes: Bool, isDryRun: Bool, report: @escaping (String) -> Void)
+        async throws(ToolError)
+    {
+        (self.file, self.client, self.prunes, self.isDryRun, self.report) = (file, client, prunes, isDryRun, report)
         let status = try await client.call(API.status)
         try status.requireHandover(for: "apply")
+        self.status = status
+        mayChange = isDryRun && status.hasRotation ? try await client.call(API.token).mayChange : true
+        if !mayChange {
+            warnings.append("the read token cannot compare passwords and the servers' own settings, nor show what new limits delete")
+        }
         let servers = try await client.call(API.servers)
-        try planName(status, servers)
-        try await planRetention(status)
+        try planName(servers)
+        try await planMembers()
+        try await planRetention()
         try await planUsers()
         try await planArchive()
+        try planTLS()
         try await planServers(servers)
+        planChannels(servers)
+        planReaders()
         planFailover(servers)
     }
 
-    private mutating func add(_ changes: [String], _ perform: @escaping () async throws(ToolError) -> Void) {
+    mutating func add(_ changes: [String], _ perform: @escaping () async throws(ToolError) -> Void) {
         if !changes.isEmpty { steps.append(Step(changes: changes, perform: perform)) }
     }
 
-    private mutating func planName(_ status: StatusAnswer, _ servers: ServersAnswer) throws(ToolError) {
+    /// Adds changes that a dry run cannot check, because it lacks a password or the admin token.
+    mutating func addUnchecked(_ changes: [String]) {
+        assert(isDryRun)
+        add(changes) {}
+    }
+
+    mutating func warnOnce(_ warning: String) { if !warnings.contains(warning) { warnings.append(warning) } }
+
+    private mutating func planName(_ servers: ServersAnswer) throws(ToolError) {
         guard status.clusterName != file.name else { return }
         let hint = "correct the keys cluster and nodes in the file"
         if let name = status.clusterName {
@@ -67,14 +95,14 @@ struct ApplyPlan {
         return "\(key) \(wanted.map(text) ?? "none") instead of \(present.map(text) ?? "none")"
     }
 
-    private mutating func planRetention(_ status: StatusAnswer) async throws(ToolError) {
+    private mutating func planRetention() async throws(ToolError) {
         let (present, wanted) = (try await client.call(API.retention), file.retention)
         let changes = [
             Self.difference("retain-bytes", present.retainBytes, wanted.retainBytes.map { $0.amount?.count }, Wording.bytes),
             Self.difference("retain-age", present.retainAge, wanted.retainAge.map { $0.amount?.seconds }, Wording.age),
             Self.difference("segment-size", present.segmentSize, wanted.segmentSize.map { $0.count }, Wording.bytes),
         ].compactMap(\.self)
-        if !changes.isEmpty, let purge = try await wanted.largestPurge(client) {
+        if !changes.isEmpty, mayChange, let purge = try await wanted.largestPurge(client) {
             warnings.append("the new limits purge \(purge.summary) on all nodes now")
         }
         if let limit = wanted.retainBytes?.amount?.count, limit != present.retainBytes {
@@ -88,47 +116,18 @@ struct ApplyPlan {
         add(changes.map { "log: \($0)" }) { [client] () throws(ToolError) in try await client.request(API.setRetention, wanted) }
     }
 
-    private mutating func planUsers() async throws(ToolError) {
-        guard let wanted = file.users else { return }
-        let (present, client) = (try await client.call(API.users).users, client)
-        for user in wanted {
-            let (name, known) = (user.name, present.first { $0.name == user.name })
-            if let password = try user.passwordFile.map(SecretFile.read) {
-                let addition = UserAddition(name: name, password: password)
-                do throws(ToolError) {
-                    // For a user that exists, this request only compares the password.
-                    if known != nil { try await client.request(API.addUser, addition) }
-                } catch {
-                    guard error.has(.userExists) else { throw error }
-                    add(["user \(name): set another password; the present one stops working"]) { () throws(ToolError) in
-                        try await client.request(API.changePassword, PasswordChange(name: name, password: password))
-                    }
-                }
-                add(known == nil ? ["user \(name): add it"] : []) { () throws(ToolError) in
-                    try await client.request(API.addUser, addition)
-                }
-            } else if known == nil {
-                throw ToolError(.usage, "the user \(name) is new, and needs a password-file")
-            }
-            add(user.definitions == known?.definitions ?? false ? [] : ["user \(name): definitions \(user.definitions ? "on" : "off")"]) {
-                () throws(ToolError) in
-                try await client.request(API.setDefinitions(name), DefinitionsChange(enabled: user.definitions))
-            }
-        }
-        for user in present where !wanted.contains(where: { $0.name == user.name }) {
-            planRemoval(of: "user \(user.name)") { () throws(ToolError) in
-                try await client.request(API.removeUser(user.name))
-            }
-        }
-    }
-
-    private mutating func planRemoval(of subject: String, _ perform: @escaping () async throws(ToolError) -> Void) {
+    mutating func planRemoval(of subject: String, _ perform: @escaping () async throws(ToolError) -> Void) {
         if prunes { add(["\(subject): remove it"], perform) } else { warnings.append("\(subject) is not in the file; --prune removes it") }
     }
 
     private mutating func planArchive() async throws(ToolError) {
-        guard let command = file.archive else { return }
-        let (present, wanted) = (try await client.call(API.archive), try await command.change(client))
+        guard var setup = file.archive else { return }
+        let present = try await client.call(API.archive)
+        // A new archive must not begin without its key.
+        if isDryRun || setup.isSamePlace(as: present.url) {
+            for path in setup.leaveOutMissingFiles(keeping: present.url) { warnOnce("\(path) is missing, so it is not compared") }
+        }
+        let (command, wanted) = (setup, try await setup.change(client))
         let url = wanted.url.flatMap { try? StoreURL(parsing: $0).description }
         let key = command.keyFile.flatMap { try? ArchiveKeys(file: $0).recipients.first }
         let changes = [
@@ -142,88 +141,8 @@ struct ApplyPlan {
             Self.difference("retain-age", present.retainAge, wanted.retainAge.map { $0.amount?.seconds }, Wording.age),
             Self.difference("check-rate", present.checkRate, wanted.checkRate.map { $0.count }, Wording.bytes),
         ].compactMap(\.self)
-        if !changes.isEmpty { warnings += try await command.losses(wanted, client).map { "archive: \($0)" } }
+        if !changes.isEmpty, mayChange { warnings += try await command.losses(wanted, client).map { "archive: \($0)" } }
         add(changes.map { "archive: \($0)" }) { [client] () throws(ToolError) in _ = try await command.perform(wanted, client) }
-    }
-
-    // MARK: - Servers
-
-    private mutating func planServers(_ present: ServersAnswer) async throws(ToolError) {
-        guard let wanted = file.servers else { return }
-        let (client, isFirst) = (client, present.servers.isEmpty)
-        var plans: [(join: ServerJoin, plan: HandoverAnswer)] = []
-        for (var addition, passwordFile) in wanted {
-            addition.password = try (passwordFile ?? file.access.passwordFile).map(SecretFile.read)
-            let join = ServerJoin(addition: addition, client: client, report: report)
-            do throws(ToolError) { plans.append((join, try await join.plan(asReplica: isFirst))) } catch {
-                var failure = error
-                failure.message = "\(addition.name): \(error.message)"
-                if error.has(.accessDenied) {
-                    failure.hint =
-                        "run user.sql at the primary and wait until each replica has it, or correct the password-file; an empty server needs servers add --clone"
-                }
-                if error.has(.serverExists), let url = present.servers.first(where: { $0.name == addition.name })?.url,
-                    url != addition.url
-                {
-                    failure.hint = "it is registered as \(url); if that is its successor, write that URL into the file"
-                }
-                // One broken server must not keep a person from changing the rest.
-                guard error.code == .failure, present.servers.contains(where: { $0.name == addition.name }) else { throw failure }
-                warnings.append("\(failure)")
-                isIncomplete = true
-            }
-        }
-        if isFirst, !plans.isEmpty {
-            let primary = plans.remove(at: try Self.indexOfPrimary(plans.map { ($0.join.addition.name, $0.plan) }))
-            plans.insert((primary.join, try await primary.join.plan()), at: 0)
-        }
-        let listed = plans.compactMap(\.plan.serverUUID)
-        warnings += plans.flatMap { $0.plan.readers ?? [] }.filter { !listed.contains($0.serverUUID ?? "") }.map(\.warning)
-        for (join, plan) in plans {
-            let name = join.addition.name
-            let changes = plan.changes + (present.servers.first { $0.name == name }?.differences(to: join.addition) ?? [])
-            // The file may set the limit that the leader misses.
-            let hasLimit = file.retention.retainBytes?.amount != nil || file.retention.retainAge?.amount != nil
-            warnings += hasLimit ? plan.warningsBesidesRetention : plan.warnings
-            add(changes.map { "\(name): \($0)" }) { () throws(ToolError) in try await join.waitForSemiSync(after: join.run()) }
-        }
-        let others = present.servers.filter { server in !wanted.contains { $0.addition.name == server.name } }
-        if prunes, let primary = others.first(where: { $0.name == present.primary.server }) {
-            throw ToolError(
-                .failure, "\(primary.name) is the primary, and is not in the file",
-                hint: "run kingbus-ctl failover first, or kingbus-ctl leave")
-        }
-        for server in others {
-            planRemoval(of: server.name) { [report] () throws(ToolError) in
-                for note in try await client.remove(server, isLast: false) { report("\(server.name): \(note)") }
-            }
-        }
-    }
-
-    /// The only server that accepts writes and does not replicate.
-    ///
-    /// - Throws: unless the servers are one replica set.
-    static func indexOfPrimary(_ servers: [(name: String, plan: HandoverAnswer)]) throws(ToolError) -> Int {
-        let found = servers.indices.filter { servers[$0].plan.writable && servers[$0].plan.sourceUUID == nil }
-        guard found.count == 1 else {
-            let reason = found.isEmpty ? "no server of the file accepts" : "\(Wording.list(found.map { servers[$0].name })) accept"
-            throw ToolError(
-                .failure, "the primary is not clear: \(reason) writes without replicating",
-                hint: "list one primary and its replicas; add an empty server later, with servers add --clone", apiCode: .noPrimary)
-        }
-        // Find a server of another replica set, or with errant transactions, before the primary's commits depend on the cluster.
-        let executed = servers.map { (try? GTIDSet(parsing: $0.plan.executedGTIDSet)) ?? GTIDSet() }
-        for (server, own) in zip(servers, executed) {
-            // The primary has committed more since its answer.
-            let surplus = own.subtracting(executed[found[0]]).subtracting(own.committed(at: servers[found[0]].plan.serverUUID ?? ""))
-            guard !surplus.isEmpty else { continue }
-            throw ToolError(
-                .failure, "\(server.name) has transactions that \(servers[found[0]].name) does not have: \(surplus.brief)",
-                hint: "if it belongs to this replica set, leave it out, and add it later with servers add --clone; if these "
-                    + "transactions change no data, an empty transaction with each of their GTIDs at the primary is enough",
-                apiCode: .ownTransactions)
-        }
-        return found[0]
     }
 
     private mutating func planFailover(_ present: ServersAnswer) {

@@ -1,15 +1,16 @@
 import Archive
 import ClusterAPI
 import Common
+import Glibc
 import Job
 import ObjectStore
 
 /// The settings of an archive, as `archive set` or the cluster's file gives them.
 package struct ArchiveSetup {
     /// Without the contents of the files.
-    let settings: ArchiveChange
-    let credentialsFile: String?
-    let keyFile: String?
+    private(set) var settings: ArchiveChange
+    private(set) var credentialsFile: String?
+    private(set) var keyFile: String?
     let oldKeyFile: String?
     /// Whether the limit of age is written like `6m`.
     let mayMeanMonths: Bool
@@ -27,6 +28,25 @@ package struct ArchiveSetup {
     }
 
     var url: String? { settings.url }
+
+    /// Whether another URL has the same bucket and prefix, or the same folder.
+    func isSamePlace(as other: String?) -> Bool {
+        func place(_ text: String?) -> Substring? { text.flatMap { try? StoreURL(parsing: $0).description.prefix { $0 != "?" } } }
+        return other != nil && place(other) == place(url)
+    }
+
+    /// Lets the cluster keep the key and the credentials whose files this machine does not have.
+    ///
+    /// - Parameter present: the archive's URL. The credentials file may have added options to it.
+    /// - Returns: these files.
+    mutating func leaveOutMissingFiles(keeping present: String?) -> [String] {
+        let missing = [credentialsFile, keyFile].compactMap(\.self).filter { access($0, F_OK) != 0 }
+        if missing.contains(keyFile ?? "") { keyFile = nil }
+        guard missing.contains(credentialsFile ?? "") else { return missing }
+        credentialsFile = nil
+        if isSamePlace(as: present) { settings.url = present }
+        return missing
+    }
 
     /// The request, with the contents of the files.
     package func change(_ client: AdminClient) async throws(ToolError) -> ArchiveChange {
@@ -57,6 +77,12 @@ package struct ArchiveSetup {
         let url = if let url { url } else { try await client.call(API.archive).url ?? "" }
         var profile: String?
         if case .s3(let location)? = try? StoreURL(parsing: url).place { profile = location.profile }
+        // The variable may be meant for another file, in which case this one has only one key.
+        if profile == nil, let named = Environment()["AWS_PROFILE"],
+            let found = try? StoreCredentials(file: credentialsFile, profile: named)
+        {
+            return found
+        }
         do { return try StoreCredentials(file: credentialsFile, profile: profile) } catch {
             throw ToolError(.failure, error.message)
         }

@@ -3,7 +3,7 @@ import Common
 import Job
 
 /// The addresses of the nodes, the file with the admin token, and the file with the CA that signs the nodes' certificates.
-package struct ClusterAccess: Hashable {
+package struct ClusterAccess: Hashable, Sendable {
     /// The user at the nodes that `init` makes, and that commands use by default.
     package static let replicaUser: String = "repl"
 

@@ -31,6 +31,7 @@ package struct ClusterFile {
     private(set) var policy = FailoverSettingsChange()
     private(set) var archive: ArchiveSetup?
     private(set) var users: [User]?
+    private(set) var tls: TLSSettings?
     /// Relative paths begin here.
     private let folder: String
     private let parseArchive: ArchiveParser
@@ -57,7 +58,7 @@ package struct ClusterFile {
         // The names that init gives these files.
         let folder = self.folder
         func beside(_ name: String) -> String? { Glibc.access(folder + name, F_OK) == 0 ? folder + name : nil }
-        access.tokenFile = access.tokenFile ?? beside("token")
+        access.tokenFile = access.tokenFile ?? beside("token") ?? beside("read-token")
         access.authority = access.authority ?? beside("ca.pem")
         access.replicaPasswordFile = users?.first { $0.name == ClusterAccess.replicaUser }?.passwordFile
     }
@@ -69,7 +70,7 @@ package struct ClusterFile {
         (servers ?? []).compactMap { addition, file in
             (try? MySQLURL(parsing: addition.url)).map {
                 BypassJob.Login(
-                    name: addition.name, url: $0, passwordFile: passwordFile ?? file ?? access.passwordFile,
+                    name: addition.name, url: $0.completed(by: tls?.servers), passwordFile: passwordFile ?? file ?? access.passwordFile,
                     isCandidate: addition.priority?.value != 0)
             }
         }
@@ -78,8 +79,7 @@ package struct ClusterFile {
     private mutating func read(_ root: YAMLNode) throws(Problem) {
         let keys = [
             "cluster", "nodes", "token-file", "tls-ca", "retain-bytes", "retain-age", "segment-size", "password-file", "servers",
-            "failover",
-            "archive", "users",
+            "failover", "archive", "users", "tls",
         ]
         for (key, node) in try root.settings(keys) {
             switch key {
@@ -97,6 +97,7 @@ package struct ClusterFile {
             case "servers": servers = try readServers(node)
             case "failover": try readFailover(node)
             case "archive": try readArchive(node)
+            case "tls": tls = try Self.readTLS(node)
             default: users = try readUsers(node)
             }
         }
@@ -172,6 +173,38 @@ package struct ClusterFile {
                 return value
             }
         }
+    }
+
+    /// The options are those of a URL. `replicas` has those that differ at the MySQL servers.
+    private static func readTLS(_ node: YAMLNode) throws(Problem) -> TLSSettings {
+        let names = ["ssl-mode", "ssl-ca", "ssl-cert", "ssl-key"]
+        func link(_ entries: [(String, YAMLNode)], line: Int) throws(Problem) -> LinkTLS? {
+            var options: [String: String] = [:]
+            for (key, node) in entries where names.contains(key) {
+                let isMode = key == "ssl-mode"
+                options[key] = try node.parsed(key, isMode ? "required, verify-ca or verify-identity" : "an absolute path") {
+                    (isMode ? ["required", "verify-ca", "verify-identity"].contains($0) : $0.hasPrefix("/")) ? $0 : nil
+                }
+            }
+            guard !options.isEmpty else { return nil }
+            let mode = options["ssl-mode"].flatMap(MySQLURL.SSLMode.init) ?? (options["ssl-ca"] == nil ? .required : .verifyCA)
+            let link = LinkTLS(mode: mode, authority: options["ssl-ca"], certificate: options["ssl-cert"], key: options["ssl-key"])
+            guard (link.certificate == nil) == (link.key == nil) else { throw Problem(line, "ssl-cert and ssl-key belong together") }
+            guard link.isVerified == (link.authority != nil) else {
+                throw Problem(line, link.isVerified ? "ssl-mode \(mode.rawValue) needs ssl-ca" : "ssl-mode required checks no ssl-ca")
+            }
+            return link
+        }
+        let entries = try node.settings(names + ["replicas", "readers"])
+        var tls = TLSSettings(servers: try link(entries, line: node.line))
+        tls.replicas = tls.servers
+        for (key, node) in entries {
+            if key == "replicas" { tls.replicas = try link(entries + node.settings(names), line: node.line) }
+            if key == "readers" {
+                tls.isRequired = try node.parsed(key, "required or optional") { ["required": true, "optional": false][$0] }
+            }
+        }
+        return tls
     }
 
     /// The keys are the options of `archive set`.

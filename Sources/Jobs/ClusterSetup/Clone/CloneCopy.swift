@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import Job
+import LogFormat
 import MySQLClient
 import MySQLWire
 import Synchronization
@@ -87,8 +88,9 @@ package struct CloneCopy {
     ///
     /// - Parameters:
     ///   - donor: its URL, and the password of its user.
+    ///   - tls: for the recipient's connection to the donor, with the paths of the recipient's machine.
     ///   - plugins: those of the donor. MySQL requires them at the recipient.
-    func run(at recipient: CloneSubject, from donor: Login, plugins: [ServerPlugin]) async throws(ToolError) {
+    func run(at recipient: CloneSubject, from donor: Login, tls: LinkTLS, plugins: [ServerPlugin]) async throws(ToolError) {
         let (facts, address) = (recipient.facts, HostPort(host: donor.url.host, port: donor.url.port))
         let missing = plugins.filter { plugin in !recipient.plugins.contains { $0.name == plugin.name } }
         let (session, copying): (MySQLSession, MySQLSession)
@@ -113,10 +115,12 @@ package struct CloneCopy {
             "SET PERSIST_ONLY skip_replica_start = ON",
             "SET PERSIST \(Self.marker) = \(SQLText.quoted("\(address),\(ObservedServer.copyMarker)"))",
         ]
+        let files = [("ca", tls.isVerified ? tls.authority : nil), ("cert", tls.certificate), ("key", tls.key)]
+        statements += files.compactMap { name, path in path.map { "SET GLOBAL clone_ssl_\(name) = \(SQLText.quoted($0))" } }
         let password = donor.password?.withBytes { String(decoding: $0, as: UTF8.self) } ?? ""
         let clone =
             "CLONE INSTANCE FROM \(SQLText.quoted(donor.url.user))@\(SQLText.quoted(address.host)):\(address.port) IDENTIFIED BY "
-            + SQLText.quoted(password) + (donor.url.sslMode == .preferred || donor.url.sslMode == .disabled ? "" : " REQUIRE SSL")
+            + SQLText.quoted(password) + (tls.mode == .preferred || tls.mode == .disabled ? "" : " REQUIRE SSL")
         do throws(ToolError) {
             for session in [session, copying] { try session.use(.standard) }
             for statement in statements { try session.query(statement) }

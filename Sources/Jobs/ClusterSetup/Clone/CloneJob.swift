@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import Job
+import LogFormat
 import MySQLClient
 import MySQLWire
 import NodeBase
@@ -11,9 +12,12 @@ package struct CloneJob: PlannedJob {
 
     private let join: ServerJoin
     private let copy: CloneCopy
+    /// See ``TLSSettings/replicas``.
+    private var replicaTLS: LinkTLS?
     /// The server as the plan has found it; nil if its copy was begun before.
     private var recipient: CloneSubject?
     private var changes: [String] = []
+    private var warnings: [String] = []
 
     private var client: AdminClient { join.client }
     private var name: String { join.addition.name }
@@ -24,7 +28,8 @@ package struct CloneJob: PlannedJob {
     package init(_ addition: ServerAddition, logins: [CloneCopy.Login], _ client: AdminClient, dialogue: Dialogue) async throws(ToolError) {
         join = ServerJoin(addition: addition, client: client, report: dialogue.report)
         copy = CloneCopy(logins: logins, report: dialogue.report)
-        let (found, state) = try await checkedRecipient()
+        let (found, state, status) = try await checkedRecipient()
+        replicaTLS = status.tlsSettings.replicas
         switch state {
         case .complete(isUntouched: true), .copying: changes = ["go on with the copy that was begun"]
         default:
@@ -34,13 +39,14 @@ package struct CloneJob: PlannedJob {
                 found.databases.isEmpty ? "it has no databases" : "DELETE its databases \(found.databases.joined(separator: ", "))"
             changes = ["\(deleted); replace all its data and accounts with a copy of \(donor.name), and restart it"]
             if !surplus.isEmpty { changes.append("LOSE the transactions that only it has: \(surplus.brief)") }
+            if donor.tls.mode == .verifyIdentity { warnings.append("MySQL checks the CA of \(donor.name) for the copy, but not its name") }
             recipient = found
         }
         changes.append("let it replicate from the nodes, make it read-only, and register it")
     }
 
     package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
-        try dialogue.allows(changes.map { "\(name): \($0)" }, warnings: [])
+        try dialogue.allows(changes.map { "\(name): \($0)" }, warnings: warnings)
     }
 
     /// - Returns: the servers afterwards.
@@ -53,7 +59,7 @@ package struct CloneJob: PlannedJob {
         return answer
     }
 
-    private func checkedRecipient() async throws(ToolError) -> (CloneSubject, CloneCopy.State) {
+    private func checkedRecipient() async throws(ToolError) -> (CloneSubject, CloneCopy.State, StatusAnswer) {
         let status = try await client.call(API.status)
         try status.requireHandover(for: "--clone")
         let answer = try await client.request(API.servers)
@@ -79,7 +85,7 @@ package struct CloneJob: PlannedJob {
         {
             throw refusal
         }
-        return (recipient, state)
+        return (recipient, state, status)
     }
 
     private func makeCopy(for recipient: CloneSubject) async throws(ToolError) {
@@ -88,7 +94,7 @@ package struct CloneJob: PlannedJob {
         let hasMaintenance = isRegistered ? try await beginMaintenance() : false
         var isUnchanged = true
         do throws(ToolError) {
-            let (now, _) = try await checkedRecipient()
+            let (now, _, _) = try await checkedRecipient()
             guard now.facts.serverUUID == recipient.facts.serverUUID, Set(now.databases).isSubset(of: recipient.databases) else {
                 throw ToolError(.failure, "the server has changed in the meantime", hint: "run the command again")
             }
@@ -102,7 +108,7 @@ package struct CloneJob: PlannedJob {
             try await client.waitUntilCaughtUp(donor.name, report: join.report)
             join.report("\(name) gets a copy of \(donor.name)")
             isUnchanged = false
-            try await copy.run(at: now, from: donor.login, plugins: donor.plugins)
+            try await copy.run(at: now, from: donor.login, tls: donor.tls, plugins: donor.plugins)
         } catch {
             // A server with a part of a copy must stay away from clients and from a failover.
             if hasMaintenance, isUnchanged || error.has(.notCopied) {
@@ -123,7 +129,7 @@ package struct CloneJob: PlannedJob {
 
     private func checkedDonor(
         for recipient: CloneSubject
-    ) async throws(ToolError) -> (name: String, login: CloneCopy.Login, plugins: [ServerPlugin]) {
+    ) async throws(ToolError) -> (name: String, login: CloneCopy.Login, tls: LinkTLS, plugins: [ServerPlugin]) {
         let servers = try await client.call(API.servers)
         guard let donor = CloneSubject.donor(for: name, release: recipient.facts.release, servers),
             let url = try? MySQLURL(parsing: donor.url ?? "")
@@ -143,6 +149,6 @@ package struct CloneJob: PlannedJob {
         guard subject.facts.serverUUID == donor.serverUUID else {
             throw ToolError(.failure, "\(donor.address) leads to another server from this machine than from the nodes")
         }
-        return (donor.name, login, subject.plugins)
+        return (donor.name, login, replicaTLS?.atLeast(LinkTLS(of: url)) ?? LinkTLS(of: url), subject.plugins)
     }
 }

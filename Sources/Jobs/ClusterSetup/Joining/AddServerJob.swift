@@ -10,6 +10,7 @@ package struct AddServerJob: PlannedJob {
     private var plan: HandoverAnswer?
     /// What changes in the entry of a registered server.
     private var differences: [String] = []
+    private var weakening: String?
 
     package init(_ addition: ServerAddition, _ client: AdminClient, dialogue: Dialogue) async throws(ToolError) {
         let status = try await client.call(API.status)
@@ -19,16 +20,18 @@ package struct AddServerJob: PlannedJob {
         guard hasHandover else { return }
         let plan = try await join.plan()
         let known = try await client.call(API.servers).servers.first { $0.name == addition.name }
+        weakening = known?.weakening(by: addition)
         // A script that gives a registered server new values must not change more than these.
-        guard known == nil || plan.needsPreparation || dialogue.isConfirmed || dialogue.isDryRun || dialogue.hasTerminal else { return }
+        guard known == nil || weakening != nil || plan.needsPreparation || dialogue.isConfirmed || dialogue.isDryRun || dialogue.hasTerminal
+        else { return }
         self.plan = plan
         differences = known?.differences(to: addition) ?? []
     }
 
     package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
         guard let plan else { return true }
-        let changes = (plan.changes + (dialogue.isDryRun ? differences : [])).map { "\(join.addition.name): \($0)" }
-        return try dialogue.allows(changes, warnings: plan.warnings, needsYes: plan.needsPreparation)
+        let changes = (plan.changes + (dialogue.isDryRun || weakening != nil ? differences : [])).map { "\(join.addition.name): \($0)" }
+        return try dialogue.allows(changes, warnings: plan.warnings, needsYes: plan.needsPreparation || weakening != nil)
     }
 
     /// - Returns: the answer to the registration.

@@ -32,11 +32,17 @@ struct ServerJoin {
     /// - Returns: the answer to the registration.
     @discardableResult
     func run(isCopy: Bool = false) async throws(ToolError) -> AdminClient.Reply<ServersAnswer> {
-        var request = ServerPreparation(addition)
-        request.copied = isCopy ? true : nil
-        try await client.requestWithRetries(API.prepareServer(addition.name), request)
+        try await prepare(isCopy: isCopy)
         if try await client.call(API.servers).servers.isEmpty { try await readBinlogs() }
         return try await client.requestWithRetries(API.addServer, addition)
+    }
+
+    /// Installs the plugins, and gives a replica the nodes and the TLS that the cluster has now.
+    func prepare(isCopy: Bool = false) async throws(ToolError) {
+        var request = ServerPreparation(addition)
+        request.copied = isCopy ? true : nil
+        let answer = try await client.requestWithRetries(API.prepareServer(addition.name), request)
+        if let failure = try answer.decoded().failure { report("\(addition.name): \(failure)") }
     }
 
     /// If the server is the primary, waits until its commits wait for the cluster. After ``semiSyncTime``, it reports that they do not.
@@ -150,10 +156,18 @@ extension ServerStatus {
     /// What an addition would change in the list, each as a phrase.
     func differences(to addition: ServerAddition) -> [String] {
         [
-            url == addition.url ? nil : "change its URL to \(addition.url)",
+            url == addition.url ? nil : "change its URL to \(addition.url)", weakening(by: addition),
             addition.priority.flatMap { $0.value == priority ? nil : "change its priority from \(priority) to \($0.value)" },
             addition.zone.flatMap { $0 == zone ?? "" ? nil : $0.isEmpty ? "remove its zone" : "change its zone to \($0)" },
         ].compactMap(\.self)
+    }
+
+    /// A phrase if Kingbus would check less at the server than now; otherwise nil.
+    func weakening(by addition: ServerAddition) -> String? {
+        guard let old = url.flatMap(LinkTLS.init(ofURL:)), let new = LinkTLS(ofURL: addition.url), new.isWeaker(than: old) else {
+            return nil
+        }
+        return "WEAKEN the TLS of Kingbus's connections to it from \(old) to \(new)"
     }
 }
 

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import Job
+import LogFormat
 
 /// `leave`: gives all servers back.
 package struct LeaveJob: PlannedJob {
@@ -76,7 +77,14 @@ package struct LeaveJob: PlannedJob {
             dialogue.report("\(server.name) has left")
         }
         let registered = servers.map(\.serverUUID)
-        let readers = status.replicas.filter { !registered.contains($0.serverUUID ?? "") }.map(\.shownName)
+        let others = status.replicas.filter { !registered.contains($0.serverUUID ?? "") }
+        if others.contains(where: { $0.user == ClusterSettings.serverUser }) {
+            warnings.append("a reader still logs in as \(ClusterSettings.serverUser); kingbus-ctl users remove ends that access")
+        } else {
+            // Each copy of a server's data has its password.
+            try await client.requestWithRetries(API.removeUser(ClusterSettings.serverUser), NoParameters())
+        }
+        let readers = others.map(\.shownName)
         if !readers.isEmpty {
             warnings.append("these still read from the nodes, and need another source before you stop them: \(Wording.list(readers))")
         }

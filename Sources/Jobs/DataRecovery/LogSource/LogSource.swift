@@ -1,6 +1,9 @@
 import Archive
 import ClusterAPI
 import Common
+import LogFormat
+import MySQLWire
+import Terminal
 
 /// The nodes from which a command reads: those of the cluster, or a private one that serves an archive.
 package struct LogSource: Sendable {
@@ -39,6 +42,18 @@ package struct LogSource: Sendable {
     /// - Parameter cluster: is called unless the node is a private one. It may ask for a password.
     func login(or cluster: () throws(ToolError) -> Login) throws(ToolError) -> Login {
         if let login { login } else { try cluster() }
+    }
+
+    /// The TLS for connections from this machine to the nodes' MySQL ports.
+    func tls(_ status: StatusAnswer) -> LinkTLS {
+        guard isCluster else { return LinkTLS() }
+        let settings = status.tlsSettings
+        var link = settings.servers ?? settings.ofReplicas ?? LinkTLS()
+        if status.tls?.sharedCertificate == true, let authority = client.authority {
+            // --mysql-advertise may have another name than the certificate.
+            (link.mode, link.authority) = (link.mode == .verifyIdentity ? .verifyIdentity : .verifyCA, TextFile.absolute(authority))
+        }
+        return link
     }
 
     /// Refuses a cut that only seems to be at the end of the log.

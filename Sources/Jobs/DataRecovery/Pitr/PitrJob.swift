@@ -2,6 +2,7 @@ import BinlogInput
 import ClusterAPI
 import Common
 import Job
+import LogFormat
 import MySQLClient
 import MySQLWire
 
@@ -44,13 +45,20 @@ package struct PitrJob: PlannedJob {
         try events.check(on: restored)
 
         let account = try source.login(or: login)
-        let nodes = PitrNodes(ports: status.mysqlPorts, clusterUUID: status.serverUUID, user: account.user, password: account.password)
+        let nodes = PitrNodes(
+            ports: status.mysqlPorts, clusterUUID: status.serverUUID, user: account.user, password: account.password,
+            tls: source.tls(status))
         let cut = try await request.cut(after: restored.facts.executed, client)
         try source.checkReplay(after: restored.facts.executed, to: cut)
         let log = try nodes.log()
         try restored.check(lowerCaseTableNames: log.lowerCaseTableNames)
         try restored.check(release: log.release)
         var plan = try request.plan(for: restored, to: cut, beforeCut: try status.set(cut.gtidSetBefore), log)
+        plan.tls = source.isCluster ? status.tlsSettings.replicas : nil
+        if !plan.isAtCut, nodes.tls.isVerified, plan.tls?.isVerified != true {
+            dialogue.warn(
+                "\(mysql.endpoint) will not check the nodes' certificates, because the cluster's file names no ssl-ca for replicas")
+        }
         var report = PitrReport(plan, server: mysql.endpoint, cut: cut, skipped: await Self.describe(plan.skip, client))
         if plan.isAtCut {
             if !dialogue.isDryRun { report.executedGTIDSet = restored.facts.executed.compactText }

@@ -3,6 +3,7 @@ import BinlogReader
 import ClusterAPI
 import Common
 import Job
+import LogFormat
 import MySQLClient
 import MySQLWire
 
@@ -29,6 +30,8 @@ struct PitrNodes {
     let clusterUUID: String?
     let user: String
     let password: String
+    /// For the connections of this machine.
+    let tls: LinkTLS
 
     /// The transactions of the first node that answers.
     func log() throws(ToolError) -> Log { try first(of: ports, log(at:)) }
@@ -142,7 +145,7 @@ struct PitrNodes {
             throw ToolError(.unreachable, file: "\(node)", "this is not an address")
         }
         url.user = PitrPlan.login(of: user, before: before)
-        return url
+        return url.completed(by: tls)
     }
 
     private func explained(_ error: ClientError) -> ToolError {
@@ -150,7 +153,7 @@ struct PitrNodes {
         guard case .refused(.accessDenied) = error.code else { return result }
         result.hint =
             error.needsCertificate
-            ? "this command has no client certificate; use a bounded login by hand, as docs/pitr.md shows"
+            ? "the nodes require a client certificate; name one with ssl-cert and ssl-key under tls in the cluster's file"
             : "give the cluster's user with --replica-user, and its password with --replica-password-file; nodes before release 0.5.0"
                 + " refuse all bounded logins"
         return result

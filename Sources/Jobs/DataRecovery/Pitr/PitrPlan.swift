@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import Job
+import LogFormat
 import MySQLClient
 
 /// How a restored backup is brought to a cut in the log. It decides, and asks nobody.
@@ -32,6 +33,8 @@ struct PitrPlan {
     var filteredOut: GTIDSet = GTIDSet()
     /// Transactions that the server may have, although the cluster does not have them.
     var acceptedErrant: GTIDSet = GTIDSet()
+    /// With the paths of the server's machine; nil to check nothing.
+    var tls: LinkTLS?
 
     private var dialect: PitrDialect { server.dialect }
 
@@ -169,11 +172,12 @@ struct PitrPlan {
         statements += ["\(dialect.save) super_read_only = ON, server_id = \(server.newServerID)", "\(dialect.save) \(noting(note.text))"]
         let skipped = dialect.isOld ? skip.union(filteredOut.intersection(goal)) : skip
         statements += dialect.setting(wantedValues) + dialect.skipping(skipped.subtracting(server.facts.executed))
+        let checks = ChannelTLS().raised(to: tls ?? LinkTLS()).options(replacing: ChannelTLS()).filter { $0 != "SSL=1" }
         let options = [
             "USER=\(SQLText.quoted(Self.login(of: user, before: before)))", "PASSWORD=\(password.map(SQLText.quoted) ?? "'…'")",
             "AUTO_POSITION=1", "CONNECT_RETRY=1", "RETRY_COUNT=86400", "SSL=\(server.hasTLS ? 1 : 0)",
         ]
-        return statements + [dialect.changeSource(to: node, options: options)] + dialect.filtering(filter) + [dialect.start]
+        return statements + [dialect.changeSource(to: node, options: options + checks)] + dialect.filtering(filter) + [dialect.start]
     }
 
     /// The statements after a failure. The channel and the note stay, so that a person can see the error, and the command can go on.

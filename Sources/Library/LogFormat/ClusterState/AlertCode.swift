@@ -72,6 +72,8 @@ package enum AlertCode: String, CaseIterable, Sendable {
     case serverUnknown = "server_unknown"
     case serverOther = "server_other"
     case serverLeaving = "server_leaving"
+    case weakLink = "weak_link"
+    case packageUpdate = "package_update"
     case replicaServerID = "replica_server_id"
     case directReplica = "direct_replica"
     case proxySilent = "proxy_silent"

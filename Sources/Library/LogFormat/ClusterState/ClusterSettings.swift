@@ -21,6 +21,9 @@ public struct ClusterSettings: Hashable, Sendable {
     package var name: String = ""
     /// The password with which registered servers log in at the nodes as ``serverUser``, sealed; empty until one is needed.
     package var sealedServerLogin: [UInt8] = []
+    /// Hashes of the passwords that were replaced or removed, sealed together; empty if there are none.
+    package var sealedFormerPasswords: [UInt8] = []
+    package var tls: TLSSettings = TLSSettings()
     /// The oldest first.
     package var formerSettings: [FormerSettings] = []
     /// A fixed text, sealed with the key of the secret file. A node uses it to check that it has the same key. Empty without secrets.
@@ -60,6 +63,8 @@ public struct ClusterSettings: Hashable, Sendable {
         public var oldPassword: OldPassword?
         /// Whether nodes pass its questions about the definitions of tables to the upstream.
         package var getsDefinitions = false
+        /// Increases each time that a person ends all its connections.
+        package var generation: UInt64 = 0
 
         public init(name: String, sealedVerifier: [UInt8]) {
             self.name = name
@@ -109,7 +114,8 @@ extension ClusterSettings {
 
     /// All encrypted passwords. Every new one belongs here and in ``replaceSealed(_:)``. Otherwise it is lost when the secret changes.
     ///
-    /// The secrets of the archive and ``sealedServerLogin`` are not among them, because a new case of ``PasswordOwner`` would break programs that use the library.
+    /// The secrets of the archive, ``sealedServerLogin`` and ``sealedFormerPasswords`` are not among them, because a new case of ``PasswordOwner``
+    /// would break programs that use the library.
     public var sealedPasswords: [(owner: PasswordOwner, sealed: [UInt8])] {
         var passwords: [(owner: PasswordOwner, sealed: [UInt8])] = []
         if !upstream.sealedPassword.isEmpty { passwords.append((.upstream, upstream.sealedPassword)) }
@@ -130,6 +136,7 @@ extension ClusterSettings {
         func replace(_ sealed: inout [UInt8]) { sealed = renewed[sealed] ?? sealed }
         replace(&keyCheck)
         replace(&sealedServerLogin)
+        replace(&sealedFormerPasswords)
         replace(&upstream.sealedPassword)
         for index in users.indices {
             replace(&users[index].sealedVerifier)

@@ -33,8 +33,9 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     /// listens, the login of registered servers, and their former settings (fields 25 to 29). ``RegisteredServer``: whether it leaves (field 10).
     case six = 6
     /// ``RegisteredServer``: the time of its last answer as the primary, and why it is held (fields 11 and 12). ``ClusterSettings``:
-    /// bypasses, and the epoch of the last primary while no server is registered (fields 30 and 31). ``FailoverPolicy``: the time for refusals
-    /// (field 6). ``PrimaryStep``: whether the primary had crashed (field 8).
+    /// bypasses, the epoch of the last primary while no server is registered, TLS, and former passwords (fields 30 to 33).
+    /// ``FailoverPolicy``: the time for refusals (field 6). ``PrimaryStep``: whether the primary had crashed (field 8).
+    /// ``ClusterSettings/User``: its generation (field 6).
     case seven = 7
 
     /// The highest level that this build reads and writes.
@@ -138,6 +139,9 @@ extension ClusterSettings {
         Addition("the record of a crash", .seven) { $0.failover.primary?.hasCrashed == true },
         Addition("the record of a bypass", .seven) { !$0.failover.bypasses.isEmpty },
         Addition("the epoch of a primary that has left", .seven) { $0.failover.retiredEpoch > 0 },
+        Addition("a setting for TLS", .seven) { $0.tls != TLSSettings() },
+        Addition("the record of former passwords", .seven) { !$0.sealedFormerPasswords.isEmpty },
+        Addition("ending a user's connections", .seven) { $0.users.contains { $0.generation > 0 } },
     ]
 
     /// Something is set that some members cannot read.

@@ -69,12 +69,14 @@ extension ClusterSettings {
         static let registeredServer: UInt16 = 15, primaryStep: UInt16 = 16, automaticFailover: UInt16 = 17, automaticChange: UInt16 = 18
         static let undone: UInt16 = 19, policy: UInt16 = 20, maintenance: UInt16 = 21, scheduledEvents: UInt16 = 22, history: UInt16 = 23
         static let archive: UInt16 = 24, drill: UInt16 = 25, name: UInt16 = 26, acknowledging: UInt16 = 27, serverLogin: UInt16 = 28
-        static let formerSettings: UInt16 = 29, bypass: UInt16 = 30, retiredEpoch: UInt16 = 31
+        static let formerSettings: UInt16 = 29, bypass: UInt16 = 30, retiredEpoch: UInt16 = 31, tls: UInt16 = 32
+        static let formerPasswords: UInt16 = 33
     }
     private enum VariableTag { static let name: UInt16 = 1, value: UInt16 = 2 }
     private enum BlockTag { static let serverUUID: UInt16 = 1, code: UInt16 = 2, message: UInt16 = 3, gtids: UInt16 = 4, hint: UInt16 = 5 }
     private enum UserTag {
         static let name: UInt16 = 1, verifier: UInt16 = 2, oldVerifier: UInt16 = 3, oldEnd: UInt16 = 4, definitions: UInt16 = 5
+        static let generation: UInt16 = 6
     }
     private enum ConsumerTag { static let name: UInt16 = 1, holdBytes: UInt16 = 2, expandCompressed: UInt16 = 3, neededIndex: UInt16 = 4 }
 
@@ -98,6 +100,8 @@ extension ClusterSettings {
             }
             // Builds of levels 1 to 4 refuse this field.
             if user.getsDefinitions { inner.field(UserTag.definitions, true) }
+            // Builds of levels 1 to 6 refuse this field.
+            if user.generation > 0 { inner.field(UserTag.generation, user.generation) }
             writer.field(Tag.user, inner.bytes)
         }
         for consumer in consumers {
@@ -147,6 +151,8 @@ extension ClusterSettings {
         // Builds of levels 1 to 6 refuse these fields.
         for bypass in failover.bypasses { writer.field(Tag.bypass, bypass.encoded()) }
         if failover.retiredEpoch > 0 { writer.field(Tag.retiredEpoch, failover.retiredEpoch) }
+        if tls != TLSSettings() { writer.field(Tag.tls, tls.encoded()) }
+        if !sealedFormerPasswords.isEmpty { writer.field(Tag.formerPasswords, sealedFormerPasswords) }
         if featureLevel > .one { writer.field(Tag.featureLevel, featureLevel.encoded()) }
         return writer.bytes
     }
@@ -188,6 +194,8 @@ extension ClusterSettings {
             case Tag.serverLogin: sealedServerLogin = value.array
             case Tag.formerSettings: formerSettings.append(try FormerSettings(decoding: value))
             case Tag.bypass: failover.bypasses.append(try BypassRecord(decoding: value))
+            case Tag.tls: tls = try TLSSettings(decoding: value)
+            case Tag.formerPasswords: sealedFormerPasswords = value.array
             case Tag.retiredEpoch: failover.retiredEpoch = try fields.integer(value)
             default: throw fields.unknownField()
             }
@@ -243,6 +251,7 @@ extension ClusterSettings {
             case UserTag.verifier: user.sealedVerifier = value.array
             case UserTag.oldVerifier: user.oldPassword = User.OldPassword(sealedVerifier: value.array, end: 0)
             case UserTag.oldEnd: user.oldPassword?.end = try fields.integer(value)
+            case UserTag.generation: user.generation = try fields.integer(value)
             case UserTag.definitions: user.getsDefinitions = try fields.integer(value) != 0
             default: throw fields.unknownField()
             }

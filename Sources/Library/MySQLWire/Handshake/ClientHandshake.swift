@@ -96,7 +96,7 @@ public struct ClientHandshake: Sendable {
 
     private let configuration: Configuration
     private var isSecure: Bool
-    private var plugin = AuthPlugin.cachingSHA2
+    package private(set) var plugin: AuthPlugin = .cachingSHA2
     private var nonce: Nonce?
     private var hasSwitched = false
     private var offeredCompression: CapabilityFlags = []

@@ -56,8 +56,13 @@ extension ClusterSettings {
         for user in users {
             fields["user \(user.name)"] = .secret(user.sealedVerifier)
             if let old = user.oldPassword { fields["user \(user.name) old_password_until"] = .text(UnixTime.text(old.end)) }
+            if user.generation > 0 { fields["user \(user.name) disconnections"] = .text("\(user.generation)") }
             if user.getsDefinitions { fields["user \(user.name) definitions"] = .text("true") }
         }
+        if !sealedServerLogin.isEmpty { fields["user \(Self.serverUser)"] = .secret(sealedServerLogin) }
+        if let link = tls.servers { fields["tls_servers"] = .text(link.options) }
+        if let link = tls.replicas { fields["tls_replicas"] = .text(link.options) }
+        if tls.isRequired { fields["tls_required"] = .text("true") }
         for consumer in consumers {
             fields["consumer \(consumer.name)"] = .text(
                 "hold_bytes \(consumer.holdBytes)\(consumer.expandCompressed ? " expand_compressed" : "")")

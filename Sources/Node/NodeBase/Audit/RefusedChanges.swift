@@ -20,8 +20,10 @@ package final class RefusedChanges: Sendable {
 
     package init(logger: Logger) { self.logger = logger }
 
-    /// - Parameter reason: the message that the client gets. It must not contain the token.
-    package func note(_ origin: ChangeOrigin, reason: String, at now: ContinuousClock.Instant = .now) {
+    /// - Parameters:
+    ///   - reason: the message that the client gets. It must not contain the token.
+    ///   - kind: what was refused.
+    package func note(_ origin: ChangeOrigin, reason: String, kind: String = "change", at now: ContinuousClock.Instant = .now) {
         let skipped: Int? = minute.withLock { minute in
             if minute.end ?? now <= now { (minute.end, minute.lines) = (now + .seconds(60), 0) }
             guard minute.lines < Self.maxLinesPerMinute else {
@@ -36,6 +38,6 @@ package final class RefusedChanges: Sendable {
         var metadata: Logger.Metadata = ["by": "\(origin.address ?? "unknown")", "request": "\(origin.request)"]
         metadata["user"] = origin.user.map { "\($0)" }
         metadata["not_logged"] = skipped > 0 ? "\(skipped)" : nil
-        logger.warning("change refused: \(reason)", metadata: metadata)
+        logger.warning("\(kind) refused: \(reason)", metadata: metadata)
     }
 }

@@ -8,6 +8,8 @@ package struct Account: Sendable {
     package var password: PasswordVerifier?
     /// The password before the last change, and the time from which it no longer works.
     var oldPassword: (verifier: PasswordVerifier, end: UInt64)?
+    /// If it changes, the connections that have logged in before are ended.
+    package var generation: UInt64 = 0
 
     /// The verifiers of the passwords that work at a time, the newest first.
     ///
@@ -38,11 +40,14 @@ extension Sealer {
             if let old = user.oldPassword, let verifier = try? openVerifier(old.sealedVerifier, of: user.name) {
                 account.oldPassword = (verifier, old.end)
             }
+            account.generation = user.generation
             accounts[user.name] = account
         }
         // Without users, every login is accepted.
         if !accounts.isEmpty, accounts[ClusterSettings.serverUser] == nil, let password = serverLogin(settings) {
-            accounts[ClusterSettings.serverUser] = Account(password: PasswordVerifier(SecretBytes(password.utf8)), oldPassword: nil)
+            accounts[ClusterSettings.serverUser] = Account(
+                password: PasswordVerifier(SecretBytes(password.utf8)), oldPassword: nil,
+                generation: UInt64(truncatingIfNeeded: password.hashValue))
         }
         return accounts
     }

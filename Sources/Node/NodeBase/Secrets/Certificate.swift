@@ -24,10 +24,14 @@ package struct Certificate: Sendable {
     ///   - name: the common name; only its first 64 characters are used.
     ///   - extensions: as in OpenSSL's configuration files.
     ///   - issuer: nil for a certificate that signs itself.
+    ///   - ownKey: a key in PEM to use instead of a new one.
     /// - Throws: if libcrypto fails, or the issuer's certificate and key do not belong together.
-    package init(name: String, extensions: KeyValuePairs<String, String> = [:], issuer: Certificate? = nil) throws(NodeError) {
+    package init(name: String, extensions: KeyValuePairs<String, String> = [:], issuer: Certificate? = nil, key ownKey: String? = nil)
+        throws(NodeError)
+    {
         let failed = NodeError("no certificate can be created for \(name)")
-        guard let key = Self.makeKey(), let certificate = X509_new() else { throw failed }
+        let found = if let ownKey { Self.read(ownKey) { PEM_read_bio_PrivateKey($0, nil, nil, nil) } } else { Self.makeKey() }
+        guard let key = found, let certificate = X509_new() else { throw failed }
         let parent = issuer.flatMap { Self.read($0.pem) { PEM_read_bio_X509($0, nil, nil, nil) } }
         let parentKey = issuer.flatMap { Self.read($0.key) { PEM_read_bio_PrivateKey($0, nil, nil, nil) } }
         var serial = try Sealer.randomBytes(8)

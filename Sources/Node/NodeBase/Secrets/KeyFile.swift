@@ -6,7 +6,8 @@ import Terminal
 ///
 /// Passwords are encrypted with the first secret. The others only decrypt what was encrypted before the first one was added.
 package enum KeyFile {
-    static let maxKeys = 16
+    /// The most secrets in one file.
+    package static let maxKeys: Int = 16
     private static let maxBytes = 4096
 
     /// Reads the secrets, or creates a file with one if there is none.

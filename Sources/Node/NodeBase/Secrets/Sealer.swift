@@ -141,6 +141,9 @@ package final class Sealer: Sendable {
                 return SealedValue(label: owner.label, sealed: sealed, name: isCopy ? nil : owner.name)
             }
         if !settings.sealedServerLogin.isEmpty { values.append(SealedValue(label: serverLoginLabel, sealed: settings.sealedServerLogin)) }
+        if !settings.sealedFormerPasswords.isEmpty {
+            values.append(SealedValue(label: formerPasswordsLabel, sealed: settings.sealedFormerPasswords))
+        }
         guard let archive = settings.archive else { return values }
         if !archive.sealedCredentials.isEmpty {
             values.append(SealedValue(label: archiveCredentialsLabel, sealed: archive.sealedCredentials, name: "archive credentials"))

@@ -101,7 +101,7 @@ extension FailoverDecision {
         if view.settings.openPrimary == nil || view.isPrimarySilent, let action = examineOwnTransactions(of: server) { return action }
         // A playbook may set read_only by an inventory in which this server is still the primary.
         if !facts.isReadOnly, server.priority > 0, !isPromotedByHand(server.name) { return .perform(.makeReadOnly, on: server.name) }
-        if let action = move(server, facts) ?? removeMark(at: server.name, facts) { return action }
+        if let action = move(server, facts) ?? renewLogin(server, facts) ?? removeMark(at: server.name, facts) { return action }
         let isChanged = !facts.startsReadOnly || facts.isReadOnly && facts.waitsForACK
         return isChanged && facts.isReadOnly && !view.restored.contains(server.name) ? .perform(.restoreReplica, on: server.name) : nil
     }

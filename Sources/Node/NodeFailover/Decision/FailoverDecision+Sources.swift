@@ -1,6 +1,7 @@
 import Common
 import LogFormat
 import MySQLClient
+import MySQLWire
 
 /// The addresses at which replicas connect to the nodes.
 package struct ReplicaSources: Sendable {
@@ -8,12 +9,25 @@ package struct ReplicaSources: Sendable {
     var serving: [HostPort] = []
     /// The nodes that are gone or cut off.
     var lost: Set<HostPort> = []
+    /// Each member's address once, those of ``serving`` first; empty if one is not known.
+    var all: [HostPort] = []
 
-    package init(serving: [HostPort] = [], lost: Set<HostPort> = []) { (self.serving, self.lost) = (serving, lost) }
+    package init(serving: [HostPort] = [], lost: Set<HostPort> = [], all: [HostPort] = []) {
+        (self.serving, self.lost, self.all) = (serving, lost, all)
+    }
 }
 
 /// Replicas whose node sends nothing. MySQL waits for `replica_net_timeout` several times, and may then choose the same node again.
 extension FailoverDecision {
+    /// The task for a replica that has missed a change of its password; nil if it needs none.
+    func renewLogin(_ server: RegisteredServer, _ facts: ObservedServer) -> Action? {
+        // MySQL stops the receiver after a refused login.
+        guard let channel = facts.channel, channel.user == ClusterSettings.serverUser, !channel.isConnected,
+            channel.receiverErrorCode == .accessDenied, !view.restored.contains(server.name)
+        else { return nil }
+        return .perform(.renewLogin, on: server.name)
+    }
+
     /// The task that gives a replica another node; nil if it needs none. A replica that a person has stopped, or has given a source that is not the
     /// address of a node, stays as it is.
     func move(_ server: RegisteredServer, _ facts: ObservedServer) -> Action? {

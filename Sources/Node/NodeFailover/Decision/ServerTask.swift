@@ -27,6 +27,8 @@ enum ServerTask: Hashable, Sendable {
     case endLocks
     /// Make the server receive from a node. The one that it uses now may be gone or cut off, and MySQL notices that late.
     case receive(from: HostPort)
+    /// Give a replica the present password for the nodes.
+    case renewLogin
     /// Stop replicating, and keep the settings for it. After its next start the server accepts no writes and receives nothing.
     case endReplication
     /// Disconnect all clients of a former primary and end their waiting commits without reporting success, and make it read-only. See ``Fence``.
@@ -66,7 +68,7 @@ extension ServerTask {
     var isRestoring: Bool { [.restoreWaiting, .restorePrimary, .restoreReplica].contains(self) }
 
     /// Whether it may have no effect, so that other tasks must get their turn before it is repeated.
-    var isOptional: Bool { isRestoring || [.endLocks, .resetChannel, .removeMark].contains(self) }
+    var isOptional: Bool { isRestoring || [.endLocks, .resetChannel, .removeMark, .renewLogin].contains(self) }
 
     /// For the log.
     var name: String {
@@ -79,6 +81,7 @@ extension ServerTask {
         case .restoreWaiting, .restorePrimary, .restoreReplica: "restore"
         case .makeReadOnly: "make read-only"
         case .receive: "receive"
+        case .renewLogin: "renew login"
         case .endReplication: "end replication"
         case .fence: "fence"
         case .examine: "examine"
@@ -101,6 +104,7 @@ extension ServerTask {
         case .restorePrimary, .restoreReplica: "save the settings for its next start"
         case .makeReadOnly: "become read-only"
         case .receive: "receive transactions"
+        case .renewLogin: "get the present password for the nodes"
         case .endReplication: "stop replicating"
         case .fence: "end its clients' writes"
         case .examine(let surplus, _): "send \(surplus.count) transactions that only it has"
@@ -154,11 +158,13 @@ extension ServerTask {
                 throw ServerTaskError(reason: "somebody has stopped its receiver", isOutdated: true)
             }
             try session.createChannel(target.login)
-            try session.receive(from: address)
+            try session.receive(from: address, target.login)
+        case .renewLogin: try session.renew(target.login)
         case .endReplication: try session.endReplication()
         case .replicate(let lost):
-            try session.createChannel(target.login)
-            try session.replicate(until: target.required, recovering: lost)
+            let isNew = try session.createChannel(target.login)
+            if !isNew { try session.updateUnconnectedChannel(target.login) }
+            try session.replicate(until: target.required, recovering: lost, trying: isNew ? target.login?.authority : nil)
         case .enableEvents(let events): try session.enable(events)
         }
     }

@@ -53,7 +53,7 @@ package struct Handback: Sendable {
         } else if isPrimary {
             endWaiting(&former, otherReplicas: inventory.acknowledgers.subtracting([clusterUUID]).count)
         } else if let primary = cluster.failover.openPrimary {
-            replicate(from: primary, as: user)
+            replicate(from: primary, as: user, needsTLS: cluster.tls.ofReplicas != nil)
             timeout =
                 former.removeValue(forKey: ServerInventory.timeoutVariable).map { statements(ServerInventory.timeoutVariable, $0) }
                 ?? []
@@ -178,7 +178,7 @@ package struct Handback: Sendable {
 
     // MARK: - A replica
 
-    private mutating func replicate(from primary: RegisteredServer, as user: String?) {
+    private mutating func replicate(from primary: RegisteredServer, as user: String?, needsTLS: Bool) {
         let former = own?.channel ?? model?.channel
         let retries = facts.release >= ServerVersion(8, 1, 0) ? 10 : 86_400
         let defaults = ["SOURCE_CONNECT_RETRY=60", "SOURCE_RETRY_COUNT=\(retries)", "SOURCE_HEARTBEAT_PERIOD=30"]
@@ -194,7 +194,13 @@ package struct Handback: Sendable {
                 channel.options.removeAll { $0 == "GET_SOURCE_PUBLIC_KEY=0" && former.options.contains("SOURCE_SSL=0") }
             }
         }
+        let present = facts.channel?.tls ?? ChannelTLS()
+        let kept = present.withoutNodeAuthority
+        if kept.isOn, kept.hasOptions || needsTLS { channel.options.removeAll { $0 == "SOURCE_SSL=0" } }
+        let weaker =
+            present.isOn && channel.options.contains("SOURCE_SSL=0")
+            ? ", without TLS as before Kingbus" : kept == present ? "" : ", and no longer check the certificate of its source"
         source = channel
-        changes.append("let it replicate from \(primary.name) (\(channel.source)) as \(channel.user)")
+        changes.append("let it replicate from \(primary.name) (\(channel.source)) as \(channel.user)\(weaker)")
     }
 }

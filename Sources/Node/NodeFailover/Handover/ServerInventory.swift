@@ -100,14 +100,20 @@ package struct ServerInventory: Sendable {
 extension FormerSettings.Channel {
     /// The statements that give these settings to a replica whose replication is stopped.
     ///
-    /// - Parameter password: nil for text that people read.
-    func statements(at replica: ReplicaServer, password: String?) -> [String] {
+    /// - Parameters:
+    ///   - password: nil for text that people read.
+    ///   - tls: its options, apart from `SOURCE_SSL`; nil for those that it has and that another source than a node can fit.
+    func statements(at replica: ReplicaServer, password: String?, tls: ChannelTLS? = nil) -> [String] {
         guard let address = HostPort(parsing: source) else { return [] }
         let login = [
             "SOURCE_HOST=\(SQLText.quoted(address.host))", "SOURCE_PORT=\(address.port)", "SOURCE_USER=\(SQLText.quoted(user))",
             "SOURCE_PASSWORD=\(password.map(SQLText.quoted) ?? "'…'")", "SOURCE_AUTO_POSITION=1", "SOURCE_CONNECTION_AUTO_FAILOVER=0",
         ]
+        var present = replica.facts.channel?.tls ?? ChannelTLS()
+        let wanted = tls ?? present.withoutNodeAuthority
+        present.isOn = wanted.isOn
+        let all = login + options + wanted.options(replacing: present).map { "SOURCE_\($0)" }
         // With its list of sources, it would be back at a node within seconds.
-        return ["CHANGE REPLICATION SOURCE TO \((login + options).joined(separator: ", "))"] + replica.statements(toList: [])
+        return ["CHANGE REPLICATION SOURCE TO \(all.joined(separator: ", "))"] + replica.statements(toList: [])
     }
 }

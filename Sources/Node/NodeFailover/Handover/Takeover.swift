@@ -29,18 +29,26 @@ package struct Takeover: Sendable {
     let plugins: [ServerPlugin]
     /// Whether its replication gets the nodes as its source, and is started.
     package let movesReplication: Bool
+    /// What changes at a replica that has the nodes as its source already; nil for nothing.
+    let update: ChannelUpdate?
+    private let wanted: WantedChannel
 
     /// - Parameters:
     ///   - isCandidate: whether it may become the primary.
     ///   - clusterUUID: the `server_uuid` with which the cluster serves replicas.
-    package init(of inventory: ServerInventory, role: Role, isCandidate: Bool, clone: CloneNeed, clusterUUID: String) {
-        (self.inventory, self.role, self.clone) = (inventory, role, clone)
+    package init(
+        of inventory: ServerInventory, role: Role, isCandidate: Bool, clone: CloneNeed, clusterUUID: String,
+        wanted: WantedChannel = WantedChannel()
+    ) {
+        (self.inventory, self.role, self.clone, self.wanted) = (inventory, role, clone, wanted)
         let facts = inventory.facts
         let needsSemiSync = isCandidate && facts[Requirement.semiSyncSwitch] == nil
         let needsClone = clone != .unneeded && !inventory.plugins.contains(ServerPlugin.clone.name)
         plugins = role == .untouched ? [] : (needsSemiSync ? [.semiSync] : []) + (needsClone ? [.clone] : [])
-        let isAttached = facts.channel.map { $0.sourceUUID == clusterUUID && !$0.isRefused } ?? false
+        let isAttached = facts.channel.map { $0.sourceUUID == clusterUUID && !$0.isRefused && !$0.hasTLSError } ?? false
         movesReplication = role == .copy || role == .leaving || role == .replica && !isAttached
+        let update = ChannelUpdate(of: inventory.replica, to: wanted)
+        self.update = role == .replica && isAttached && !update.changes.isEmpty ? update : nil
     }
 
     /// The server as it will be afterwards.
@@ -65,7 +73,7 @@ package struct Takeover: Sendable {
             inventory.channel?.user != ClusterSettings.serverUser
         else { return [] }
         return (channel.usesGTIDs ? [] : ["it will replicate by GTIDs instead of positions, also after leave"])
-            + (channel.usesTLS && channel.hasTLSOptions
+            + (channel.tls.isOn && channel.tls.hasOptions && wanted.tls?.isVerified != true
                 ? ["it keeps its options for TLS; a SOURCE_SSL_CA must also have the nodes' CA"] : [])
             + (channel.isApplying ? [] : ["its replication is stopped, and will be started"])
             + (inventory.replica.sources.isEmpty ? [] : ["its list of sources is replaced, and leave does not bring it back"])
@@ -80,6 +88,7 @@ package struct Takeover: Sendable {
             let source = inventory.facts.channel.map { " instead of \($0.source)" } ?? ""
             changes.append("let it replicate from the nodes\(role == .copy ? "" : source), with a password that the cluster makes")
         }
+        changes += update?.changes ?? []
         guard isNew else { return changes }
         if role == .primary {
             changes.append("let all its commits wait for a majority of the nodes, without a time limit")
@@ -93,21 +102,27 @@ package struct Takeover: Sendable {
 
 extension ServerSession {
     /// Each step can be repeated. If the replica cannot connect to the nodes, it gets its former source back.
-    func perform(_ takeover: Takeover, _ login: NodeLogin?) throws(ServerTaskError) {
+    ///
+    /// - Returns: why a plugin that is not required is missing, if one is.
+    func perform(_ takeover: Takeover, _ login: NodeLogin?) throws(ServerTaskError) -> String? {
+        var warning: String?
         // The leader may have opened the server before this session had the lock.
         let before = try inventory()
         for plugin in takeover.plugins where !before.plugins.contains(plugin.name) {
             do throws(ServerTaskError) { try runTogether(before.facts.despiteReadOnly([plugin.installation])) } catch {
                 if plugin != .clone || takeover.clone == .required { throw error }
+                warning = "it cannot give a copy for servers add --clone: \(error.reason)"
             }
         }
-        guard takeover.movesReplication else { return }
+        if let update = takeover.update { try perform(update) }
+        guard takeover.movesReplication else { return warning }
         guard let login else { throw ServerTaskError(reason: "no node's MySQL port is known") }
         // It applies nothing while it waits for ACKs, and so STOP REPLICA would wait, too.
         if before.facts.waitsForACK { try run("SET PERSIST \(before.facts.name(of: Requirement.semiSyncSwitch)) = OFF") }
         try makeReadOnly()
         let secret = try? run("SELECT User_password FROM mysql.slave_master_info WHERE Channel_name = ''")
-        do throws(ServerTaskError) { try replicate(after: login.statements(at: before.replica)) } catch {
+        let statements = login.statements(at: before.replica, isNew: before.facts.channel == nil)
+        do throws(ServerTaskError) { try replicate(after: statements) } catch {
             guard takeover.role != .copy, let former = before.channel, former.user != ClusterSettings.serverUser, let secret,
                 !secret.rows.isEmpty
             else { throw error }
@@ -117,6 +132,8 @@ extension ServerSession {
         if takeover.role == .copy {
             try runTogether(["skip_replica_start", "clone_valid_donor_list"].map { "RESET PERSIST IF EXISTS \($0)" })
         }
+        try tryToVerifyNodes(with: login.authority)
+        return warning
     }
 
     /// Undoes the takeover of a replica. It is not registered, so `leave` would not do that.
@@ -124,7 +141,7 @@ extension ServerSession {
         let (now, former) = (try inventory(), before.formerSettings(asPrimary: false)?.variables ?? [:])
         func restoring(_ names: String...) -> [String] { names.flatMap { Handback.statements(setting: $0, to: former[$0], at: now.facts) } }
         var statements = ["STOP REPLICA"] + restoring(ServerInventory.timeoutVariable)
-        statements += source.statements(at: now.replica, password: password)
+        statements += source.statements(at: now.replica, password: password, tls: before.facts.channel?.tls)
         if before.facts.isReplicating { statements.append("START REPLICA") }
         statements += restoring("read_only", "super_read_only", Requirement.semiSyncSwitch)
         statements += before.facts.despiteReadOnly(now.plugins.subtracting(before.plugins).sorted().map { "UNINSTALL PLUGIN \($0)" })

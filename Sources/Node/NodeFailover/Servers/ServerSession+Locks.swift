@@ -7,7 +7,10 @@ extension ServerSession {
     /// Queries for the `thread_id` of these sessions.
     private static let blockers = [
         // They hold a backup lock or a global read lock, or wait for one.
-        "SELECT owner_thread_id FROM performance_schema.metadata_locks WHERE object_type IN ('BACKUP LOCK', 'GLOBAL') AND lock_type = 'SHARED'",
+        """
+        SELECT owner_thread_id FROM performance_schema.metadata_locks \
+        WHERE object_type IN ('BACKUP LOCK', 'BACKUP TABLES', 'GLOBAL') AND lock_type = 'SHARED'
+        """,
         // They hold a lock on a table for which the applier waits. Plain readers block only its DDL.
         """
         SELECT h.owner_thread_id FROM performance_schema.metadata_locks w JOIN performance_schema.metadata_locks h \

@@ -3,21 +3,6 @@ import LogFormat
 import MySQLClient
 import MySQLWire
 
-/// How a registered server logs in at the nodes.
-struct NodeLogin: Sendable {
-    /// The MySQL ports. The server connects to the first one.
-    var nodes: [HostPort]
-    var password: SecretBytes
-    /// The source that the first primary still had from its time as a replica before Kingbus, as `host:port`.
-    var staleSource: String?
-
-    /// The statements for a server whose replication is stopped.
-    func statements(at replica: ReplicaServer) -> [String] {
-        NodeChannel(of: replica, nodes: nodes)
-            .statements(user: ClusterSettings.serverUser, password: password.withBytes { String(decoding: $0, as: UTF8.self) })
-    }
-}
-
 /// Changes of a replica's source.
 extension ServerSession {
     /// How long a replica may need to connect to a new source.
@@ -44,6 +29,11 @@ extension ServerSession {
     /// Stops replication, runs the statements, starts it again, and waits until the replica is connected.
     func replicate(after statements: [String]) throws(ServerTaskError) {
         try runTogether(["STOP REPLICA"] + statements + ["START REPLICA"])
+        try waitUntilConnected()
+    }
+
+    /// - Parameter endsAtTLSError: whether to give up at the first node with which TLS fails.
+    private func waitUntilConnected(endsAtTLSError: Bool = false) throws(ServerTaskError) {
         let end = ContinuousClock.now + Self.connectTime
         var wasConnected = false
         while true {
@@ -51,7 +41,7 @@ extension ServerSession {
             // One look is not enough: the source may still refuse to send what the replica asks for.
             if channel.isConnected, wasConnected { return }
             wasConnected = channel.isConnected
-            guard wasConnected || .now < end && channel.isReceiving && !channel.isRefused,
+            guard wasConnected || .now < end && channel.isReceiving && !channel.isRefused && !(endsAtTLSError && channel.hasTLSError),
                 stopper.pause(milliseconds: Self.connectPollMilliseconds)
             else {
                 let cause = channel.receiverError.isEmpty ? "it gets no answer" : channel.receiverError
@@ -61,14 +51,70 @@ extension ServerSession {
     }
 
     /// Gives a server the nodes as its source if it has none. The first primary needs one only when it has been replaced.
-    func createChannel(_ login: NodeLogin?) throws(ServerTaskError) {
+    ///
+    /// - Returns: false if it has one.
+    @discardableResult
+    func createChannel(_ login: NodeLogin?) throws(ServerTaskError) -> Bool {
         let channel = try defaultChannel()
         guard let login,
             channel.source.host.isEmpty
                 || "\(channel.source)" == login.staleSource && !channel.hasPosition && !login.nodes.contains(channel.source)
-        else { return }
-        let replica: ReplicaServer
-        do throws(ClientError) { replica = try ReplicaServer(of: connection) } catch { throw ServerTaskError(reason: error.reason) }
-        try runTogether(["STOP REPLICA"] + login.statements(at: replica))
+        else { return false }
+        try runTogether(["STOP REPLICA"] + login.statements(at: try replica(), isNew: true))
+        return true
+    }
+
+    /// Gives a former primary what has changed while it did not replicate: the password, the nodes, and TLS.
+    func updateUnconnectedChannel(_ login: NodeLogin?) throws(ServerTaskError) {
+        let channel = try defaultChannel()
+        guard let login, !channel.isReceiving || channel.isRefused, !channel.source.host.isEmpty else { return }
+        let update = ChannelUpdate(of: try replica(), to: login.wanted)
+        let password = channel.user == ClusterSettings.serverUser ? [login.passwordOption] : []
+        try changeReceiver(update.options + password, after: update.list, starts: channel.isReceiving)
+    }
+
+    /// Gives a replica the present password, if it logs in as ``ClusterSettings/serverUser``. One that a person has stopped stays so.
+    func renew(_ login: NodeLogin?) throws(ServerTaskError) {
+        let channel = try defaultChannel()
+        guard channel.user == ClusterSettings.serverUser else { return }
+        guard let login else { throw ServerTaskError(reason: "no node's MySQL port is known") }
+        try changeReceiver([login.passwordOption], starts: channel.isReceiving || channel.isRefused)
+    }
+
+    /// If the replica cannot connect afterwards, it gets its former TLS back.
+    func perform(_ update: ChannelUpdate) throws(ServerTaskError) {
+        let channel = try defaultChannel()
+        let isReceiving = channel.isReceiving || channel.isRefused
+        try changeReceiver(update.options, after: update.list, starts: isReceiving)
+        guard isReceiving, !update.formerOptions.isEmpty else { return }
+        do throws(ServerTaskError) { try waitUntilConnected() } catch {
+            try changeReceiver(update.formerOptions, starts: true)
+            throw ServerTaskError(reason: "\(error.reason); it has its former options for TLS again")
+        }
+    }
+
+    /// Lets a replica without a CA check the nodes, if it can read theirs. Only a connection shows that.
+    ///
+    /// - Parameter authority: see ``NodeLogin/authority``.
+    func tryToVerifyNodes(with authority: String?) throws(ServerTaskError) {
+        guard let authority, case let present = try defaultChannel().tls, present.isOn, !present.link.isVerified else { return }
+        let verifying = present.raised(to: LinkTLS(mode: .verifyIdentity, authority: authority))
+        try changeReceiver(verifying.options(replacing: present), starts: true)
+        do throws(ServerTaskError) { try waitUntilConnected(endsAtTLSError: true) } catch {
+            try changeReceiver(present.options(replacing: verifying), starts: true)
+        }
+    }
+
+    /// Changes options of the receiver, while the applier goes on.
+    ///
+    /// - Parameter options: without `SOURCE_`.
+    private func changeReceiver(_ options: [String], after statements: [String] = [], starts: Bool) throws(ServerTaskError) {
+        guard !options.isEmpty else { return try runTogether(statements) }
+        let change = "CHANGE REPLICATION SOURCE TO " + options.map { "SOURCE_\($0)" }.joined(separator: ", ")
+        try runTogether(statements + ["STOP REPLICA IO_THREAD", change] + (starts ? ["START REPLICA IO_THREAD"] : []))
+    }
+
+    private func replica() throws(ServerTaskError) -> ReplicaServer {
+        do throws(ClientError) { return try ReplicaServer(of: connection) } catch { throw ServerTaskError(reason: error.reason) }
     }
 }

@@ -276,7 +276,22 @@ struct ServerSession {
 
     // MARK: - A replica
 
+    /// Lets a server of Debian's package start with `read_only` instead of `super_read_only`. An update of the package changes an account at
+    /// its start, and waits forever if that is refused. ``restoreReplica()`` takes this back.
+    ///
+    /// - Returns: false if it is not such a server.
+    func allowPackageUpdate() throws(ServerTaskError) -> Bool {
+        let account = try? connection.query("SELECT 1 FROM mysql.user WHERE User = '\(StatementHead.packageUser)'")
+        guard account?.rows.isEmpty == false else { return false }
+        try run("SET PERSIST_ONLY read_only = ON")
+        try run("RESET PERSIST IF EXISTS super_read_only")
+        return true
+    }
+
     func restoreReplica() throws(ServerTaskError) {
+        let saved = try? connection.query(
+            "SELECT 1 FROM performance_schema.persisted_variables WHERE VARIABLE_NAME = 'read_only' AND VARIABLE_VALUE = 'ON'")
+        if saved?.rows.isEmpty == false { try makeReadOnly() }
         for statement in Requirement.readOnlyStart { try run(statement) }
         let name = try semiSyncNames()(Requirement.semiSyncSwitch)
         // With the priority 0, a server may have neither plugin.
@@ -285,8 +300,9 @@ struct ServerSession {
     }
 
     /// The statements are sent together. If this node stopped between them, the replica would look as if a person had stopped it.
-    func receive(from address: HostPort) throws(ServerTaskError) {
-        let source = "SOURCE_HOST = \(SQLText.quoted(address.host)), SOURCE_PORT = \(address.port)"
+    func receive(from address: HostPort, _ login: NodeLogin?) throws(ServerTaskError) {
+        var source = "SOURCE_HOST = \(SQLText.quoted(address.host)), SOURCE_PORT = \(address.port)"
+        if let login, try defaultChannel().user == ClusterSettings.serverUser { source += ", SOURCE_\(login.passwordOption)" }
         var batch = StatementBatch()
         // Somebody may have stopped only the applier, so both threads are started.
         for sql in ["STOP REPLICA IO_THREAD", "CHANGE REPLICATION SOURCE TO \(source)", "START REPLICA"] {
@@ -295,8 +311,10 @@ struct ServerSession {
         try run(&batch, failure: "its source cannot be changed to \(address)")
     }
 
-    /// - Parameter lost: transactions that the server committed itself and no longer has.
-    func replicate(until required: GTIDSet, recovering lost: GTIDSet) throws(ServerTaskError) {
+    /// - Parameters:
+    ///   - lost: transactions that the server committed itself and no longer has.
+    ///   - authority: see ``tryToVerifyNodes(with:)``.
+    func replicate(until required: GTIDSet, recovering lost: GTIDSet, trying authority: String?) throws(ServerTaskError) {
         // Until it has caught up, clients would read old data from it.
         try run("SET GLOBAL offline_mode = ON")
         try removeUndoProgress()
@@ -305,6 +323,7 @@ struct ServerSession {
         // A needless start would wait for a person's STOP REPLICA, and come before the statement that corrects the password.
         let channel = try defaultChannel()
         if !channel.isReceiving || !channel.isApplying { try run("START REPLICA") }
+        try tryToVerifyNodes(with: authority)
         try wait(
             for: required, seconds: Self.timeout.replicaSeconds, "it gets the transactions that it missed; clients can connect after that")
         try run("SET GLOBAL offline_mode = OFF")

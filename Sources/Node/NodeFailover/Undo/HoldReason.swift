@@ -14,10 +14,10 @@ struct HoldReason {
         switch refusal.kind {
         case .transaction:
             hold(
-                refusal.reason, place,
+                refusal.reason.withoutValues, place,
                 "\(copy). After a crash, kingbus-ctl servers trim avoids such a copy if it runs before MySQL starts again")
-        case .data: needsCopy(refusal.reason, savedAt: place)
-        case .other: failed(refusal.reason, savedAt: place)
+        case .data: needsCopy(refusal.reason.withoutValues, savedAt: place)
+        case .other: failed(refusal.reason.withoutValues, savedAt: place)
         case .privilege:
             // The server does not replicate. A GRANT in its own binlog would be one more transaction that cannot be undone.
             hold(

@@ -156,7 +156,7 @@ struct SurplusUndoing {
         }
         let printed = result.output.split(separator: "\n")
         let lines = printed.filter { !RewindRefusal.isRecord($0) }
-        for line in lines.prefix(20) { target.tools.logger.warning("\(target.name): \(line)") }
+        for line in lines.prefix(20) { target.tools.logger.warning("\(target.name): \(String(line).withoutValues)") }
         if !lines.isEmpty {
             let text = lines.joined(separator: "\n") + "\n"
             _ = FileManager.default.createFile(atPath: output, contents: Data(text.utf8), attributes: [.posixPermissions: 0o640])
@@ -164,7 +164,7 @@ struct SurplusUndoing {
         guard result.ending != .exited(0) else { return nil }
         if let refusal = RewindRefusal(lines: printed) { return refusal }
         if case .exited(let code) = result.ending {
-            throw ServerTaskError(reason: "the undoing ended with exit code \(code): \(lines.last ?? "no reason")")
+            throw ServerTaskError(reason: "the undoing ended with exit code \(code): \(String(lines.last ?? "no reason").withoutValues)")
         }
         guard result.ending != .timedOut else {
             throw ServerTaskError(

@@ -31,7 +31,14 @@ struct ControlsAPI: ControlsBackend {
     func beginMaintenance(_ request: MaintenanceRequest) async throws(AdminError) -> MaintenanceListAnswer {
         let (view, author) = (failover.view(), ChangeOrigin.current?.author ?? "")
         try await proposer.change { try $0.failover.begin(request, at: view.now, by: author, completeEpoch: view.completeEpoch) }
-        return maintenanceAnswer()
+        var answer = maintenanceAnswer()
+        guard let server = request.server.flatMap({ view.settings[$0] }) else { return answer }
+        do throws(NodeError) {
+            if try await failover.allowPackageUpdate(at: server) {
+                answer.note = "until the end, \(server.name) starts without super_read_only, so that its package can be updated"
+            }
+        } catch { answer.note = "an update of Debian's package at \(server.name) may wait forever: \(error)" }
+        return answer
     }
 
     func endMaintenance(_ end: MaintenanceEnd) async throws(AdminError) -> MaintenanceListAnswer {

@@ -58,7 +58,7 @@ struct ServerAdmission: Sendable {
             sealed = try sealer.sealPassword(password)
         } else {
             // Never send a stored password to a server that it was not meant for.
-            if let known, known.url == url.withoutPassword {
+            if let known, (try? MySQLURL(parsing: known.url)).map(url.maySendPassword(of:)) == true {
                 sealed = known.sealedPassword
             } else if settings.upstream.urls.contains(url.withoutPassword) {
                 sealed = settings.upstream.sealedPassword
@@ -246,6 +246,11 @@ struct ServerAdmission: Sendable {
 extension MySQLURL {
     /// `host:port`.
     fileprivate var address: String { HostPort(host: host, port: port).description }
+
+    /// Whether it leads to the same account as another URL, and checks the server as well.
+    fileprivate func maySendPassword(of other: MySQLURL) -> Bool {
+        (user, address) == (other.user, other.address) && !LinkTLS(of: self).isWeaker(than: LinkTLS(of: other))
+    }
 }
 
 extension AdminError {

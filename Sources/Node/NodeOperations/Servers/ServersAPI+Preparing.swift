@@ -41,7 +41,7 @@ extension ServersAPI: HandoverBackend {
         let takeover = Takeover(
             of: inventory, role: role, isCandidate: role == .primary || admission.server.priority > 0,
             clone: preparation.donor == true ? .required : admission.known == nil ? .wanted : .unneeded,
-            clusterUUID: "\(committed.snapshot.state.serverUUID)")
+            clusterUUID: "\(committed.snapshot.state.serverUUID)", wanted: failover.wantedChannel)
         var answer = HandoverAnswer(inventory)
         answer.readers = inventory.readers.besides(committed.snapshot.state).map {
             ReaderAnswer(serverUUID: $0.serverUUID.isEmpty ? nil : $0.serverUUID, warning: "\($0.risk(at: name)). \($0.advice)")
@@ -69,7 +69,7 @@ extension ServersAPI: HandoverBackend {
         guard committed.snapshot.state.settings.failover.primary == settings.failover.primary else {
             throw .notAdded(.changeInProgress, "the primary is being replaced", hint: "Try again when that has ended.")
         }
-        do throws(NodeError) { try await failover.perform(takeover, at: admission.server) } catch {
+        do throws(NodeError) { answer.failure = try await failover.perform(takeover, at: admission.server) } catch {
             throw .notAdded(
                 .serverRefuses, "\(error)",
                 hint:

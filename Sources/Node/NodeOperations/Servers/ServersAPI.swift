@@ -69,9 +69,9 @@ struct ServersAPI: ServersBackend {
             }
         }
         admission.identify(facts)
-        try await proposer.change { [admission] settings in
+        try await proposer.change { [admission, sealer] settings in
             try admission.checkPlace(settings, serverUUID: admission.server.serverUUID)
-            settings.register(admission.server, at: UnixTime.now.seconds)
+            try sealer.register(admission.server, in: &settings, at: UnixTime.now.seconds)
         }
         logger.notice(
             "a MySQL server was registered", metadata: ["name": "\(admission.server.name)", "address": "\(admission.server.address)"])

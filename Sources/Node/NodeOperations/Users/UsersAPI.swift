@@ -20,14 +20,19 @@ struct UsersAPI: UsersBackend {
     func usersAnswer() -> UsersAnswer {
         let readers = observer.clusterView().replicas
         let now = UnixTime.now.seconds
-        return UsersAnswer(
-            users: committed.snapshot.state.settings.users.map { user in
+        let settings = committed.snapshot.state.settings
+        var answer = UsersAnswer(
+            users: settings.users.map { user in
                 let end = user.oldPassword.flatMap { now < $0.end ? $0.end : nil }
                 var status = UserStatus(
                     name: user.name, oldPasswordUntil: end.map(UnixTime.text), replicas: UInt64(readers.count { $0.user == user.name }))
                 status.definitions = user.getsDefinitions
                 return status
             })
+        if case let name = ClusterSettings.serverUser, !settings.sealedServerLogin.isEmpty {
+            answer.serverUser = UserStatus(name: name, oldPasswordUntil: nil, replicas: UInt64(readers.count { $0.user == name }))
+        }
+        return answer
     }
 
     func addUser(_ addition: UserAddition) async throws(AdminError) -> UsersAnswer {
@@ -58,12 +63,13 @@ struct UsersAPI: UsersBackend {
         }
         try await proposer.change { [sealer] in
             try $0.setPassword(of: change.name, to: verifier, keepingOldFor: keptSeconds, at: UnixTime.now.seconds, sealer)
+            if change.disconnect == true { try $0.disconnect(change.name) }
         }
         return usersAnswer()
     }
 
     func removeUser(_ name: String) async throws(AdminError) -> UsersAnswer {
-        try await proposer.change { try $0.removeUser(name) }
+        try await proposer.change { [sealer] in try $0.removeUser(name, sealer) }
         return usersAnswer()
     }
 }
@@ -102,6 +108,7 @@ extension ClusterSettings {
                 .conflict, code: .userExists, message: "the user '\(name)' exists already, with another password",
                 hint: "Change its password with kingbus-ctl users passwd \(ShellText.word(name)).")
         }
+        guard name != Self.serverUser else { throw Self.reservedUser }
         try Self.checkNew(name: name, of: "user")
         guard users.count < Self.maxUsers else {
             throw AdminError(
@@ -128,6 +135,7 @@ extension ClusterSettings {
             // If the secret was lost, nobody can log in with the current password any more.
             old = current == nil ? nil : user.sealedVerifier
             user.sealedVerifier = try sealer.seal(password, of: name)
+            if let current { try sealer.retire(current, for: password, of: .user(name), in: &self) }
         }
         user.oldPassword = keptSeconds == 0 ? nil : old.map { User.OldPassword(sealedVerifier: $0, end: now + keptSeconds) }
         users[index] = user
@@ -138,8 +146,18 @@ extension ClusterSettings {
         users[try index(ofUser: name)].getsDefinitions = isEnabled
     }
 
+    /// Ends the user's connections at all nodes.
+    ///
+    /// - Throws: 404 if there is no such user.
+    mutating func disconnect(_ name: String) throws { users[try index(ofUser: name)].generation += 1 }
+
+    private static let reservedUser = AdminError(
+        .conflict, code: .reservedUser, message: "'\(serverUser)' is the user that the cluster makes for its registered servers",
+        hint: "Change its password with kingbus-ctl rotate replicas. kingbus-ctl leave removes it.")
+
     private func index(ofUser name: String) throws -> Int {
         guard let index = users.firstIndex(where: { $0.name == name }) else {
+            guard name != Self.serverUser else { throw Self.reservedUser }
             throw AdminError(
                 .notFound, code: .unknownUser, message: "there is no user '\(name)'",
                 hint: "Add it with kingbus-ctl users add \(ShellText.word(name)).")
@@ -148,12 +166,22 @@ extension ClusterSettings {
     }
 
     /// - Throws: 409 if it is the last user. Without users, nodes that listen on 127.0.0.1 would accept every password, and others none.
-    mutating func removeUser(_ name: String) throws {
+    ///   409 also for the user of the servers, while any are registered.
+    mutating func removeUser(_ name: String, _ sealer: Sealer) throws {
+        guard let user = users.first(where: { $0.name == name }) else {
+            guard name == Self.serverUser else { return }
+            guard failover.servers.isEmpty else { throw Self.reservedUser }
+            return sealedServerLogin = []
+        }
         guard users.map(\.name) != [name] else {
             throw AdminError(
                 .conflict, code: .lastUser, message: "'\(name)' is the only user",
                 hint: "Add another one first: kingbus-ctl users add NAME.")
         }
         users.removeAll { $0.name == name }
+        // A user must be removable also while the secret is lost.
+        if let old = try? sealer.openVerifier(user.sealedVerifier, of: name) {
+            try? sealer.retire(old, for: nil, of: .user(name), in: &self)
+        }
     }
 }

@@ -1,3 +1,4 @@
+import LogFormat
 import MySQLWire
 import NIOCore
 import NodeBase
@@ -14,6 +15,9 @@ package final class Logins: Sendable {
     private let clock: @Sendable () -> UInt64
     private let accounts: Mutex<[String: Account]>
     private let failures = Mutex(FailedLogins())
+    private let serverLoginChangedAt = Mutex<UInt64>(0)
+    /// After a change of their password, the registered servers keep their connections for this long, so that they get the new one first.
+    static let renewalSeconds: UInt64 = 5
 
     package init(accounts: [String: Account], allowsAnyone: Bool, clock: @escaping @Sendable () -> UInt64 = { UnixTime.now.seconds }) {
         self.accounts = Mutex(accounts)
@@ -21,8 +25,21 @@ package final class Logins: Sendable {
         self.clock = clock
     }
 
-    /// Applies to all later logins. Connections stay open.
-    package func setAccounts(_ accounts: [String: Account]) { self.accounts.withLock { $0 = accounts } }
+    /// Applies to all later logins; for the earlier ones, see ``isRevoked(_:generation:)``.
+    package func setAccounts(_ accounts: [String: Account]) {
+        let old = self.accounts.withLock { exchange(&$0, with: accounts) }
+        let name = ClusterSettings.serverUser
+        if old[name]?.generation != accounts[name]?.generation { serverLoginChangedAt.withLock { $0 = clock() } }
+    }
+
+    /// The value for ``isRevoked(_:generation:)``; nil for a user without an account.
+    func generation(of user: String) -> UInt64? { accounts.withLock { $0[user]?.generation } }
+
+    /// Whether a connection must end, because its user was removed or disconnected after its login.
+    func isRevoked(_ user: String, generation: UInt64?) -> Bool {
+        guard let generation, case let present = self.generation(of: user), present != generation else { return false }
+        return user != ClusterSettings.serverUser || present == nil || clock() >= serverLoginChangedAt.withLock { $0 } + Self.renewalSeconds
+    }
 
     var userCount: Int { accounts.withLock { $0.count } }
 

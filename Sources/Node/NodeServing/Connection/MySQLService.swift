@@ -196,8 +196,19 @@ package final class MySQLService: Sendable {
     /// The handshake's configuration with the upstream's current version. Replicas decide by it what they ask for.
     var currentHandshake: ServerHandshake.Configuration {
         guard var configuration = handshake.withLock({ $0 }) else { preconditionFailure("a client came before the handshake was made") }
-        configuration.serverVersion = shownVersion(committed.snapshot.state)
+        let state = committed.snapshot.state
+        configuration.serverVersion = shownVersion(state)
+        configuration.requiresTLS = configuration.requiresTLS || state.settings.tls.isRequired
         return configuration
+    }
+
+    /// Ends the connections whose access has ended since their login. Call this after each change of the settings, and once a second for the
+    /// logins that were under way then.
+    package func endRevokedConnections(requiringTLS: Bool) {
+        for ended in registry.close(where: { requiringTLS && !$0.isEncrypted || logins.isRevoked($0.user, generation: $0.generation) }) {
+            logger.notice(
+                "a connection is ended, because its access has ended", metadata: ["user": "\(ended.user)", "address": "\(ended.address)"])
+        }
     }
 
     private func shownVersion(_ state: LogState) -> String {

@@ -36,6 +36,8 @@ final class ReplicaConnection: ChannelDuplexHandler {
     private(set) var handshake: ServerHandshake
     /// The name that the client has sent, once its password is looked up.
     private var loginName = LoginName(user: "")
+    /// That of the user's account at that moment.
+    private var generation: UInt64?
     var parser = PacketParser()
     var session = SessionVariables()
     var statements = PreparedStatements()
@@ -225,6 +227,7 @@ final class ReplicaConnection: ChannelDuplexHandler {
             payload,
             lookup: { name in
                 loginName = service.logins.name(name)
+                generation = service.logins.generation(of: loginName.user)
                 return service.logins.verifiers(for: loginName.user)
             })
         if case .startTLS = action { return try startTLS(context) }
@@ -313,7 +316,7 @@ final class ReplicaConnection: ChannelDuplexHandler {
         return service.registry.add(
             ReplicaRegistry.Connection(
                 id: client.id, user: client.user, address: "\(address)", database: session.database, since: .now(),
-                boundedName: client.bounds == nil ? nil : handshake.user),
+                boundedName: client.bounds == nil ? nil : handshake.user, generation: generation, isEncrypted: tls != nil),
             userLimit: userLimit,
             close: { [loop = context.eventLoop] ending in
                 if case .atOnce = ending { return channel.close(promise: nil) }

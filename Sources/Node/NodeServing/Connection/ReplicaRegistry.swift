@@ -25,6 +25,9 @@ package final class ReplicaRegistry: Sendable {
         /// The whole name of a bounded login; nil for other logins. Such a reader is often a restored copy of a server, with the same
         /// `server_uuid`. So it has no ``serverUUID`` here, and is never taken for that server or for a consumer.
         package var boundedName: String?
+        /// That of its user's account when its password was checked; nil if it needed none.
+        var generation: UInt64?
+        var isEncrypted = false
         package var activity = Activity.command
         package var serverID: UInt32 = 0
         package var serverUUID = ""
@@ -234,18 +237,23 @@ package final class ReplicaRegistry: Sendable {
     /// Ends the dumps of these replicas, by their `server_uuid`.
     package func closeDumps(of uuids: Set<String>) {
         guard !uuids.isEmpty else { return }
-        let found = shared.withLock { Array($0.entries.values) }
-            .filter { $0.connection.isDumping && uuids.contains($0.connection.serverUUID) }
+        _ = close { $0.isDumping && uuids.contains($0.serverUUID) }
+    }
+
+    /// Ends connections at once.
+    ///
+    /// - Returns: those that are ended.
+    func close(where isEnded: (Connection) -> Bool) -> [Connection] {
+        let found = shared.withLock { Array($0.entries.values) }.filter { isEnded($0.connection) }
         for entry in found { entry.close(.atOnce) }
+        return found.map(\.connection)
     }
 
     /// Ends the dumps that keep more of the purged log on the disk than they may.
     ///
     /// - Returns: their connections.
     package func closeDumps(holdingMoreThan maxBytes: UInt64) -> [Connection] {
-        let stuck = shared.withLock { Array($0.entries.values) }.filter { $0.connection.place.map { $0.purgedBytes > maxBytes } ?? false }
-        for entry in stuck { entry.close(.atOnce) }
-        return stuck.map(\.connection)
+        close { $0.place.map { $0.purgedBytes > maxBytes } ?? false }
     }
 
     /// Ends dumps that have lasted for `timeout` and have sent everything.

@@ -56,6 +56,7 @@ package struct StatusAPI: StatusBackend {
         answer.drill = observer.drillOverview(view).answer
         let proxies = observer.proxies.statuses()
         answer.proxies = proxies.isEmpty ? nil : proxies
+        if case let tls = observer.tlsAnswer, tls != TLSAnswer(TLSSettings(), sharedCertificate: false) { answer.tls = tls }
         return answer
     }
 

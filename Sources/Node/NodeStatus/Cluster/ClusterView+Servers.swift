@@ -56,8 +56,10 @@ extension ClusterView: PrimaryWitnesses {
                 serving.append(address)
             }
         }
+        let known = membership.members.compactMap { HostPort(parsing: report(of: $0)?.mysql ?? $0.mysqlAddress) }
         // Several nodes may have one address, for example that of a load balancer.
-        return ReplicaSources(serving: serving, lost: lost.subtracting(serving))
+        let all = (serving + known).reduce(into: [HostPort]()) { if !$0.contains($1) { $0.append($1) } }
+        return ReplicaSources(serving: serving, lost: lost.subtracting(serving), all: known.count == membership.members.count ? all : [])
     }
 
     /// The time since a server's last sign of life to any voter, in seconds. The old report of a voter that cannot be reached counts, too.

@@ -63,7 +63,7 @@ extension ServerOverview {
         guard view.maintenance(of: server.name) == nil else {
             return (alertsInMaintenance(about: server) + [isolated(server)]).compactMap(\.self)
         }
-        var alerts = [held(server), login(server), refusal(server), isolated(server)]
+        var alerts = [held(server), login(server), refusal(server), isolated(server), weakLink(server, view.facts[server.name])]
         guard let facts = view.facts[server.name] else { return (alerts + [unknown(server)]).compactMap(\.self) }
         if let alert = other(server, facts) { return [alert] }
         alerts +=
@@ -71,6 +71,7 @@ extension ServerOverview {
             ? [writes(server, facts), waiting(server, facts), purged(server, facts), stoppedEvents(server, facts)]
             : [writable(server, facts)]
         alerts += [serverID(server, facts), wrongSettings(server, facts), channel(server, facts), eventPrivileges(server, facts)]
+        alerts.append(waitingPackage(server, facts))
         if !isPrimary(server), settings.primary?.server != server.name || settings.primary?.step == .closed {
             alerts.append(server.standing == .member ? replication(server, facts) : returning(server, facts))
         } else if !isPrimary(server), let alert = replication(server, facts) {
@@ -85,7 +86,9 @@ extension ServerOverview {
     private func alertsInMaintenance(about server: RegisteredServer) -> [ServerAlert?] {
         guard let facts = view.facts[server.name] else { return isPrimary(server) ? [login(server), unknown(server)] : [] }
         if let alert = other(server, facts) { return isPrimary(server) ? [alert] : [] }
-        return isPrimary(server) ? [writes(server, facts), waiting(server, facts)] : [writable(server, facts)]
+        return (isPrimary(server) ? [writes(server, facts), waiting(server, facts)] : [writable(server, facts)]) + [
+            waitingPackage(server, facts)
+        ]
     }
 
     /// The last failure of a task for a server, as the end of a message.

@@ -25,6 +25,7 @@ package struct ServerOverview: Sendable {
     var openRun: LogState.OpenRun?
     /// False after `upstream stop`.
     var isUpstreamStarted = true
+    var tls = TLSSettings()
 
     package var settings: FailoverSettings { view.settings }
     package var decision: FailoverDecision { FailoverDecision(view) }
@@ -36,6 +37,7 @@ package struct ServerOverview: Sendable {
             var status = status(server)
             status.zone = server.zone.isEmpty ? nil : server.zone
             status.url = server.url
+            status.replicationTLS = isPrimary(server) ? nil : view.facts[server.name]?.channel?.tls.link.description
             status.isCandidate = successors.contains(server.name)
             status.choice = isPrimary(server) ? nil : zoneChoice(of: server) ?? choice(of: server, next: successors.first)
             return status

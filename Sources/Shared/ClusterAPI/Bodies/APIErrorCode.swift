@@ -108,6 +108,8 @@ package enum APIErrorCode: String, CaseIterable, Sendable {
     case unknownUser = "unknown_user"
     /// The user exists with another password.
     case userExists = "user_exists"
+    /// The name is that of the user which the cluster makes for its registered servers.
+    case reservedUser = "reserved_user"
     /// The only user cannot be removed.
     case lastUser = "last_user"
     /// No more users are possible.

@@ -2,6 +2,10 @@
 package struct MaintenanceListAnswer: APIObject {
     @Field("What Kingbus leaves alone for a time: first the whole cluster, then single servers.")
     package var maintenance: [MaintenanceStatus]
+    @Field(
+        "Only if the beginning of a maintenance has changed something at the server, or has failed to: what a person should know.",
+        .occasional)
+    package var note: String?
 
     package init() {}
 

@@ -71,6 +71,8 @@ package struct HandoverAnswer: APIObject {
     /// Releases before 0.7.0 do not send it.
     @Field("Only for a preparation: who reads its binlog, apart from the nodes and the registered servers.", .occasional)
     package var readers: [ReaderAnswer]?
+    @Field("Only if a change has failed without which the server can still be registered: what is missing.", .occasional)
+    package var failure: String?
 
     package init() {}
 

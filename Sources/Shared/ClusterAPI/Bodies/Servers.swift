@@ -101,6 +101,8 @@ package struct ServerStatus: APIObject {
     /// Releases before 0.7.0 do not send it.
     @Field("The code of each problem, in the same order: that of its alert, or primary_read_only, task_failed or advice.", .newer)
     package var problemCodes: [String]?
+    @Field("Only for a replica that answers: the TLS of its replication, as an ssl-mode, and +cert if it shows a certificate.", .occasional)
+    package var replicationTLS: String?
 
     package init() {}
 

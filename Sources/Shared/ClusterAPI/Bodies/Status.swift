@@ -55,6 +55,8 @@ package struct StatusAnswer: APIObject {
     package var drill: DrillAnswer?
     @Field("Only if there are any: the proxies that follow the cluster or have gone silent in the last hour, by name.", .occasional)
     package var proxies: [ProxyStatus]?
+    @Field("Only if one of its fields is set: the TLS that the links of the cluster must have at least.", .occasional)
+    package var tls: TLSAnswer?
 
     package init() {}
 

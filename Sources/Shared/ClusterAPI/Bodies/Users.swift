@@ -4,6 +4,8 @@ package struct UsersAnswer: APIObject {
     package var users: [UserStatus]
     @Field("Only after a user got definitions: why the upstream may not answer its questions, and what to do.", .newer)
     package var warning: String?
+    @Field("Only if there is one: the user that the cluster has made for its registered MySQL servers.", .occasional)
+    package var serverUser: UserStatus?
 
     package init() {}
 
@@ -59,6 +61,8 @@ package struct PasswordChange: RequestParameters, CustomStringConvertible {
     package var password: String
     @Field("How long the old password still works: seconds, or a text like 1d. Without it, it stops working at once.")
     package var keepOld: AgeAmount?
+    @Field("Whether all connections of the user are ended, at all nodes.")
+    package var disconnect: Bool?
 
     package init() {}
 

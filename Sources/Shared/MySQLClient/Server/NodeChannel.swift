@@ -12,10 +12,20 @@ package struct NodeChannel {
 
     private let replica: ReplicaServer
     private let nodes: [HostPort]
+    private let tls: ChannelTLS
     private var words: ReplicationWords { ReplicationWords(of: replica.facts.release) }
 
-    /// - Parameter nodes: their MySQL ports. The server connects to the first one.
-    package init(of replica: ReplicaServer, nodes: [HostPort]) { (self.replica, self.nodes) = (replica, nodes) }
+    /// - Parameters:
+    ///   - nodes: their MySQL ports. The server connects to the first one.
+    ///   - tls: nil for the options that it has.
+    package init(of replica: ReplicaServer, nodes: [HostPort], tls: ChannelTLS? = nil) {
+        (self.replica, self.nodes, self.tls) = (replica, nodes, tls ?? replica.facts.channel?.tls ?? ChannelTLS())
+    }
+
+    /// The statements that make the nodes its list of sources.
+    package var listStatements: [String] {
+        words.hasSource ? replica.statements(toList: nodes.map { .init(address: $0, weight: Self.weight) }) : []
+    }
 
     /// Nil if the server notices a silent node soon enough, or has no other node to go to.
     package var timeoutStatement: String? {
@@ -31,8 +41,8 @@ package struct NodeChannel {
     /// Why TLS is not switched on, as it could stop a replica that works without; nil if it is. Every node offers TLS, and some require it.
     package var reasonAgainstTLS: String? {
         let channel = replica.facts.channel ?? ReplicationChannel()
-        if channel.usesTLS || channel.receiverErrorCode == .secureTransportRequired { return nil }
-        if channel.hasTLSOptions { return "it has options for TLS that are switched off, and they may not fit the nodes" }
+        if tls.isOn || channel.receiverErrorCode == .secureTransportRequired { return nil }
+        if tls.hasOptions { return "it has options for TLS that are switched off, and they may not fit the nodes" }
         return replica.facts.release < ServerVersion(8, 0, 0) ? "some builds of its release have no TLS 1.2" : nil
     }
 
@@ -51,9 +61,11 @@ package struct NodeChannel {
         // Each attempt at a silent node takes the whole `replica_net_timeout`. MySQL goes through the list of sources without an end.
         if words.hasSource { options += ["SOURCE_RETRY_COUNT=1", "SOURCE_CONNECTION_AUTO_FAILOVER=1", "SOURCE_HEARTBEAT_PERIOD=1"] }
         if reasonAgainstTLS == nil { options.append("\(source)_SSL=1") }
+        var present = replica.facts.channel?.tls ?? ChannelTLS()
+        present.isOn = tls.isOn
+        options += tls.options(replacing: present).map { "\(source)_\($0)" }
         if replica.facts.release >= ServerVersion(8, 0, 4) { options.append("GET_\(source)_PUBLIC_KEY=1") }
-        let list = words.hasSource ? replica.statements(toList: nodes.map { .init(address: $0, weight: Self.weight) }) : []
-        return list + ["\(change) \(options.joined(separator: ", "))"] + (mayPersist ? [timeoutStatement].compactMap(\.self) : [])
+        return listStatements + ["\(change) \(options.joined(separator: ", "))"] + (mayPersist ? [timeoutStatement].compactMap(\.self) : [])
     }
 }
 

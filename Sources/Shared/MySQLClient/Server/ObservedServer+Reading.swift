@@ -25,6 +25,11 @@ extension ObservedServer {
         version = variables["version"] ?? version
         guard isMySQL else { return }
         if let refusal { throw refusal }
+        hasNativePassword = connection.hasNativePassword
+        if isPercona {
+            let own = try connection.query("SHOW GLOBAL VARIABLES WHERE Variable_name IN (\(Self.list(Requirement.perconaVariables)))")
+            variables.merge(own.namedValues) { $1 }
+        }
         do throws(ClientError) { grants = try Grants(of: connection) } catch {
             // A server with --skip-grant-tables allows everything.
             guard error.code == .server(.optionPreventsStatement) else { throw error }
@@ -100,7 +105,7 @@ extension ObservedServer {
     /// Takes what ``refresh(over:)`` does not always ask for from a newer answer of the same server.
     package mutating func adopt(_ newer: ObservedServer) {
         (variables, grants, lacksRole, readers) = (newer.variables, newer.grants, newer.lacksRole, newer.readers)
-        events = newer.events ?? events
+        (events, hasNativePassword) = (newer.events ?? events, newer.hasNativePassword)
         if newer.areBinlogFiltersKnown { (binlogFilters, areBinlogFiltersKnown) = (newer.binlogFilters, true) }
         (hasReportedWithoutACK, hasSavedSwitch, persisted) = (
             newer.hasReportedWithoutACK, newer.hasSavedSwitch, newer.persisted ?? (newer.isUnattended ? persisted : nil)
@@ -207,8 +212,10 @@ extension ObservedServer {
         }
         // A busy primary has very many locks, and a backup there delays no failover.
         guard isReadOnly, self["performance_schema"] == "ON" else { return hasBackupLock = false }
+        // XtraBackup takes LOCK TABLES FOR BACKUP at Percona Server, which has a type of its own (storage/perfschema/pfs_column_types.cc).
+        let type = isPercona ? "IN ('BACKUP LOCK', 'BACKUP TABLES')" : "= 'BACKUP LOCK'"
         let holders = try connection.permitted(
-            "\(Self.timedSelect) 1 FROM performance_schema.metadata_locks WHERE OBJECT_TYPE = 'BACKUP LOCK' AND LOCK_TYPE = 'SHARED'")
+            "\(Self.timedSelect) 1 FROM performance_schema.metadata_locks WHERE OBJECT_TYPE \(type) AND LOCK_TYPE = 'SHARED'")
         hasBackupLock = holders?.rows.isEmpty == false
     }
 

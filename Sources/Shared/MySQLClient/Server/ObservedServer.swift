@@ -68,6 +68,8 @@ package struct ObservedServer: Hashable, Sendable {
     package var grants: Grants?
     /// Whether the user was seen to have no active role.
     package var lacksRole: Bool = false
+    /// See ``MySQLConnection/hasNativePassword``.
+    package var hasNativePassword: Bool = false
     /// Set by the caller: whether a commit that waits for an ACK now may not get one soon.
     package var isUnattended: Bool = false
     /// Its mark. Only the nodes and the bypass ask for it, and for ``readers``.
@@ -86,6 +88,9 @@ package struct ObservedServer: Hashable, Sendable {
 
     /// Whether it is set up as a member of Group Replication, also if it is outside of its group now.
     package var isGroupMember: Bool { self["group_replication_group_name"]?.isEmpty == false }
+
+    /// Whether it is Percona Server or Percona XtraDB Cluster.
+    var isPercona: Bool { self["version_comment"]?.contains("Percona") == true }
 
     /// Nil if the server has no semi-synchronous replication.
     package var semiSync: SemiSyncSettings? {

@@ -21,8 +21,10 @@ package struct ReplicationChannel: Hashable, Sendable {
     package var receiverError = ""
     /// The number of ``receiverError``; nil if there is none.
     package var receiverErrorCode: ErrorCode?
-    /// Why it does not apply; empty if nothing is wrong.
+    /// Why it does not apply; empty if nothing is wrong. It may have values of rows, unlike ``error``.
     package var applierError = ""
+    /// The number of ``applierError``; nil if there is none.
+    package var applierErrorCode: ErrorCode?
     /// How far the applier is behind the receiver, in seconds; nil if that is not known. It is 0 if the receiver gets nothing or drops what it gets.
     package var lagSeconds: UInt64?
     /// `SOURCE_DELAY`, in seconds.
@@ -33,15 +35,19 @@ package struct ReplicationChannel: Hashable, Sendable {
     package var filters: [String: String] = [:]
     /// `IGNORE_SERVER_IDS`; empty if there are none.
     package var ignoredServerIDs = ""
-    /// `SOURCE_SSL`.
-    package var usesTLS: Bool = false
-    /// Whether it has options for TLS, such as `SOURCE_SSL_CA`. They apply only with ``usesTLS``.
-    package var hasTLSOptions: Bool = false
+    /// The user that it logs in as.
+    package var user: String = ""
+    package var tls: ChannelTLS = ChannelTLS()
 
     package init(name: String = "") { self.name = name }
 
-    /// Why it does not apply, or else why it does not receive; empty if nothing is wrong.
-    package var error: String { applierError.isEmpty ? receiverError : applierError }
+    /// Why it does not apply, or else why it does not receive, without the values of rows; empty if nothing is wrong.
+    package var error: String {
+        applierError.isEmpty ? receiverError : applierError.withoutValues + (applierErrorCode.map { " (error \($0.rawValue))" } ?? "")
+    }
+
+    /// Whether TLS with the source fails, as for a missing file or a certificate of another CA: `CR_SSL_CONNECTION_ERROR`.
+    package var hasTLSError: Bool { receiverErrorCode?.rawValue == 2026 }
 
     /// Whether the source refuses its password, or its connection without TLS. Trying again does not help then.
     package var isRefused: Bool { receiverErrorCode == .accessDenied || receiverErrorCode == .secureTransportRequired }
@@ -69,16 +75,17 @@ package struct ReplicationChannel: Hashable, Sendable {
         receiverError = text("Last_IO_Error")
         receiverErrorCode = UInt16(text("Last_IO_Errno")).flatMap { $0 == 0 ? nil : ErrorCode(rawValue: $0) }
         applierError = text("Last_SQL_Error")
+        applierErrorCode = UInt16(text("Last_SQL_Errno")).flatMap { $0 == 0 ? nil : ErrorCode(rawValue: $0) }
         lagSeconds = UInt64(text("Seconds_Behind_Source", "Seconds_Behind_Master"))
         delaySeconds = UInt64(text("SQL_Delay")) ?? 0
         usesGTIDs = text("Auto_Position") != "0"
         for column in Self.filterColumns where !text(column).isEmpty { filters[column.lowercased()] = text(column) }
         ignoredServerIDs = text("Replicate_Ignore_Server_Ids")
-        usesTLS = text("Source_SSL_Allowed", "Master_SSL_Allowed") == "Yes"
-        hasTLSOptions =
-            text("Source_SSL_Verify_Server_Cert", "Master_SSL_Verify_Server_Cert") == "Yes"
-            || ["SSL_CA_File", "SSL_CA_Path", "SSL_Cert", "SSL_Key", "SSL_Cipher", "SSL_Crl", "SSL_Crlpath"].contains {
-                !text("Source_\($0)", "Master_\($0)").isEmpty
-            }
+        user = text("Source_User", "Master_User")
+        tls.isOn = text("Source_SSL_Allowed", "Master_SSL_Allowed") == "Yes"
+        tls.checksName = text("Source_SSL_Verify_Server_Cert", "Master_SSL_Verify_Server_Cert") == "Yes"
+        for (option, column) in ChannelTLS.columns {
+            if case let value = text("Source_\(column)", "Master_\(column)"), !value.isEmpty { tls.texts[option] = value }
+        }
     }
 }

@@ -4,7 +4,7 @@ import LogFormat
 /// The table of what Kingbus needs from a MySQL server. docs/servers.md prints it.
 extension Requirement {
     package static let all: [Requirement] =
-        identity + binlog + durability + replication + semiSync + semiSyncUse + start + connections + user
+        identity + binlog + durability + replication + semiSync + semiSyncUse + start + connections + user + percona
 
     /// The variable that makes commits wait for an ACK.
     package static let semiSyncSwitch = "rpl_semi_sync_source_enabled"
@@ -344,6 +344,28 @@ extension Requirement {
         },
     ]
 
+    // MARK: - Percona Server
+
+    /// Only Percona's servers are asked for these.
+    static let perconaVariables = ["wsrep_provider", "binlog_space_limit"]
+
+    private static let percona: [Requirement] = [
+        Requirement(
+            name: "wsrep_provider", wanted: "none", levels: obstacleForRegistered,
+            meaning: "Each member of an XtraDB Cluster accepts writes, so Kingbus cannot keep them at one server.", reads: []
+        ) { facts in
+            guard let provider = facts["wsrep_provider"], !["", "none"].contains(provider) else { return [] }
+            return [Finding("wsrep_provider", is: provider, Remedy(remark: "Do not register the members of an XtraDB Cluster."))]
+        },
+        Requirement(
+            name: "binlog_space_limit", wanted: "0", levels: [.upstream: .advice, .primary: .advice],
+            meaning: "Percona Server removes its oldest binary logs at this size, also if Kingbus has not read them.", reads: []
+        ) { facts in
+            guard let limit = facts["binlog_space_limit"], limit != "0" else { return [] }
+            return [Finding("binlog_space_limit", is: limit, Remedy(option: .remove("binlog_space_limit")))]
+        },
+    ]
+
     // MARK: - Kingbus's user
 
     /// The statements that give an account an empty default role.
@@ -365,6 +387,15 @@ extension Requirement {
                 "SYSTEM_USER",
             ],
             obstacleForRegistered, "Kingbus cannot open and close the server."),
+        Requirement(
+            name: "authentication plugin", wanted: "caching_sha2_password, from MySQL 8.0 on",
+            levels: [.upstream: .advice, .primary: .advice],
+            meaning: "After an upgrade to MySQL 8.4, an account with mysql_native_password cannot log in.", reads: []
+        ) { facts in
+            guard facts.hasNativePassword, facts.release >= ServerVersion(8, 0, 4), let account = facts.grants?.account else { return [] }
+            let remedy = Remedy(["ALTER USER \(account) IDENTIFIED WITH caching_sha2_password BY 'ITS PASSWORD'"], isForPrimary: true)
+            return [Finding("authentication plugin", "its user has mysql_native_password", remedy)]
+        },
         // MySQL keeps the privileges of a session with a role in that session. Without one, SET GLOBAL and KILL wait for the lock of the accounts.
         Requirement(
             name: "default role", wanted: "any, also an empty one", levels: [.primary: .advice],

@@ -32,8 +32,19 @@ package struct StatementHead: Hashable, Sendable {
         text = query.query.extracting(0..<min(query.query.byteCount, Self.eventBytes)).array
     }
 
-    /// Whether it changes no row and no definition.
-    package var isHarmless: Bool { emptiesMemoryTable || ["BEGIN", "COMMIT", "FLUSH", "ANALYZE", "OPTIMIZE"].contains(firstWord) }
+    /// Whether it changes no row and no definition that a client can miss.
+    package var isHarmless: Bool {
+        emptiesMemoryTable || isOfPackage || ["BEGIN", "COMMIT", "FLUSH", "ANALYZE", "OPTIMIZE"].contains(firstWord)
+    }
+
+    /// The user with which Debian's package of MySQL looks after the server on its machine.
+    package static let packageUser: String = "debian-sys-maint"
+
+    /// Whether it sets the login of ``packageUser``, as each update of the package does.
+    private var isOfPackage: Bool {
+        let start = "ALTER USER '\(Self.packageUser)'@'localhost' IDENTIFIED WITH ".utf8
+        return text.starts(with: start) && !text.dropFirst(start.count).contains("'@'".utf8)
+    }
 
     /// Whether the server has logged after its start that a MEMORY table is empty.
     package var emptiesMemoryTable: Bool {

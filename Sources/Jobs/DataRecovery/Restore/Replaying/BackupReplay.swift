@@ -132,7 +132,7 @@ struct BackupReplay {
 
     /// Applies the log up to a cut. This can be repeated with later cuts.
     func bring(_ loaded: LoadedBackup, to cut: RestoreLog.Cut) async throws(ToolError) {
-        try await log.replay(on: try server.connect(), to: cut, for: loaded, workers: choices.workers)
+        try await log.replay(on: server, to: cut, for: loaded, workers: choices.workers)
         try loaded.checkCascades(in: try server.connect())
     }
 }

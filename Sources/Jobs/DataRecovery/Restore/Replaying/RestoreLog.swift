@@ -29,7 +29,8 @@ struct RestoreLog {
         self.dialogue = dialogue
         status = try await source.client.call(API.status)
         let login = try source.login(or: login)
-        nodes = PitrNodes(ports: status.mysqlPorts, clusterUUID: status.serverUUID, user: login.user, password: login.password)
+        nodes = PitrNodes(
+            ports: status.mysqlPorts, clusterUUID: status.serverUUID, user: login.user, password: login.password, tls: source.tls(status))
         facts = try nodes.log()
     }
 
@@ -104,11 +105,13 @@ struct RestoreLog {
     }
 
     /// Brings the private server exactly to a cut.
-    func replay(on session: MySQLSession, to cut: Cut, for loaded: LoadedBackup, workers: Int) async throws(ToolError) {
+    func replay(on target: PrivateServer, to cut: Cut, for loaded: LoadedBackup, workers: Int) async throws(ToolError) {
+        let (session, tls) = (try target.connect(), try target.withOwnFiles(nodes.tls))
         let server = try session.read(RestoredServer.init(of:))
         func planning(before: GTID?) -> PitrPlan {
             PitrPlan(
-                server: server, before: before, goal: cut.goal, workers: workers, filter: loaded.filter, filteredOut: loaded.filteredOut)
+                server: server, before: before, goal: cut.goal, workers: workers, filter: loaded.filter, filteredOut: loaded.filteredOut,
+                tls: tls)
         }
         guard !planning(before: cut.next).missing.isEmpty else { return }
         let node = try retrying { () throws(ToolError) in try nodes.node(for: planning(before: cut.next)) }

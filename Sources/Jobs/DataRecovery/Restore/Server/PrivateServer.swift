@@ -1,7 +1,9 @@
 import Common
 import Glibc
+import LogFormat
 import MySQLClient
 import MySQLWire
+import Terminal
 
 /// A MySQL server in the command's own folder. It has no port, runs no events, starts no replication, and ends with the command.
 ///
@@ -83,6 +85,18 @@ final class PrivateServer {
     }
 
     func connect() throws(ToolError) -> MySQLSession { try .copying(over: try connection()) }
+
+    /// The same options with copies of the files in its folder. AppArmor may allow it no other one.
+    func withOwnFiles(_ link: LinkTLS) throws(ToolError) -> LinkTLS {
+        func copy(_ path: String?, to name: String) throws(ToolError) -> String? {
+            guard let path, let text = try TextFile.read(path) else { return path }
+            try TextFile.write(text, to: "\(folder.path)/\(name)", mode: 0o600)
+            return "\(folder.path)/\(name)"
+        }
+        return LinkTLS(
+            mode: link.mode, authority: try copy(link.authority, to: "ca.pem"), certificate: try copy(link.certificate, to: "client.pem"),
+            key: try copy(link.key, to: "client.key"))
+    }
 
     /// Lets it run on after the command, with its folder.
     ///

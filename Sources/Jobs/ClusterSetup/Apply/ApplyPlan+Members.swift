@@ -1,0 +1,108 @@
+import ClusterAPI
+import Common
+import Job
+
+/// The part of the plan for the nodes. A new one votes before an old one is removed, and only one is replaced at a time.
+extension ApplyPlan {
+    /// A node that is starting holds a request for up to four seconds.
+    private static let answerTime = Duration.seconds(6)
+
+    mutating func planMembers() async throws(ToolError) {
+        let endpoints = file.access.endpoints
+        let addresses = endpoints.compactMap { HostPort(parsing: $0.split(separator: "/").last ?? "", defaultPort: 443) }
+        var (listed, additions, isKnown): (Set<String>, [MemberAddition], Bool) = ([], [], true)
+        for (endpoint, address) in zip(endpoints, addresses) {
+            let member = status.members.first { $0.admin == "\(address)" }
+            if let member { listed.insert(member.name) }
+            guard member?.reachable != true else { continue }
+            do throws(ToolError) {
+                let name = try await client.request(API.status, from: endpoint, within: Self.answerTime).decoded().node
+                listed.insert(name)
+                guard !status.members.contains(where: { $0.name == name }) else { continue }
+                warnings.append(
+                    "node \(name) was removed from the cluster; start it with an empty data directory, and run the command again")
+            } catch {
+                if error.isFromEmptyNode, let member {
+                    var addition = MemberAddition(name: member.name, peer: member.peer)
+                    addition.rejoin = true
+                    additions.append(addition)
+                } else if error.isFromEmptyNode, let node = NodeAddress(admin: address, among: addresses) {
+                    additions.append(MemberAddition(name: node.name, peer: "\(node.peer)"))
+                } else if member == nil {
+                    warnings.append(
+                        "\(address) is not the address of a member, and no node answers there; install its bundle, and start it")
+                }
+                guard member == nil, additions.last?.peer != NodeAddress(admin: address, among: addresses).map({ "\($0.peer)" }) else {
+                    continue
+                }
+            }
+            (isKnown, isIncomplete) = (false, true)
+        }
+        // A member may only have another address in the file. Those that do not answer go first.
+        let others = isKnown ? status.members.filter { !listed.contains($0.name) } : []
+        planChanges(adding: additions, removing: others.filter { !$0.reachable } + others.filter(\.reachable))
+    }
+
+    private mutating func planChanges(adding additions: [MemberAddition], removing others: [MemberStatus]) {
+        var others = others[...]
+        let client = client
+        // Files of release 0.6.0 may name only some members, and are applied with --prune.
+        let remaining = status.members.count + additions.count { $0.rejoin != true } - others.count
+        if prunes, remaining < min(status.members.count, 3) {
+            warnings.append("the file has only \(remaining) of the nodes, so none is removed; kingbus-ctl members remove does that")
+            others = []
+        }
+        func planNextRemoval(in plan: inout ApplyPlan) {
+            guard let member = others.popFirst() else { return }
+            plan.changesChannels = plan.changesChannels || plan.prunes
+            plan.planRemoval(of: "node \(member.name)") { [client, report = plan.report] () throws(ToolError) in
+                try await client.remove(member: member.name)
+                report("stop the node \(member.name), and install the new bundles on all other machines, so that they know the nodes")
+            }
+        }
+        for addition in additions {
+            let change = addition.rejoin == true ? "it has lost its log; give it a new copy" : "add it, and wait until it has the log"
+            changesChannels = true
+            add(["node \(addition.name): \(change)"]) { [client, report] () throws(ToolError) in
+                try await client.requestWithRetries(API.addMember, addition)
+                try await client.waitUntilVoting(addition.name, report: report)
+            }
+            if addition.rejoin != true { planNextRemoval(in: &self) }
+        }
+        while !others.isEmpty { planNextRemoval(in: &self) }
+    }
+}
+
+extension AdminClient {
+    /// - Throws: if the member gets nothing for a minute.
+    fileprivate func waitUntilVoting(_ name: String, report: (String) -> Void) async throws(ToolError) {
+        var deadline = Deadline(after: .seconds(60), pollingEvery: .milliseconds(200))
+        var (last, reportAt): (UInt64?, ContinuousClock.Instant) = (nil, Deadline.now + .seconds(5))
+        repeat {
+            guard let member = (try? await call(API.members))?.members.first(where: { $0.name == name }) else { continue }
+            if member.role != .learner, member.reachable { return }
+            if exchange(&last, with: member.matchIndex) != member.matchIndex { deadline.restart() }
+            if Deadline.now > reportAt {
+                report("\(name) copies the log")
+                reportAt = Deadline.now + .seconds(30)
+            }
+        } while await deadline.pause()
+        throw ToolError(.timedOut, "it does not get the log", hint: "kingbus-ctl status shows why")
+    }
+
+    /// A leader hands over first, so that commits do not wait for an election.
+    fileprivate func remove(member name: String) async throws(ToolError) {
+        let deadline = Deadline(after: .seconds(20), pollingEvery: .milliseconds(200))
+        while true {
+            do throws(ToolError) {
+                let status = try await call(API.status)
+                guard status.members.contains(where: { $0.name == name }) else { return }
+                if status.leader == name { try await request(API.transferLeadership, LeaderTransfer()) }
+                try await request(API.removeMember(name))
+                return
+            } catch {
+                guard error.isTemporary || error.has(.changeInProgress, .notCaughtUp), await deadline.pause() else { throw error }
+            }
+        }
+    }
+}

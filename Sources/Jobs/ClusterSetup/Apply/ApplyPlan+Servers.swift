@@ -1,0 +1,146 @@
+import ClusterAPI
+import Common
+import Job
+import LogFormat
+import MySQLClient
+import MySQLWire
+import NodeBase
+
+/// The part of the plan for the MySQL servers.
+extension ApplyPlan {
+    mutating func planServers(_ present: ServersAnswer) async throws(ToolError) {
+        guard let wanted = file.servers else { return }
+        let isFirst = present.servers.isEmpty
+        var plans: [(join: ServerJoin, plan: HandoverAnswer)] = []
+        for (var addition, passwordFile) in wanted {
+            let known = present.servers.first { $0.name == addition.name }
+            guard let url = try? MySQLURL(parsing: addition.url).completed(by: tls.servers) else { continue }
+            addition.url = url.withoutPassword
+            let path = passwordFile ?? file.access.passwordFile
+            let password = try await password(in: path, of: url.user, at: addition.name, isNeeded: known == nil)
+            guard mayChange, known != nil || path == nil || password != nil else {
+                addUnchecked((known?.differences(to: addition) ?? ["register it"]).map { "\(addition.name): \($0)" })
+                continue
+            }
+            addition.password = password?.text
+            if let plan = try await plan(addition, known: known, isFirst: isFirst) { plans.append(plan) }
+        }
+        if mayChange, plans.isEmpty, isIncomplete, tls.servers != status.tlsSettings.servers {
+            throw ToolError(
+                .failure, "no server can be reached with the new options under tls; \(warnings.last ?? "")",
+                hint: "the files must be on all nodes")
+        }
+        if isFirst, plans.count == wanted.count, !plans.isEmpty {
+            let primary = plans.remove(at: try Self.indexOfPrimary(plans.map { ($0.join.addition.name, $0.plan) }))
+            plans.insert((primary.join, try await primary.join.plan()), at: 0)
+        }
+        let listed = plans.compactMap(\.plan.serverUUID)
+        warnings += plans.flatMap { $0.plan.readers ?? [] }.filter { !listed.contains($0.serverUUID ?? "") }.map(\.warning)
+        for (join, plan) in plans {
+            let known = present.servers.first { $0.name == join.addition.name }
+            let changes = plan.changes + (known?.differences(to: join.addition) ?? [])
+            // The file may set the limit that the leader misses.
+            let hasLimit = file.retention.retainBytes?.amount != nil || file.retention.retainAge?.amount != nil
+            warnings += hasLimit ? plan.warningsBesidesRetention : plan.warnings
+            addsServer = addsServer || known == nil
+            add(changes.map { "\(join.addition.name): \($0)" }) { () throws(ToolError) in try await join.waitForSemiSync(after: join.run())
+            }
+        }
+        try planRemovals(of: present.servers.filter { server in !wanted.contains { $0.addition.name == server.name } }, present)
+    }
+
+    /// - Returns: nil for a registered server that cannot be compared. One broken server must not keep a person from changing the rest.
+    private mutating func plan(_ addition: ServerAddition, known: ServerStatus?, isFirst: Bool) async throws(ToolError)
+        -> (join: ServerJoin, plan: HandoverAnswer)?
+    {
+        let join = ServerJoin(addition: addition, client: client, report: report)
+        do throws(ToolError) { return (join, try await join.plan(asReplica: isFirst)) } catch {
+            var failure = error
+            failure.message = "\(addition.name): \(error.message)"
+            if error.has(.accessDenied), known != nil, addition.password != nil {
+                failure.message = "\(addition.name) refuses the password of the file, so the cluster keeps the stored one"
+                failure.hint = "a delayed replica gets a new password late; run the command again then"
+            } else if error.has(.accessDenied) {
+                failure.hint =
+                    "run user.sql at the primary and wait until each replica has it, or correct the password-file; an empty server needs servers add --clone"
+            }
+            if error.has(.serverExists), let url = known?.url, url != addition.url {
+                failure.hint = "it is registered as \(url); if that is its successor, write that URL into the file"
+            }
+            guard error.code == .failure, known != nil else { throw failure }
+            warnings.append("\(failure)")
+            isIncomplete = true
+            return nil
+        }
+    }
+
+    private mutating func planRemovals(of others: [ServerStatus], _ present: ServersAnswer) throws(ToolError) {
+        if prunes, let primary = others.first(where: { $0.name == present.primary.server }) {
+            throw ToolError(
+                .failure, "\(primary.name) is the primary, and is not in the file",
+                hint: "run kingbus-ctl failover first, or kingbus-ctl leave")
+        }
+        for server in others {
+            planRemoval(of: server.name) { [client, report] () throws(ToolError) in
+                for note in try await client.remove(server, isLast: false) { report("\(server.name): \(note)") }
+            }
+        }
+    }
+
+    /// The leader compares a replica with the cluster as it is now. So this step follows a change of the nodes or of TLS.
+    mutating func planChannels(_ present: ServersAnswer) {
+        guard changesChannels, present.servers.count > 1 else { return }
+        let away = present.servers.filter { $0.name != present.primary.server && $0.role != .replica }.map(\.name)
+        warnings += away.map { "\($0) does not replicate now; run the command again when it does" }
+        isIncomplete = isIncomplete || !away.isEmpty
+        let former = status.tlsSettings
+        add(["replicas: give them the nodes and the TLS of the file"]) { [client, report] () throws(ToolError) in
+            let answer = try await client.call(API.servers)
+            for server in answer.servers where server.name != answer.primary.server && !away.contains(server.name) {
+                guard let url = server.url else { continue }
+                let join = ServerJoin(addition: ServerAddition(name: server.name, url: url), client: client, report: report)
+                do throws(ToolError) { try await join.prepare() } catch {
+                    // A former primary would get options that do not work.
+                    if var settings = try? await client.call(API.status).tlsSettings, settings.replicas != former.replicas {
+                        settings.replicas = former.replicas
+                        _ = try? await client.request(API.setTLS, TLSChange(settings))
+                    }
+                    throw error
+                }
+            }
+        }
+    }
+
+    /// The only server that accepts writes and does not replicate.
+    ///
+    /// - Throws: unless the servers are one replica set.
+    static func indexOfPrimary(_ servers: [(name: String, plan: HandoverAnswer)]) throws(ToolError) -> Int {
+        let found = servers.indices.filter { servers[$0].plan.writable && servers[$0].plan.sourceUUID == nil }
+        guard found.count == 1 else {
+            let writable = servers.filter(\.plan.writable)
+            if writable.count == 1, let source = servers.first(where: { $0.plan.serverUUID == writable[0].plan.sourceUUID }) {
+                throw ToolError(
+                    .failure, "the primary is not clear: only \(writable[0].name) accepts writes, and it replicates from \(source.name)",
+                    hint: "if it is the primary, run there: STOP REPLICA; RESET REPLICA ALL. Kingbus lets it replicate after a failover",
+                    apiCode: .noPrimary)
+            }
+            let reason = found.isEmpty ? "no server of the file accepts" : "\(Wording.list(found.map { servers[$0].name })) accept"
+            throw ToolError(
+                .failure, "the primary is not clear: \(reason) writes without replicating",
+                hint: "list one primary and its replicas; add an empty server later, with servers add --clone", apiCode: .noPrimary)
+        }
+        // Find a server of another replica set, or with errant transactions, before the primary's commits depend on the cluster.
+        let executed = servers.map { (try? GTIDSet(parsing: $0.plan.executedGTIDSet)) ?? GTIDSet() }
+        for (server, own) in zip(servers, executed) {
+            // The primary has committed more since its answer.
+            let surplus = own.subtracting(executed[found[0]]).subtracting(own.committed(at: servers[found[0]].plan.serverUUID ?? ""))
+            guard !surplus.isEmpty else { continue }
+            throw ToolError(
+                .failure, "\(server.name) has transactions that \(servers[found[0]].name) does not have: \(surplus.brief)",
+                hint: "if it belongs to this replica set, leave it out, and add it later with servers add --clone; if these "
+                    + "transactions change no data, an empty transaction with each of their GTIDs at the primary is enough",
+                apiCode: .ownTransactions)
+        }
+        return found[0]
+    }
+}

@@ -1,0 +1,168 @@
+import ClusterAPI
+import Common
+import Glibc
+import Job
+import LogFormat
+import MySQLWire
+import NodeBase
+import Terminal
+
+/// `rotate`: changes the passwords that the cluster can change itself, while clients write.
+///
+/// The new password of Kingbus's user is in a file before any server has it. A run that finds this file, or a server with an older password,
+/// finishes that change and begins no other one: MySQL keeps only two passwords.
+package struct RotateJob: PlannedJob {
+    package enum Password: String, CaseIterable, Sendable {
+        /// That of Kingbus at the MySQL servers.
+        case servers
+        /// That of the registered servers at the nodes.
+        case replicas
+    }
+
+    private struct JSONResult: Encodable {
+        var changed: [String]
+        var behind: [String]
+    }
+
+    /// How long the replicas may need to apply the new password.
+    private static let replicationTime = Duration.seconds(20)
+
+    private let client: AdminClient
+    private let passwords: [Password]
+    private let file: String
+    private var changes: [String] = []
+    private var warnings: [String] = []
+    /// Whether an earlier run has stored a new password for some servers only.
+    private var isUnfinished = false
+    /// Kingbus's user at the primary.
+    private var account = (user: "", server: "")
+
+    private var pendingFile: String { file + ".new" }
+
+    /// A new password for a MySQL account. A replica takes at most 32 characters, and `validate_password` wants all kinds of them.
+    package static func makePassword() throws(ToolError) -> String {
+        do { return "Kb0-\(try Sealer.randomText(bytes: 14))" } catch { throw ToolError(.failure, "\(error)") }
+    }
+
+    /// - Parameter file: gets the new password of Kingbus's user.
+    package init(_ passwords: [Password], file: String?, _ client: AdminClient) async throws(ToolError) {
+        (self.client, self.passwords, self.file) = (client, passwords, file ?? "")
+        let (status, servers) = (try await client.call(API.status), try await client.call(API.servers))
+        guard status.hasRotation else {
+            throw ToolError(
+                .failure, "rotate needs release \(FeatureLevel.seven.release) or newer on all nodes", hint: "upgrade them one at a time",
+                apiCode: .membersTooOld)
+        }
+        guard !servers.servers.isEmpty else {
+            throw ToolError(.failure, "no server is registered", hint: "see kingbus-ctl upstream set and kingbus-ctl users passwd")
+        }
+        if passwords.contains(.servers) {
+            guard file != nil else {
+                throw ToolError(
+                    .usage, "no file is known for the new password, which a bypass needs", hint: "name one with --password-file")
+            }
+            try await planServers(servers)
+        }
+        guard passwords.contains(.replicas) else { return }
+        changes.append(
+            "\(ClusterSettings.serverUser): give the replicas a new password for the nodes, and end all other logins with the old one")
+        let registered = servers.servers.map(\.serverUUID)
+        let others = status.replicas.filter { $0.user == ClusterSettings.serverUser && !registered.contains($0.serverUUID ?? "") }
+        if !others.isEmpty {
+            warnings.append(
+                "these are not registered, and lose their access; attach them as another user: \(Wording.list(others.map(\.shownName)))")
+        }
+    }
+
+    private mutating func planServers(_ servers: ServersAnswer) async throws(ToolError) {
+        var request = ServerPasswordChange()
+        request.dryRun = true
+        let plan = try await client.call(API.changeServerPassword, request)
+        isUnfinished = !plan.behind.isEmpty
+        let change =
+            isUnfinished || access(pendingFile, F_OK) == 0
+            ? "finish the change of the password that was begun" : "set a new password at the primary, and write it to \(file)"
+        changes.append("\(Wording.list(plan.accounts)): \(change); the old one stops working")
+        func user(_ server: ServerStatus?) -> String? { server?.url.flatMap { try? MySQLURL(parsing: $0).user } }
+        let primary = servers.servers.first { $0.name == servers.primary.server }
+        account = (user(primary) ?? "", primary?.name ?? "")
+        let others = servers.servers.filter { user($0) != user(primary) }.map(\.name)
+        if !others.isEmpty { warnings.append("Kingbus has another user at \(Wording.list(others)), whose password stays") }
+    }
+
+    package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool { try dialogue.allows(changes, warnings: warnings) }
+
+    /// - Returns: false if the old password of Kingbus's user still works, or the file does not have the new one.
+    package func perform(in dialogue: Dialogue) async throws(ToolError) -> Bool {
+        var (lines, changed, behind): ([String], [Password], [String]) = ([], [], [])
+        var isDone = true
+        if passwords.contains(.servers) {
+            behind = try await changeAtServers()
+            // The run may have finished the change of a colleague.
+            let hasPassword = try await age(of: file) == .present
+            isDone = behind.isEmpty && hasPassword
+            let advice =
+                hasPassword
+                ? "give \(file) to your colleagues" : "get it from the person who has begun the change, or run: kingbus-ctl rotate servers"
+            if behind.isEmpty { changed.append(.servers) }
+            lines.append(
+                behind.isEmpty
+                    ? "Kingbus has a new password at all servers; a bypass needs it, so \(advice)"
+                    : "the old password still works, because the new one has not reached \(Wording.list(behind)); "
+                        + "when it has, run: kingbus-ctl rotate servers")
+        }
+        if passwords.contains(.replicas) {
+            let late = try await client.requestWithRetries(API.changeReplicaPassword, NoParameters()).decoded().behind
+            changed.append(.replicas)
+            behind += late.filter { !behind.contains($0) }
+            lines.append("the replicas have a new password" + (late.isEmpty ? "" : "; Kingbus gives it to \(Wording.list(late)) later"))
+        }
+        try dialogue.print(result: JSONResult(changed: changed.map(\.rawValue), behind: behind)) { lines.map { $0 + "\n" }.joined() }
+        return isDone
+    }
+
+    /// - Returns: nil if the file cannot be read.
+    private func age(of path: String) async throws(ToolError) -> PasswordAnswer.Age? {
+        guard let password = try? SecretFile.read(path) else { return nil }
+        return try await client.call(API.comparePassword, PasswordQuestion(user: account.user, server: account.server, password: password))
+            .age
+    }
+
+    /// - Returns: the servers that do not accept the new password yet.
+    private func changeAtServers() async throws(ToolError) -> [String] {
+        var request = ServerPasswordChange()
+        // A colleague may have finished that change, and made another one since.
+        if try await age(of: pendingFile) == .former { unlink(pendingFile) }
+        if access(pendingFile, F_OK) == 0 {
+            request.password = try SecretFile.read(pendingFile)
+        } else if !isUnfinished {
+            request.password = try Self.makePassword()
+            try TextFile.write((request.password ?? "") + "\n", to: pendingFile, mode: 0o600)
+        }
+        var answer = try await client.requestWithRetries(API.changeServerPassword, request).decoded()
+        if let password = request.password { try save(password) }
+        let deadline = Deadline(after: Self.replicationTime, pollingEvery: .milliseconds(500))
+        while !answer.behind.isEmpty, await deadline.pause() {
+            answer = try await client.requestWithRetries(API.changeServerPassword, request).decoded()
+        }
+        guard answer.behind.isEmpty else { return answer.behind }
+        // The leader refuses until its dump with the new password runs.
+        let patience = Deadline(after: Self.replicationTime, pollingEvery: .milliseconds(500))
+        while await patience.pause() { if try await isReading() { break } }
+        request.discard = true
+        answer = try await client.requestWithRetries(API.changeServerPassword, request).decoded()
+        if answer.behind.isEmpty { unlink(pendingFile) }
+        return answer.behind
+    }
+
+    private func isReading() async throws(ToolError) -> Bool { try await client.call(API.status).upstream.state == .running }
+
+    /// Replaces the password in its file, and in the `user.sql` of `init` beside it.
+    private func save(_ password: String) throws(ToolError) {
+        let script = (file.lastIndex(of: "/").map { String(file[...$0]) } ?? "") + "user.sql"
+        if let old = try? SecretFile.read(file), let text = try TextFile.read(script), text.contains(SQLText.quoted(old)) {
+            try TextFile.write(text.replacing(SQLText.quoted(old), with: SQLText.quoted(password)), to: script, mode: 0o600)
+        }
+        try TextFile.write(password + "\n", to: file, mode: 0o600)
+    }
+}

@@ -1,0 +1,73 @@
+import Common
+import LogFormat
+import MySQLClient
+import MySQLWire
+
+/// How a registered server logs in at the nodes.
+struct NodeLogin: Sendable {
+    /// The MySQL ports. The server connects to the first one.
+    var nodes: [HostPort]
+    var password: SecretBytes
+    /// The source that the first primary still had from its time as a replica before Kingbus, as `host:port`.
+    var staleSource: String?
+    var wanted = WantedChannel()
+    /// The strongest TLS with which another registered server replicates, or did so last.
+    var usualTLS: ChannelTLS?
+    /// The file from which a server on a node's machine can read the CA of the nodes; nil if there is none.
+    var authority: String?
+
+    /// The option of `CHANGE REPLICATION SOURCE`, without `SOURCE_`.
+    var passwordOption: String { "PASSWORD=\(SQLText.quoted(passwordText))" }
+
+    private var passwordText: String { password.withBytes { String(decoding: $0, as: UTF8.self) } }
+
+    /// The statements for a server whose replication is stopped.
+    ///
+    /// - Parameter isNew: whether it has no source of its own. It must not check less than the others then.
+    func statements(at replica: ReplicaServer, isNew: Bool = false) -> [String] {
+        let present = replica.facts.channel?.tls ?? ChannelTLS()
+        var tls = present.withoutNodeAuthority
+        if isNew, let usualTLS, !tls.hasOptions, usualTLS.hasOptions { tls = usualTLS }
+        if let link = wanted.tls { tls = tls.raised(to: link) }
+        return NodeChannel(of: replica, nodes: nodes, tls: tls).statements(user: ClusterSettings.serverUser, password: passwordText)
+    }
+}
+
+/// What the channel of each registered server should have.
+package struct WantedChannel: Sendable {
+    /// The MySQL ports of all members; empty if they are not known.
+    package var nodes: [HostPort] = []
+    /// See ``TLSSettings/ofReplicas``.
+    package var tls: LinkTLS?
+
+    package init() {}
+}
+
+/// The differences between a channel to the nodes and the ``WantedChannel``. It is a value without IO.
+struct ChannelUpdate: Sendable {
+    /// Each change as a phrase; empty if there is none.
+    private(set) var changes: [String] = []
+    /// The statements that change the list of sources.
+    private(set) var list: [String] = []
+    /// The options of `CHANGE REPLICATION SOURCE`, without `SOURCE_`.
+    private(set) var options: [String] = []
+    /// The same for the way back.
+    private(set) var formerOptions: [String] = []
+
+    init(of replica: ReplicaServer, to wanted: WantedChannel) {
+        guard let channel = replica.facts.channel else { return }
+        if let tls = wanted.tls.map(channel.tls.raised), tls != channel.tls {
+            (options, formerOptions) = (tls.options(replacing: channel.tls), channel.tls.options(replacing: tls))
+            changes.append("let it replicate with TLS \(tls.link), and the files that the cluster names")
+        }
+        // A person who has attached a replica may know other addresses of the nodes.
+        let listed = Set(replica.sources.map(\.address))
+        guard channel.user == ClusterSettings.serverUser, !listed.isEmpty, let first = wanted.nodes.first, listed != Set(wanted.nodes)
+        else { return }
+        list = NodeChannel(of: replica, nodes: wanted.nodes).listStatements
+        changes.append("let its list of sources have the nodes \(wanted.nodes.map(\.description).sorted().joined(separator: ", "))")
+        if listed.contains(channel.source), !wanted.nodes.contains(channel.source) {
+            options += ["HOST=\(SQLText.quoted(first.host))", "PORT=\(first.port)"]
+        }
+    }
+}

@@ -1,0 +1,178 @@
+import ClusterAPI
+import Common
+import HTTPTypes
+import LogFormat
+import MySQLWire
+import NodeAdmin
+import NodeBase
+import NodeConsensus
+import NodeFailover
+import NodeStatus
+import NodeUpstream
+import Synchronization
+
+/// The TLS of the cluster's links, and the passwords that the cluster can change itself.
+struct AccessAPI: AccessBackend {
+    let sealer: Sealer
+    let committed: CommittedLog
+    let upstream: Upstream
+    let failover: Failover
+    let observer: ClusterObserver
+    let proposer: SettingsProposer
+    private let turn = Turn()
+
+    /// Two changes of Kingbus's password at once could remove the one that is stored.
+    private final class Turn: Sendable { let isTaken = Atomic<Bool>(false) }
+
+    private var settings: ClusterSettings { committed.snapshot.state.settings }
+
+    func setTLS(_ change: TLSChange) async throws(AdminError) -> TLSAnswer {
+        func link(_ options: String?, _ key: String) throws(AdminError) -> LinkTLS? {
+            guard let options else { return nil }
+            do throws(CodecError) { return try LinkTLS(options: options) } catch { throw .badRequest("\"\(key)\": \(error.reason)") }
+        }
+        let tls = TLSSettings(
+            servers: try link(change.servers, "servers"), replicas: try link(change.replicas, "replicas"),
+            isRequired: change.required == true)
+        try await proposer.change { $0.tls = tls }
+        return observer.tlsAnswer
+    }
+
+    func comparePassword(_ question: PasswordQuestion) -> PasswordAnswer {
+        let (settings, password) = (settings, PasswordVerifier(SecretBytes(question.password.utf8)))
+        let user = question.server == nil ? sealer.accounts(settings)[question.user] : nil
+        let present = user?.password ?? question.server.flatMap { settings.failover[$0] }.flatMap(sealer.verifier(of:))
+        if present == password { return PasswordAnswer(age: .present) }
+        let owner: Sealer.Owner = question.server == nil ? .user(question.user) : .account(question.user)
+        // An older release has not noted the password that `--keep-old` keeps.
+        let isFormer = sealer.isFormer(password, of: owner, in: settings) || user?.verifiers(at: 0).contains(password) == true
+        return PasswordAnswer(age: isFormer ? .former : .new)
+    }
+
+    // MARK: - Kingbus's password at the servers
+
+    /// A password is stored for a server only after a login with it has worked there. So a server that is away or delayed keeps the old one,
+    /// and the primary accepts both until all have the new one.
+    func changeServerPassword(_ change: ServerPasswordChange) async throws(AdminError) -> RotationAnswer {
+        if turn.isTaken.exchange(true, ordering: .acquiring) { throw Self.busy("another command is changing the password") }
+        defer { turn.isTaken.store(false, ordering: .releasing) }
+        let primary = try await openPrimary()
+        guard let present = storedPassword(of: primary) else {
+            throw Self.refusal("the cluster has no password for \(primary.name)", hint: "Set one with kingbus-ctl servers add.")
+        }
+        // A server that has missed a change may be the primary now.
+        let newest = ([primary] + lacking(present, primary)).compactMap(storedPassword).first { !isFormer($0, primary) } ?? present
+        let password = change.password ?? newest
+        guard !password.isEmpty else { throw .badRequest("the password is empty") }
+        guard password == newest || !isFormer(password, primary) else { throw Self.busy("another command has set a newer password") }
+        do throws(NodeError) {
+            let accounts = try await failover.ownAccounts(at: primary)
+            guard change.dryRun != true else { return RotationAnswer(accounts: accounts, behind: lacking(password, primary).map(\.name)) }
+            if password != present, await !failover.accepts(password, at: primary) {
+                // MySQL keeps only two passwords.
+                if let late = lacking(present, primary).first { throw NodeError("\(late.name) does not have the last new password yet") }
+                try requireDump()
+                try await failover.addPassword(password, at: primary)
+            }
+            let behind = await store(password, at: lacking(password, primary))
+            // The nodes must not log in anywhere with the old one any more, so this needs a request of its own.
+            if change.discard == true, password == present, behind.isEmpty {
+                try requireDump()
+                try await failover.discardOldPassword(at: primary)
+            }
+            return RotationAnswer(accounts: accounts, behind: behind)
+        } catch {
+            throw Self.refusal("\(error)", hint: Self.advice(for: "\(error)") + "Run the command again.")
+        }
+    }
+
+    private static func advice(for reason: String) -> String {
+        if reason.contains("password history") {
+            return "Kingbus sets its password twice, so its user needs PASSWORD HISTORY 0 PASSWORD REUSE INTERVAL 0 DAY. "
+        }
+        return reason.contains("denied") ? "Kingbus's user needs SELECT and UPDATE on mysql.*. " : ""
+    }
+
+    /// Nobody can log in while an ALTER USER waits for its ACK, so a dump that does not run by then never would.
+    private func requireDump() throws(NodeError) {
+        guard upstream.status.state == .running else { throw NodeError("the leader does not read from the primary now") }
+    }
+
+    private func storedPassword(of server: RegisteredServer) -> String? {
+        guard let bytes = try? sealer.open(server.sealedPassword, label: Sealer.serverPasswordLabel), !bytes.isEmpty else { return nil }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+
+    private func isFormer(_ password: String, _ primary: RegisteredServer) -> Bool {
+        sealer.isFormer(PasswordVerifier(SecretBytes(password.utf8)), of: .account(Self.user(primary) ?? ""), in: settings)
+    }
+
+    private static func user(_ server: RegisteredServer) -> String? { try? MySQLURL(parsing: server.url).user }
+
+    /// The servers with the primary's user for which another password is stored.
+    private func lacking(_ password: String, _ primary: RegisteredServer) -> [RegisteredServer] {
+        let wanted = PasswordVerifier(SecretBytes(password.utf8))
+        return settings.failover.servers.filter { Self.user($0) == Self.user(primary) && sealer.verifier(of: $0) != wanted }
+    }
+
+    /// - Returns: the names of the servers for which it is not stored.
+    private func store(_ password: String, at servers: [RegisteredServer]) async -> [String] {
+        let ready = await names(of: servers) { await failover.accepts(password, at: $0) }
+        guard !ready.isEmpty else { return servers.map(\.name) }
+        let isStored: Void? = try? await proposer.change { [sealer] settings in
+            for var server in ready.compactMap({ settings.failover[$0] }) where !server.isLeaving {
+                server.sealedPassword = try sealer.seal(Array(password.utf8), label: Sealer.serverPasswordLabel)
+                try sealer.register(server, in: &settings, at: UnixTime.now.seconds)
+            }
+        }
+        return servers.filter { isStored == nil || $0.isLeaving || !ready.contains($0.name) }.map(\.name)
+    }
+
+    // MARK: - The servers' password at the nodes
+
+    /// The leader gives the new password to each other replica as soon as a node refuses it.
+    func changeReplicaPassword() async throws(AdminError) -> RotationAnswer {
+        let primary = try await openPrimary()
+        try await proposer.change { [sealer] settings in
+            settings.sealedServerLogin = []
+            try sealer.makeServerLogin(in: &settings)
+        }
+        let view = failover.view()
+        let others = settings.failover.servers.filter { $0.name != primary.name }
+        let tended = others.filter { $0.standing == .member && !$0.isLeaving && view.facts[$0.name] != nil }
+        let changed = await names(of: tended) { (try? await failover.renewLogin(at: $0)) != nil }
+        return RotationAnswer(accounts: [ClusterSettings.serverUser], behind: others.map(\.name).filter { !changed.contains($0) })
+    }
+
+    // MARK: - Both
+
+    private func openPrimary() async throws(AdminError) -> RegisteredServer {
+        guard await proposer.waitForLevel(.seven) else {
+            throw AdminError(ClusterSettings.LevelError(name: "this", level: .seven), observer.clusterView().obstacles(to: .seven))
+        }
+        let failover = settings.failover
+        guard failover.primary != nil else { throw .noServers }
+        guard failover.primary?.step == .open, let primary = failover.openPrimary else {
+            throw Self.busy("the primary is being replaced")
+        }
+        return primary
+    }
+
+    /// The servers that pass a test. All are tried at once, so that a silent one delays no other.
+    private func names(of servers: [RegisteredServer], where test: @escaping @Sendable (RegisteredServer) async -> Bool) async -> [String] {
+        await withTaskGroup(of: String?.self) { group in
+            for server in servers { group.addTask { await test(server) ? server.name : nil } }
+            var passed: [String] = []
+            for await case let name? in group { passed.append(name) }
+            return passed
+        }
+    }
+
+    private static func busy(_ reason: String) -> AdminError {
+        AdminError(.conflict, code: .changeInProgress, message: reason, hint: "Try again afterwards.")
+    }
+
+    private static func refusal(_ reason: String, hint: String) -> AdminError {
+        AdminError(.conflict, code: .serverRefuses, message: "the password cannot be changed: \(reason)", hint: hint)
+    }
+}

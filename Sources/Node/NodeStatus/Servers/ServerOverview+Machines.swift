@@ -1,0 +1,33 @@
+import Common
+import LogFormat
+import MySQLClient
+import NodeFailover
+
+/// What the life of a server's machine can cause: a link without the cluster's TLS, and a package that waits.
+extension ServerOverview {
+    func weakLink(_ server: RegisteredServer, _ facts: ObservedServer?) -> ServerAlert? {
+        var links: [String] = []
+        if let wanted = tls.servers, let link = LinkTLS(ofURL: server.url), link.isWeaker(than: wanted) {
+            links.append("Kingbus connects to it with \(link) instead of \(wanted)")
+        }
+        if let wanted = tls.ofReplicas, !isPrimary(server), server.standing == .member, let channel = facts?.channel,
+            channel.tls.link.isWeaker(than: channel.tls.raised(to: wanted).link)
+        {
+            links.append("it replicates with \(channel.tls.link) instead of \(wanted)")
+        }
+        guard !links.isEmpty else { return nil }
+        return ServerAlert(
+            code: .weakLink, predicate: "has weaker TLS than the cluster's file says: \(links.joined(separator: "; "))",
+            hint: "Remove weaker options from its URL in the file. Run kingbus-ctl apply.")
+    }
+
+    /// Debian's package starts MySQL with a temporary file that changes an account and shuts the server down. If the first statement is
+    /// refused, the package waits forever.
+    func waitingPackage(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
+        guard facts["init_file"]?.contains(/\/tmp\.[A-Za-z0-9]{10}(\/|$)/) == true else { return nil }
+        return ServerAlert(
+            code: .packageUpdate, predicate: "was started by an update of its package, which waits until the server ends",
+            hint: (isPrimary(server) ? "Run kingbus-ctl failover. " : "") + Remedy(["SHUTDOWN"]).hint(at: server.name)
+                + " The update then goes on. Before the next one, run kingbus-ctl maintenance on \(server.name).")
+    }
+}

@@ -1,0 +1,123 @@
+import Common
+import LogFormat
+
+/// `GET /v1/token`.
+package struct TokenAnswer: APIObject {
+    @Field("Whether the token of this request allows changes.")
+    package var mayChange: Bool
+
+    package init() {}
+
+    package init(mayChange: Bool) { self.mayChange = mayChange }
+}
+
+/// The body of `PUT /v1/tls`. It replaces all three settings.
+package struct TLSChange: RequestParameters {
+    @Field("The options for connections from Kingbus to the MySQL servers, as in a URL: ssl-mode=verify-identity&ssl-ca=/etc/ca.pem.")
+    package var servers: String?
+    @Field("The same for connections from a MySQL server to a node or another server.")
+    package var replicas: String?
+    @Field("Whether the nodes refuse readers without TLS.")
+    package var required: Bool?
+
+    package init() {}
+
+    package init(_ settings: TLSSettings) {
+        (servers, replicas, required) = (settings.servers?.options, settings.replicas?.options, settings.isRequired)
+    }
+}
+
+/// The TLS that the links of the cluster must have at least.
+package struct TLSAnswer: APIObject {
+    @Field("The options for connections from Kingbus to the MySQL servers, as in a URL. Null if there are none.")
+    package var servers: String?
+    @Field("The same for connections from a MySQL server to a node or another server.")
+    package var replicas: String?
+    @Field("Whether the nodes refuse readers without TLS.")
+    package var required: Bool
+    @Field("Whether the MySQL port of the node that answers has the certificate of its admin port.")
+    package var sharedCertificate: Bool
+
+    package init() {}
+
+    package init(_ settings: TLSSettings, sharedCertificate: Bool) {
+        (servers, replicas, required) = (settings.servers?.options, settings.replicas?.options, settings.isRequired)
+        self.sharedCertificate = sharedCertificate
+    }
+}
+
+extension StatusAnswer {
+    package var tlsSettings: TLSSettings {
+        func link(_ options: String?) -> LinkTLS? { options.flatMap { try? LinkTLS(options: $0) } }
+        return TLSSettings(servers: link(tls?.servers), replicas: link(tls?.replicas), isRequired: tls?.required == true)
+    }
+
+    /// Whether all members know the settings for TLS, remember former passwords, and can change them.
+    package var hasRotation: Bool { featureLevel ?? 0 >= FeatureLevel.seven.rawValue }
+}
+
+/// The body of `POST /v1/passwords/compare`.
+package struct PasswordQuestion: RequestParameters, CustomStringConvertible {
+    @Field("The name of a user of the MySQL port, or with server the user of the server's URL.")
+    package var user: String
+    @Field("The name of a MySQL server. It need not be registered.")
+    package var server: String?
+    @Field("The password to compare.")
+    package var password: String
+
+    package init() {}
+
+    package init(user: String, server: String? = nil, password: String) {
+        (self.user, self.server, self.password) = (user, server, password)
+    }
+
+    /// Without the password.
+    package var description: String { "PasswordQuestion(\(user))" }
+}
+
+/// The answer to `POST /v1/passwords/compare`.
+package struct PasswordAnswer: APIObject {
+    package struct Age: Word {
+        package let rawValue: String
+        package init(rawValue: String) { self.rawValue = rawValue }
+
+        package static let present: Age = Age(rawValue: "present")
+        package static let former: Age = Age(rawValue: "former")
+        package static let new: Age = Age(rawValue: "new")
+        package static let allCases: [Age] = [present, former, new]
+    }
+
+    @Field("Whether the cluster has this password now, has replaced or removed it, or does not know it.")
+    package var age: Age
+
+    package init() {}
+
+    package init(age: Age) { self.age = age }
+}
+
+/// The body of `POST /v1/passwords/servers`: one step of a change of Kingbus's password at the MySQL servers.
+package struct ServerPasswordChange: RequestParameters, CustomStringConvertible {
+    @Field("The new password. The primary accepts it beside the old one. Without it, the one that is stored for the primary.")
+    package var password: String?
+    @Field("Whether the primary forgets the old password, if the cluster uses the new one at all servers.")
+    package var discard: Bool?
+    @Field("Whether nothing is changed.")
+    package var dryRun: Bool?
+
+    package init() {}
+
+    /// Without the password.
+    package var description: String { "ServerPasswordChange" }
+}
+
+/// The answer to `POST /v1/passwords/servers` and `POST /v1/passwords/replicas`.
+package struct RotationAnswer: APIObject {
+    @Field("The accounts whose password is changed.")
+    package var accounts: [String]
+    @Field("The servers that do not have the new password yet.")
+    package var behind: [String]
+
+    package init() {}
+
+    package init(accounts: [String], behind: [String]) { (self.accounts, self.behind) = (accounts, behind) }
+}

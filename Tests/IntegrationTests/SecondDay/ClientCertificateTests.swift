@@ -1,0 +1,97 @@
+import TestSupport
+import Testing
+
+extension IntegrationTests {
+    /// A company's authority signs the servers and all clients. Each server and each node refuses Kingbus and replicas without a certificate.
+    @Suite("Client certificates on every link", .serialized) struct ClientCertificates {
+        private static let certificates = """
+            certificate() { name=$1; shift; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$name.key" -out "$name.pem" "$@"; }
+            certificate ca -subj /CN=company
+            certificate db -CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE -subj /CN=127.0.0.1 -addext subjectAltName=IP:127.0.0.1
+            certificate client -CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE -subj /CN=client
+            """
+
+        @Test("a switchover, a crash, a copy, a restore and leave work, and no link is weaker afterwards")
+        func everyLink() async throws {
+            let folder = try TemporaryFolder("company")
+            try await Command.succeed("/usr/bin/env", ["-C", folder.path("."), "sh", "-ec", Self.certificates])
+            let options = [("ca", "ca.pem"), ("cert", "db.pem"), ("key", "db.key")].map { "--ssl-\($0)=\(folder.path($1))" }
+            let site = try await ShortWay(in: folder, options: options)
+            let (db1, db2) = (site.servers[0], site.servers[1])
+            try await db1.execute(
+                "ALTER USER kingbus REQUIRE X509; CREATE TABLE safe.lost (id INT PRIMARY KEY); INSERT INTO safe.lost VALUES (7)")
+            try await db2.waitToApply(try await db1.executedGTIDSet())
+            let both = try folder.write(folder.text("ca.pem") + folder.text("shop/ca.pem"), to: "both.pem")
+            let files = "ssl-ca: \(both), ssl-cert: \(folder.path("client.pem")), ssl-key: \(folder.path("client.key"))"
+            let tls = "tls: {ssl-mode: verify-identity, \(files), readers: required}\n"
+            let printed = try await site.start(more: tls, flags: ["--mysql-tls-ca", folder.path("ca.pem")])
+            #expect(!printed.contains("does not check"), "\(printed)")
+            try await db1.execute("ALTER USER plain REQUIRE X509")
+            func expectVerified(_ server: MySQLServer, sourceLocation: SourceLocation = #_sourceLocation) async throws {
+                let found = try await server.channel("CONCAT_WS(' ', Enabled_ssl, Ssl_verify_server_cert, Ssl_ca, Ssl_cert)")
+                #expect(found == "1 1 \(both) \(folder.path("client.pem"))", sourceLocation: sourceLocation)
+            }
+
+            try await site.write {
+                try await weakening(site)
+                try await site.change(to: "db2")
+                try await expectVerified(db1)
+                await db2.kill()
+                try await site.waitFor("the failover", "primary") { $0.text.hasPrefix("db1 ") }
+                try await db2.start()
+                try await site.waitUntilHealthy()
+
+                // Nothing supervises the server, so it ends after the copy.
+                async let copy = site.insist(
+                    "-c", "shop", "servers", "add", "db2", "mysql://kingbus@127.0.0.1:\(db2.port)", "--clone", "--yes")
+                try await eventually("the server to end", within: .seconds(300)) { !db2.isRunning }
+                try await db2.start()
+                #expect(try await copy.contains("MySQL checks the CA of db1 for the copy"))
+                try await site.waitUntilHealthy()
+                try await expectVerified(db2)
+                try await restore(site)
+            }
+            _ = try folder.writePrivate(Site.plainReplicaUser.password, to: "plain")
+            try await site.insist("-c", "shop", "leave", "--yes", "--replica-password-file", "plain")
+            try await expectVerified(db2)
+            try await db1.execute("INSERT INTO safe.t VALUES (1)")
+            try await db2.waitToApply(try await db1.executedGTIDSet())
+        }
+
+        private func weakening(_ site: ShortWay) async throws {
+            let url = "mysql://kingbus@127.0.0.1:\(site.servers[1].port)"
+            try await site.insist("-c", "shop", "servers", "add", "db2", url, "--priority", "50")
+            #expect(try await site.insist("-c", "shop", "servers", "list").contains(/db2 .* verify-identity\+cert +verify-identity\+cert/))
+            let weaker = try await site.control(["-c", "shop", "servers", "add", "db2", "\(url)?ssl-mode=required"])
+            #expect(weaker.status == .code(64) && weaker.errors.contains("WEAKEN"), "\(weaker.errors)")
+
+            try await site.servers[1].execute("STOP REPLICA; CHANGE REPLICATION SOURCE TO SOURCE_SSL_VERIFY_SERVER_CERT = 0; START REPLICA")
+            try await site.waitFor("the alert", "status") { $0.text.contains("weak_link") }
+            try await site.insist("apply", "shop/shop.yaml", "--yes")
+            try await site.waitUntilHealthy()
+            _ = try site.folder.write(site.folder.text("shop/shop.yaml").replacing("both.pem", with: "typo.pem"), to: "shop/typo.yaml")
+            let typo = try await site.control(["apply", "shop/typo.yaml", "--yes"])
+            #expect(typo.status == .code(1) && typo.errors.contains("no server can be reached"), "\(typo.errors)")
+            let exported = try await site.insist("-c", "shop", "export")
+            _ = try site.folder.write(exported, to: "ann/exported.yaml")
+            #expect(exported.ranges(of: "ssl-ca").count == 1)
+            try await site.insist("apply", "ann/exported.yaml", "--dry-run")
+        }
+
+        private func restore(_ site: ShortWay) async throws {
+            let primary = site.servers[0]
+            let stock = try #require(try await RealServers.home(of: primary.release)) + "/stock"
+            let options = [
+                "--single-transaction", "--source-data", "--set-gtid-purged=ON", "--routines", "--events", "--databases", "safe",
+            ]
+            try await Command.succeed("\(stock)/mysqldump", primary.clientOptions + options, output: site.folder.path("backup.sql"))
+            try await primary.execute("INSERT INTO safe.lost VALUES (8); DROP TABLE safe.lost")
+            try await site.insist("-c", "shop", "wait", "--gtid", try await primary.executedGTIDSet())
+            try await site.insist(
+                "-c", "shop", "restore", "safe.lost", "--backup", "backup.sql", "--into", "mysql://root@127.0.0.1:\(primary.port)",
+                "--mysqld",
+                "\(stock)/mysqld", "--temp-dir", site.folder.path("."), "--yes")
+            #expect(try await primary.value("SELECT SUM(id) FROM safe.lost") == "15")
+        }
+    }
+}

@@ -1,0 +1,174 @@
+import Foundation
+import Synchronization
+import TestSupport
+import Testing
+
+/// A cluster of `init` and `apply` with two plain servers. Each node has an address of its own in 127.0.0.0/8, and a folder as its machine.
+final class ShortWay: Sendable {
+    let servers: [MySQLServer]
+    let folder: TemporaryFolder
+    /// The first three are in the file. The last one can replace one of them.
+    let hosts: [String]
+    private let proxyPort = FreePort.next()
+    private let processes = Mutex<[String: ChildProcess]>([:])
+    private let reported = Mutex<[Int]>([])
+
+    /// - Parameter options: for both servers.
+    init(in folder: TemporaryFolder, options: [String] = []) async throws {
+        self.folder = folder
+        let network = "127.\(Int.random(in: 64..<256)).\(Int.random(in: 0..<256))"
+        hosts = (1...4).map { "\(network).\($0)" }
+        async let replica = MySQLServer.start("db2", options: Site.plainOptions + options)
+        servers = [try await MySQLServer.start("db1", options: Site.plainOptions + options), try await replica]
+        try await insist("init", "shop", "--nodes", hosts.prefix(3).joined(separator: ","))
+        try await servers[0].query(contentsOf: folder.path("shop/user.sql"))
+        try await servers[0].execute(
+            """
+            CREATE USER plain IDENTIFIED BY '\(Site.plainReplicaUser.password)'; GRANT REPLICATION SLAVE ON *.* TO plain;
+            CREATE USER app; CREATE DATABASE safe; CREATE TABLE safe.t (id INT PRIMARY KEY); GRANT ALL ON safe.* TO app
+            """)
+        try await servers[1].replicate(fromPort: servers[0].port, as: Site.plainReplicaUser)
+        try await servers[1].waitToApply(try await servers[0].executedGTIDSet())
+    }
+
+    // MARK: - Files and programs
+
+    /// Writes the cluster's file.
+    func describe(nodes: some Sequence<String>, more: String = "", in directory: String = "shop") throws {
+        let lines = servers.map { "  \($0.name): mysql://kingbus@127.0.0.1:\($0.port)\n" }
+        _ = try folder.write(
+            """
+            cluster: shop
+            nodes: [\(nodes.joined(separator: ", "))]
+            retain-bytes: 1GiB
+            password-file: kingbus.password
+            failover: auto
+            users:
+              repl: {password-file: repl.password}
+            servers:
+            \(lines.joined())\(more)
+            """, to: "\(directory)/shop.yaml")
+    }
+
+    /// Runs kingbus-ctl in the folder above `shop`.
+    ///
+    /// - Parameter person: each one knows other clusters.
+    func control(_ arguments: [String], as person: String = "ann") async throws -> CommandResult {
+        try await Command.run(
+            "/usr/bin/env", ["-C", folder.path("."), Repository.program("kingbus-ctl")] + arguments,
+            environment: ["XDG_CONFIG_HOME": folder.path(person), "MYSQL_PWD": nil], within: .seconds(600))
+    }
+
+    /// The same, which must succeed at once.
+    ///
+    /// - Returns: all that it has printed.
+    @discardableResult
+    func insist(_ arguments: String...) async throws -> String {
+        let result = try await control(arguments)
+        guard result.status == .code(0) else { throw CommandFailed(description: "\(arguments): \(result.text)\(result.errors)") }
+        return result.text + result.errors
+    }
+
+    /// - Parameter bundle: by default that of the machine's node.
+    @discardableResult
+    func install(on machine: String, _ bundle: String? = nil) async throws -> String {
+        let arguments = ["install", folder.path(bundle ?? "shop/\(machine).bundle"), "--prefix", folder.path(machine)]
+        return try await Command.succeed(Repository.program("kingbus-node"), arguments).text
+    }
+
+    func startNode(_ host: String, flags: [String] = []) async throws {
+        try await install(on: host)
+        let ports = [("peer", 7707), ("mysql", 3307), ("admin", 8707)].flatMap { ["--\($0)-listen", "\(host):\($1)"] }
+        let options = ["--config", folder.path("\(host)/etc/kingbus/shop/kingbus.yaml"), "--min-free", "100MiB"]
+        try start(host, "kingbus-node", options + ports + flags)
+    }
+
+    func kill(_ name: String) async { await processes.withLock { $0.removeValue(forKey: name) }?.kill() }
+
+    private func start(_ name: String, _ program: String, _ arguments: [String]) throws {
+        let process = try ChildProcess(try Repository.program(program), arguments, standardError: folder.path("\(name).log"))
+        processes.withLock { $0[name] = process }
+    }
+
+    /// Starts three nodes and a proxy, and applies the file.
+    ///
+    /// - Returns: what `apply` has printed.
+    @discardableResult
+    func start(more: String = "", flags: [String] = []) async throws -> String {
+        try describe(nodes: hosts.prefix(3), more: more)
+        for host in hosts.prefix(3) { try await startNode(host, flags: flags) }
+        try await waitFor("the feature level", "status", "-o", "json") { $0.text.contains(/"feature_level":([7-9]|\d\d)/) }
+        let printed = try await insist("apply", "shop/shop.yaml", "--yes")
+        try await install(on: "app", "shop/client.bundle")
+        let files = folder.path("app/etc/kingbus/shop")
+        let ports = ["--writers", "127.0.0.1:\(proxyPort)", "--readers", "127.0.0.1:\(FreePort.next())", "--state-file", "\(files)/state"]
+        let admin = hosts.prefix(3).map { "https://\($0):8707" }.joined(separator: ",")
+        try start(
+            "proxy", "kingbus-ctl",
+            ["proxy", "--admin", admin, "--token-file", "\(files)/read-token", "--tls-ca", "\(files)/ca.pem"] + ports)
+        try await waitUntilHealthy()
+        return printed
+    }
+
+    // MARK: - Waiting
+
+    /// Repeats a command for the cluster.
+    func waitFor(_ what: String, _ arguments: String..., until isWanted: (CommandResult) -> Bool) async throws {
+        var last: CommandResult?
+        do {
+            try await eventually(what) {
+                last = try await control(["-c", "shop"] + arguments)
+                return last.map(isWanted) == true
+            }
+        } catch { throw CommandFailed(description: "\(error): \(last?.text ?? "")\(last?.errors ?? "")") }
+    }
+
+    func waitUntilHealthy() async throws { try await waitFor("a healthy cluster", "status") { $0.status == .code(0) } }
+
+    func change(to name: String) async throws {
+        try await waitUntilHealthy()
+        // A busy machine may give an attempt up.
+        try await eventually("\(name) to be the primary") {
+            _ = try await control(["-c", "shop", "failover", "--to", name])
+            return try await insist("-c", "shop", "primary").hasPrefix("\(name) ")
+        }
+        try await waitUntilHealthy()
+    }
+
+    // MARK: - The application
+
+    /// A client commits through the proxy during `body`, and afterwards. Expects that the primary has each reported commit.
+    func write(during body: () async throws -> Void) async throws {
+        let client = Task { [self] in
+            var id = reported.withLock { $0.last ?? 0 } + 1_000_000
+            while !Task.isCancelled {
+                id += 1
+                let rows = try? await MySQLServer.run("INSERT INTO safe.t VALUES (\(id))", as: "app", at: proxyPort)
+                if rows != nil { reported.withLock { [id] in $0.append(id) } }
+                try? await Task.sleep(for: .milliseconds(50))
+            }
+        }
+        defer { client.cancel() }
+        try await body()
+        let count = reported.withLock { $0.count }
+        try await eventually("another commit") { reported.withLock { $0.count } > count }
+        client.cancel()
+        await client.value
+        let stored = try await MySQLServer.run("SELECT id FROM safe.t", as: "app", at: proxyPort).compactMap { Int($0[0]) }
+        #expect(Set(reported.withLock { $0 }).subtracting(stored) == [])
+    }
+
+    /// Whether a login at a MySQL port can read the binlog.
+    func reads(_ url: String, password: String) async throws -> Bool {
+        let result = try await Command.run(Repository.program("binlog-inspect"), [url], environment: ["MYSQL_PWD": password])
+        return result.status == .code(0)
+    }
+
+    /// The first line of a file.
+    func secret(_ name: String) -> String { String(folder.text(name).prefix { !$0.isNewline }) }
+}
+
+extension MySQLServer {
+    /// A column of `mysql.slave_master_info`.
+    func channel(_ column: String) async throws -> String { try await value("SELECT \(column) FROM mysql.slave_master_info") }
+}
