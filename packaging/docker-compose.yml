@@ -5,7 +5,8 @@
 #     docker compose --file packaging/docker-compose.yml up --detach
 #     docker compose --file packaging/docker-compose.yml exec n1 kingbus-ctl status
 #
-# Replicas on this machine connect to 127.0.0.1, ports 3307 to 3309, as the user repl. In production, run each node on a machine of its own.
+# Replicas on this machine connect to 127.0.0.1, ports 3307 to 3309, as the user repl. The live page is at http://127.0.0.1:8707, without
+# TLS; its token is in /keys/token. In production, run each node on a machine of its own.
 name: kingbus
 
 x-node: &node
@@ -25,6 +26,10 @@ x-options: &options
   KINGBUS_PEER_TLS_KEY: /keys/peer.key
   KINGBUS_PEER_TLS_CA: /keys/peer.pem
   KINGBUS_MYSQL_LISTEN: 0.0.0.0:3307
+  KINGBUS_ADMIN_LISTEN: 0.0.0.0:8707
+  KINGBUS_ADMIN_TOKEN_FILE: /keys/token
+  KINGBUS_TOKEN_FILE: /keys/token
+  KINGBUS_INSECURE: "true"
   KINGBUS_REPLICA_USER: repl
   KINGBUS_REPLICA_PASSWORD_FILE: /keys/replica-password
   KINGBUS_UPSTREAM: ${UPSTREAM:?set it to the MySQL server, as mysql://repl@db1:3306}
@@ -40,6 +45,7 @@ services:
     command:
       - |
         umask 077
+        [ -e token ] || openssl rand -hex 32 > token
         [ ! -e secret ] || exit 0
         printf '%s\n' "$$REPLICA_PASSWORD" > replica-password
         openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3650 -subj /CN=kingbus -keyout peer.key -out peer.pem
@@ -52,7 +58,8 @@ services:
       <<: *options
       KINGBUS_NAME: n1
       KINGBUS_MYSQL_ADVERTISE: 127.0.0.1:3307
-    ports: ["127.0.0.1:3307:3307"]
+      KINGBUS_ADMIN_ADVERTISE: n1:8707
+    ports: ["127.0.0.1:3307:3307", "127.0.0.1:8707:8707"]
     volumes: ["keys:/keys:ro", "n1:/var/lib/kingbus"]
 
   n2:
@@ -61,7 +68,8 @@ services:
       <<: *options
       KINGBUS_NAME: n2
       KINGBUS_MYSQL_ADVERTISE: 127.0.0.1:3308
-    ports: ["127.0.0.1:3308:3307"]
+      KINGBUS_ADMIN_ADVERTISE: n2:8707
+    ports: ["127.0.0.1:3308:3307", "127.0.0.1:8708:8707"]
     volumes: ["keys:/keys:ro", "n2:/var/lib/kingbus"]
 
   n3:
@@ -70,7 +78,8 @@ services:
       <<: *options
       KINGBUS_NAME: n3
       KINGBUS_MYSQL_ADVERTISE: 127.0.0.1:3309
-    ports: ["127.0.0.1:3309:3307"]
+      KINGBUS_ADMIN_ADVERTISE: n3:8707
+    ports: ["127.0.0.1:3309:3307", "127.0.0.1:8709:8707"]
     volumes: ["keys:/keys:ro", "n3:/var/lib/kingbus"]
 
 volumes:
