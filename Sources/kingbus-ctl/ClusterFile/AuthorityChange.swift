@@ -29,6 +29,18 @@ struct AuthorityChange {
 
     var isUnderWay: Bool { access(nextFile, F_OK) == 0 }
 
+    /// Each authority signs only its successor, so replicas that miss two changes cannot check the nodes any more.
+    ///
+    /// - Throws: if this machine has the file, and it lacks the newest authority.
+    func requireNewest(in path: String) throws(ToolError) {
+        guard let text = try? TextFile.read(path), let own = try TextFile.read(isUnderWay ? nextFile : trustFile),
+            let newest = NodeBundle.certificates(in: own).first, !NodeBundle.certificates(in: text).contains(newest)
+        else { return }
+        throw ToolError(
+            .failure, "nothing was changed: the replicas check the nodes with \(path), which lacks the newest authority",
+            hint: "append \(trustFile) to that file, here and on each MySQL server")
+    }
+
     /// Begins round 1, unless it is under way.
     func begin(for cluster: String, after old: Certificate) throws {
         guard !isUnderWay else { return }

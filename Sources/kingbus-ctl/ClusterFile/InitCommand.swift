@@ -52,26 +52,32 @@ struct InitCommand: AsyncParsableCommand {
 
     func run() async throws {
         do throws(ToolError) {
-            var addresses = nodes?.split(separator: ",").map { $0.trimmingPrefix(" ") } ?? []
-            if renew {
-                addresses = try ClusterFile(reading: "\(name)/\(name).yaml").access.endpoints.map { $0.split(separator: "/").last ?? "" }
-            }
+            let file = renew ? try ClusterFile(reading: "\(name)/\(name).yaml") : nil
+            let addresses =
+                file?.access.endpoints.map { $0.split(separator: "/").last ?? "" }
+                ?? nodes?.split(separator: ",").map { $0.trimmingPrefix(" ") } ?? []
+            let trust = file?.tls?.replicas?.authority
             let folder = try ClusterFolder(name: name, nodes: addresses.map(String.init), port: port)
             let change = folder.authorityChange
             let lacking = renew && change.isUnderWay ? await change.nodesWithoutNewCertificate(among: folder.endpoints) : nil
+            if let trust, change.isUnderWay ? lacking?.isEmpty == true : replace.contains(.authority) {
+                try change.requireNewest(in: trust)
+            }
             try folder.write(renewal: renew ? .init(replaced: replace, endsAuthorityChange: lacking?.isEmpty == true) : nil)
             if let warning = KnownClusters().add(name, try ClusterFile(reading: folder.file).access) {
                 LogLevel.warning.logLine(warning, tool: "kingbus-ctl", threshold: .notice)
             }
-            StandardStreams.write(Array((renew ? renewalSteps(folder, lacking: lacking) : nextSteps(folder)).utf8))
+            StandardStreams.write(Array((renew ? renewalSteps(folder, lacking: lacking, trust: trust) : nextSteps(folder)).utf8))
         } catch {
             error.report(as: .table)
             throw ExitCode(error.code.exitCode)
         }
     }
 
-    /// - Parameter lacking: the nodes that keep a change of the authority in its first round; nil if none was under way.
-    private func renewalSteps(_ folder: ClusterFolder, lacking: [String]?) -> String {
+    /// - Parameters:
+    ///   - lacking: the nodes that keep a change of the authority in its first round; nil if none was under way.
+    ///   - trust: the file with which the replicas check the nodes.
+    private func renewalSteps(_ folder: ClusterFolder, lacking: [String]?, trust: String?) -> String {
         let isChanging = folder.authorityChange.isUnderWay
         var lines: [String] = []
         if isChanging {
@@ -88,9 +94,10 @@ struct InitCommand: AsyncParsableCommand {
             lines.append("begin with one node, then the application's machines, so that each proxy always has a node")
         }
         if replace.contains(.token) || replace.contains(.readToken) {
-            lines.append("the old token works at each node until it has its bundle")
+            lines.append("the old token works at each node until it has its bundle, and the new one only from then on")
         }
         if isChanging {
+            if let trust { lines.append("append \(name)/ca.pem to \(trust) on each MySQL server, and on this machine if it has that file") }
             lines.append("give \(name)/ca.pem to all others who check the nodes; then run for round 2: kingbus-ctl init \(name) --renew")
         }
         return lines.map { $0 + "\n" }.joined()

@@ -171,7 +171,8 @@ struct InstallCommand: ParsableCommand {
             prefix == nil
             ? "sudo systemctl enable --now kingbus-proxy@\(bundle.cluster)"
             : "kingbus-ctl proxy --admin \(ShellText.word(bundle.addresses)) "
-                + "--token-file \(ShellText.word("\(folder)/read-token")) --tls-ca \(ShellText.word("\(folder)/ca.pem"))"
+                + "--token-file \(ShellText.word("\(folder)/read-token")) --tls-ca \(ShellText.word("\(folder)/ca.pem")) "
+                + "--state-file \(ShellText.word("\(folder)/proxy.json"))"
         return "the files for a proxy of \(bundle.cluster) are installed in \(folder)\n" + (isFirst ? "start it with: \(start)\n" : "")
     }
 

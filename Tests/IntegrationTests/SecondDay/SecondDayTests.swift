@@ -49,9 +49,10 @@ extension IntegrationTests {
                 unfinished.status == .code(2) && unfinished.text.contains("has not reached db2"), "\(unfinished.text)\(unfinished.errors)")
             #expect(try await site.reads(server, password: old))
             let new = site.secret("shop/kingbus.password")
+            try await away(site)
             // Another change has ended after its first statement, so the stored password is the second one.
             try await site.servers[0].execute("ALTER USER kingbus IDENTIFIED BY 'lost' RETAIN CURRENT PASSWORD")
-            try await site.servers[1].execute("START REPLICA")
+            try await site.servers[1].start()
             let colleague = try await site.control(["-c", "./old", "rotate", "servers", "--yes"], as: "bob")
             #expect(
                 colleague.status == .code(2) && colleague.text.contains("get it from the person"), "\(colleague.text)\(colleague.errors)")
@@ -74,6 +75,21 @@ extension IntegrationTests {
             try await site.waitFor("the reader", "users", "list") { $0.text.contains(/cdc +1/) }
             try await site.insist("-c", "shop", "users", "remove", "cdc")
             #expect(try await reader.exit(within: .seconds(120)) != .code(0))
+        }
+
+        /// The replica has only the old password, and its own is stored.
+        private func away(_ site: ShortWay) async throws {
+            let replica = site.servers[1]
+            await replica.kill()
+            try await site.waitFor("the warning", "apply", "shop/shop.yaml", "--yes") {
+                $0.status == .code(2) && $0.errors.contains("db2 does not answer, so the cluster keeps its stored password")
+            }
+            // A person stores the new one, and then the old one again.
+            for folder in ["shop", "old"] {
+                let url = "mysql://kingbus@127.0.0.1:\(replica.port)"
+                try await site.insist("-c", "shop", "servers", "add", "db2", url, "--password-file", "\(folder)/kingbus.password", "--yes")
+            }
+            #expect(try await !site.control(["apply", "shop/shop.yaml", "--dry-run"]).errors.contains("has replaced"))
         }
 
         private func colleagues(_ site: ShortWay) async throws {
@@ -101,6 +117,10 @@ extension IntegrationTests {
                 let options = ["--admin", "https://\(host):8707", "--token-file", token, "--tls-ca", authority]
                 return try await site.control(["members", "list"] + options, as: "other").status == .code(0)
             }
+            let trust = try site.folder.write(site.folder.text("shop/ca.pem") + "\0" + site.folder.text("shop/ca.pem"), to: "trust.pem")
+            try site.describe(nodes: site.hosts.prefix(3), more: "tls: {replicas: {ssl-mode: verify-ca, ssl-ca: \(trust)}}\n")
+            let plan = try await site.control(["apply", "shop/shop.yaml", "--dry-run"])
+            #expect(plan.text.contains("WEAKEN the links from db2") && plan.errors.contains("NUL byte"), "\(plan.text)\(plan.errors)")
             let first = try await site.insist("init", "shop", "--renew", "--replace", "token", "read-token", "authority", "secret")
             #expect(first.contains("round 1 of 2"))
             for host in site.hosts.prefix(3) {
@@ -111,6 +131,8 @@ extension IntegrationTests {
                 try await site.install(on: "app", "shop/client.bundle")
                 try await site.insist("-c", "shop", "members", "list")
             }
+            #expect(try await site.control(["init", "shop", "--renew"]).errors.contains("lacks the newest authority"))
+            _ = try site.folder.write(site.folder.text("shop/ca.pem"), to: "trust.pem")
             #expect(try await site.insist("init", "shop", "--renew").contains("round 2 of 2"))
             try await site.install(on: "app", "shop/client.bundle")
             try await site.install(on: "db", "shop/database.bundle")

@@ -42,12 +42,22 @@ package struct ApplyJob: PlannedJob {
                 throw failure
             }
         }
-        if plan.addsServer, !dialogue.isJSON, let links = (try? await plan.client.call(API.servers))?.unverifiedLinks(plan.tls) {
+        if plan.addsServer, !dialogue.isJSON, let links = await observedServers()?.unverifiedLinks(plan.tls) {
             dialogue.report(links)
         }
         try dialogue.print(result: JSONResult(changed: !changes.isEmpty, changes: changes, warnings: plan.warnings)) {
             "\(name): "
                 + (changes.isEmpty ? "nothing was changed\n" : "\(Wording.count(UInt64(changes.count), "change", "changes")) made\n")
+        }
+    }
+
+    /// The leader has not asked the server yet that was added last.
+    private func observedServers() async -> ServersAnswer? {
+        let deadline = Deadline(after: .seconds(3), pollingEvery: .milliseconds(300))
+        while true {
+            let answer = try? await plan.client.call(API.servers)
+            let isLacking = answer?.servers.contains { $0.name != answer?.primary.server && $0.replicationTLS == nil } == true
+            guard isLacking, await deadline.pause() else { return answer }
         }
     }
 

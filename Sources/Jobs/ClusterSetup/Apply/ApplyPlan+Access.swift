@@ -2,10 +2,12 @@ import ClusterAPI
 import Common
 import Glibc
 import LogFormat
+import MySQLWire
+import Terminal
 
 /// The part of the plan for TLS, users and passwords.
 extension ApplyPlan {
-    mutating func planTLS() throws(ToolError) {
+    mutating func planTLS(_ servers: ServersAnswer) throws(ToolError) {
         guard let final = file.tls, case let present = status.tlsSettings, final != present else { return }
         let wanted = beginsToRequireTLS ? TLSSettings(servers: final.servers, replicas: final.ofReplicas) : final
         guard status.hasRotation else {
@@ -14,14 +16,23 @@ extension ApplyPlan {
                 hint: "upgrade them one at a time",
                 apiCode: .membersTooOld)
         }
+        for path in [wanted.servers, wanted.replicas].compactMap({ $0?.authority })
+        where (try? TextFile.read(path))?.contains("\0-") == true {
+            warnOnce(
+                "\(path) has a NUL byte, as at the end of MySQL's own ca.pem; it hides the next certificate, so remove it: tr -d '\\0'")
+        }
         func change(_ links: String, _ old: LinkTLS?, _ new: LinkTLS?) -> String? {
             guard old != new else { return nil }
             let isWeaker = (new ?? LinkTLS()).isWeaker(than: old ?? LinkTLS())
             return
                 "\(isWeaker ? "WEAKEN the links" : "links") \(links): \(new?.options ?? "no rule") instead of \(old?.options ?? "no rule")"
         }
+        // Without a rule, the replicas on the nodes' machines check the nodes' names.
+        let checking = servers.servers.filter { $0.replicationTLS?.hasPrefix("verify-identity") == true }.map(\.name)
+        let losesNames = present.replicas?.isVerified != true && wanted.replicas?.mode == .verifyCA && !checking.isEmpty
         let changes = [
             change("to the servers", present.servers, wanted.servers), change("from the servers", present.replicas, wanted.replicas),
+            losesNames ? "WEAKEN the links from \(checking.joined(separator: ", ")): they may stop checking the names of the nodes" : nil,
             wanted.isRequired == present.isRequired ? nil : "WEAKEN the nodes: accept readers without TLS",
         ]
         changesChannels = changesChannels || beginsToRequireTLS || wanted.ofReplicas != nil && wanted.ofReplicas != present.ofReplicas

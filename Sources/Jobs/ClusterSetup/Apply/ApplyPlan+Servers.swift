@@ -23,7 +23,15 @@ extension ApplyPlan {
                 continue
             }
             addition.password = password?.text
-            if let plan = try await plan(addition, known: known, isFirst: isFirst) { plans.append(plan) }
+            var found = try await plan(addition, known: known, isFirst: isFirst)
+            // A server that has missed a change of the password gets the new one only after Kingbus has logged in with the old one.
+            if let unanswered = found?.plan, unanswered.serverUUID == nil, password?.age == .new {
+                warnings.append(
+                    "\(addition.name) does not answer, so the cluster keeps its stored password; run the command again when it does")
+                (isIncomplete, addition.password) = (true, nil)
+                found = try await plan(addition, known: known, isFirst: isFirst)
+            }
+            if let found { plans.append(found) }
         }
         if mayChange, plans.isEmpty, isIncomplete, tls.servers != status.tlsSettings.servers {
             throw ToolError(

@@ -52,7 +52,7 @@ struct ApplyPlan {
         try await planRetention()
         try await planUsers()
         try await planArchive()
-        try planTLS()
+        try planTLS(servers)
         try await planServers(servers)
         planChannels(servers)
         planReaders()

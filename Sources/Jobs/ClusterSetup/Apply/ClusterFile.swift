@@ -31,7 +31,7 @@ package struct ClusterFile {
     private(set) var policy = FailoverSettingsChange()
     private(set) var archive: ArchiveSetup?
     private(set) var users: [User]?
-    private(set) var tls: TLSSettings?
+    package private(set) var tls: TLSSettings?
     /// Relative paths begin here.
     private let folder: String
     private let parseArchive: ArchiveParser

@@ -43,7 +43,11 @@ extension Sealer {
     /// - Throws: like ``seal(_:label:)``.
     package func register(_ server: RegisteredServer, in settings: inout ClusterSettings, at now: UInt64) throws(NodeError) {
         if let known = settings.failover[server.name], let old = verifier(of: known), let user = try? MySQLURL(parsing: known.url).user {
-            try retire(old, for: verifier(of: server), of: .account(user), in: &settings)
+            // A person gives a server that has missed a change its older password back. That of the other servers stays the present one.
+            let isBehind =
+                verifier(of: server).map { isFormer($0, of: .account(user), in: settings) } == true
+                && settings.failover.servers.contains { $0.name != server.name && verifier(of: $0) == old }
+            if !isBehind { try retire(old, for: verifier(of: server), of: .account(user), in: &settings) }
         }
         settings.register(server, at: now)
     }

@@ -74,7 +74,12 @@ struct AccessAPI: AccessBackend {
                 try requireDump()
                 try await failover.addPassword(password, at: primary)
             }
-            let behind = await store(password, at: lacking(password, primary))
+            var behind = await store(password, at: lacking(password, primary))
+            if change.discard == true, behind.isEmpty {
+                // A person may have stored it for a server that was away.
+                let servers = settings.failover.servers.filter { Self.user($0) == Self.user(primary) }
+                behind = await names(of: servers) { await !failover.accepts(password, at: $0) }
+            }
             // The nodes must not log in anywhere with the old one any more, so this needs a request of its own.
             if change.discard == true, password == present, behind.isEmpty {
                 try requireDump()
