@@ -127,6 +127,19 @@ cut_power() {
     rm -rf --one-file-system "$folder/machines/$1"
 }
 
+# reboot NAME: stops all services in their order, and starts the machine again with its disk.
+reboot() {
+    local home=$folder/machines/$1 id
+    id=$(<"$home/pid")
+    on "$1" systemctl --no-block poweroff || true
+    wait_for 180 "$1 to stop" has_ended "$id"
+    ip link delete "$1" 2>/dev/null || true
+    wait_for 30 "$1 to end" remove_groups "$1"
+    # It marks the disk as not synced.
+    rm -rf "$home/upper.work"
+    start_machine "$1"
+}
+
 # end_machines: ends them all at once, and removes what they leave in the real machine's control groups.
 end_machines() {
     local file

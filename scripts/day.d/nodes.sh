@@ -15,7 +15,7 @@ install_on() {
 # join NUMBER MACHINE: lets a node with an empty data directory join the cluster of the node on MACHINE.
 join() {
     local options
-    options=$(taken docs/cluster.md Members 2 | sed -z "s/kb1/$2/; s/kb4/kb$1/; s/\\n$//; s/\\n/\\\\n/g")
+    options=$(taken docs/cluster.md Members 4 | sed -z "s/kb1/$2/; s/kb4/kb$1/; s/\\n$//; s/\\n/\\\\n/g")
     with "s/^n=1 .*/n=$1/
 s|^initial-cluster: .*|$options|" run "kb$1" docs/install.md "Three nodes" 2
     wait_for 60 "n$1 to serve" serves "kb$1"

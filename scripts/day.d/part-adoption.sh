@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 
 adoption_part() {
-    local server started replicas=(db2 db3) answer_seconds=5
+    local server started replicas=(db2 db3) nodes=("${nodes[@]}") answer_seconds=5
     say "A primary with two replicas, passwords and purged binlogs, and without plugins"
     start_plain_replication
     for server in db1 db2 db3; do settings_of "$server" >"$folder/$server.before"; done
@@ -26,7 +26,7 @@ adoption_part() {
     with 's/db1/db5/; s/shop/blog/' run desk docs/install.md "The short way" 1 '^mysql'
     start_nodes blog
     # It has only one server.
-    on desk sed -i 's/^failover: auto/failover: manual/; /^#  db1:/{s/^#//; s/db1/db5/g}' /home/admin/blog/blog.yaml
+    on desk sed -i 's/^failover: auto/failover: manual/; s/^retain-bytes: .*/retain-bytes: 10GiB/; /^#  db1:/{s/^#//; s/db1/db5/g}' /home/admin/blog/blog.yaml
     run_lines desk 'kingbus-ctl apply blog/blog.yaml'
     wait_for 60 "both clusters to be healthy" at_desk 'kingbus-ctl status --all'
     run desk docs/install.md "Several clusters" 2
@@ -46,6 +46,11 @@ adoption_part() {
     inline desk docs/install.md 'kingbus-ctl init shop --renew'
     start_nodes shop
     run_lines desk 'kingbus-ctl -c shop failover --to db1'
+    wait_for 30 "the clients to follow" grep -qx db1 "$folder/primary"
+    check_adopted
+
+    with 's/^kingbus-ctl (maintenance|failover)/kingbus-ctl -c shop \1/' second_day
+    if [ "$(<"$folder/primary")" != db1 ]; then run_lines desk 'kingbus-ctl -c shop failover --to db1'; fi
     wait_for 30 "the clients to follow" grep -qx db1 "$folder/primary"
     check_adopted
 

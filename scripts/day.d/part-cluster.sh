@@ -27,7 +27,7 @@ members_part() {
 
     say "Replace a lost data directory"
     on kb3 sh -c 'systemctl stop kingbus; rm -r /var/lib/kingbus; systemctl start --no-block kingbus'
-    run desk docs/cluster.md Members 1
+    run desk docs/cluster.md Members 3
     check
 }
 

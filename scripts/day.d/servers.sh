@@ -27,6 +27,9 @@ Environment=MYSQLD_PARENT_PID=1
 RestartForceExitStatus=16
 ExecStart=/bin/sh -c 'exec mysqld --datadir=/var/lib/mysql --socket=/run/mysqld/mysqld.sock --log-error=/var/lib/mysql/error.log \
     --innodb-buffer-pool-size=32M --server-id=$(hostname | tr -dc 0-9)'
+
+[Install]
+WantedBy=multi-user.target
 END
 }
 
@@ -37,7 +40,7 @@ start_database() {
         useradd --system --home-dir /var/lib/mysql --shell /usr/sbin/nologin mysql
         cp -r --sparse=always "$1/template" /var/lib/mysql
         chown -R mysql: /var/lib/mysql
-        systemctl start mysql' - "$mysql_home"
+        systemctl enable --now --quiet mysql' - "$mysql_home"
     wait_for 60 "MySQL on $1" sql "$1" 'SELECT 1'
     sql "$1" "SET sql_log_bin = 0; CREATE USER root@'%' IDENTIFIED BY 'up'; GRANT ALL ON *.* TO root@'%' WITH GRANT OPTION"
 }
@@ -48,18 +51,20 @@ sql() { on "$1" mysql --batch --skip-column-names <<<"$2"; }
 # start_traffic: creates a table, and starts a client that writes rows.
 start_traffic() {
     sql db1 "CREATE USER app; CREATE DATABASE shop; GRANT ALL ON shop.* TO app; CREATE TABLE shop.orders (id INT PRIMARY KEY, item TEXT)"
-    touch "$folder/writing" "$folder/told"
+    touch "$folder/writing" "$folder/told" "$folder/entrance"
     write_rows &
     wait_for 30 "the first rows" has_told 5
 }
 
 # write_rows: writes rows at the primary, whose name is in the file "primary", until the file "writing" is removed. The file "told" gets the ids of
 # those that the primary has reported as committed. The variable "answer_seconds" can say when the client gives a silent server up.
+# The file "entrance" can have options for another address.
 write_rows() {
-    local row=0 answer to from session
+    local row=0 answer to from session entrance
     trap '' PIPE
     while [ -e "$folder/writing" ]; do
-        coproc client { on desk mysql --host="$(<"$folder/primary")" --user=app --batch --skip-column-names --unbuffered; } 2>/dev/null
+        read -r -a entrance <"$folder/entrance" || true
+        coproc client { on desk mysql --host="$(<"$folder/primary")" "${entrance[@]}" --user=app --batch --skip-column-names --unbuffered; } 2>/dev/null
         # shellcheck disable=SC2154 # coproc sets it
         session=$client_PID
         exec {to}>&"${client[1]}" {from}<&"${client[0]}"
