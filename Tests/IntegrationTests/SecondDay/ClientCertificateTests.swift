@@ -91,7 +91,7 @@ extension IntegrationTests {
                 "-c", "shop", "restore", "safe.lost", "--backup", "backup.sql", "--into", "mysql://root@127.0.0.1:\(primary.port)",
                 "--mysqld",
                 "\(stock)/mysqld", "--temp-dir", site.folder.path("."), "--yes")
-            #expect(try await primary.value("SELECT SUM(id) FROM safe.lost") == "15")
+            #expect(try await primary.value("SELECT SUM(id) FROM safe_restored.lost") == "15")
         }
     }
 }

@@ -89,7 +89,7 @@ extension IntegrationTests {
                 let url = "mysql://kingbus@127.0.0.1:\(replica.port)"
                 try await site.insist("-c", "shop", "servers", "add", "db2", url, "--password-file", "\(folder)/kingbus.password", "--yes")
             }
-            #expect(try await !site.control(["apply", "shop/shop.yaml", "--dry-run"]).errors.contains("has replaced"))
+            #expect(try await !site.control(["apply", "shop/shop.yaml", "--dry-run"]).text.contains("has replaced"))
         }
 
         private func colleagues(_ site: ShortWay) async throws {
@@ -120,7 +120,7 @@ extension IntegrationTests {
             let trust = try site.folder.write(site.folder.text("shop/ca.pem") + "\0" + site.folder.text("shop/ca.pem"), to: "trust.pem")
             try site.describe(nodes: site.hosts.prefix(3), more: "tls: {replicas: {ssl-mode: verify-ca, ssl-ca: \(trust)}}\n")
             let plan = try await site.control(["apply", "shop/shop.yaml", "--dry-run"])
-            #expect(plan.text.contains("WEAKEN the links from db2") && plan.errors.contains("NUL byte"), "\(plan.text)\(plan.errors)")
+            #expect(plan.text.contains("WEAKEN the links from db2") && plan.text.contains("NUL byte"), "\(plan.text)\(plan.errors)")
             let first = try await site.insist("init", "shop", "--renew", "--replace", "token", "read-token", "authority", "secret")
             #expect(first.contains("round 1 of 2"))
             for host in site.hosts.prefix(3) {
