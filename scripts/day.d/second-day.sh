@@ -19,6 +19,7 @@ second_day() {
 
     say "A colleague has only the checkout and the read token"
     on desk runuser --login admin --command 'mkdir -p ci/shop; cp shop/{shop.yaml,ca.pem,read-token} ci/shop'
+    # shellcheck disable=SC2016 # expanded on the machine
     with 's|^kingbus-ctl .*|(cd ci; XDG_CONFIG_HOME=$PWD &)|' run desk docs/secrets.md "Work as a team" 1
     enter_at
     on desk systemctl disable --now kingbus-proxy@shop
