@@ -3,7 +3,7 @@
 #     docker build --file packaging/Dockerfile --tag kingbus .
 #     export UPSTREAM=mysql://repl@db1:3306 UPSTREAM_PASSWORD=… REPLICA_PASSWORD=…
 #     docker compose --file packaging/docker-compose.yml up --detach
-#     docker compose --file packaging/docker-compose.yml exec n1 kingbus-ctl status
+#     docker compose --file packaging/docker-compose.yml exec n1 kingbus-ctl status --token-file /keys/token
 #
 # Replicas on this machine connect to 127.0.0.1, ports 3307 to 3309, as the user repl. The live page is at http://127.0.0.1:8707, without
 # TLS; its token is in /keys/token. In production, run each node on a machine of its own.
@@ -11,6 +11,7 @@ name: kingbus
 
 x-node: &node
   image: kingbus
+  command: [--config, /etc/kingbus/kingbus.yaml, --insecure]
   depends_on:
     keys:
       condition: service_completed_successfully
@@ -28,8 +29,6 @@ x-options: &options
   KINGBUS_MYSQL_LISTEN: 0.0.0.0:3307
   KINGBUS_ADMIN_LISTEN: 0.0.0.0:8707
   KINGBUS_ADMIN_TOKEN_FILE: /keys/token
-  KINGBUS_TOKEN_FILE: /keys/token
-  KINGBUS_INSECURE: "true"
   KINGBUS_REPLICA_USER: repl
   KINGBUS_REPLICA_PASSWORD_FILE: /keys/replica-password
   KINGBUS_UPSTREAM: ${UPSTREAM:?set it to the MySQL server, as mysql://repl@db1:3306}

@@ -65,7 +65,8 @@ import Testing
             !metrics.contains(name)
                 && !["_bucket", "_sum", "_count"].contains { name.hasSuffix($0) && metrics.contains(String(name.dropLast($0.count))) }
         }
-        #expect(unknown.sorted() == [])
+        // That one is a label.
+        #expect(unknown.filter { $0 != "kingbus_cluster" }.sorted() == [])
     }
 
     @Test func `each rule of Prometheus has a section for operators, and no section is left over`() throws {

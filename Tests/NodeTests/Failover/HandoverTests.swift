@@ -166,6 +166,6 @@ import Testing
         var metrics = MetricsWriter()
         metrics.cluster = "shop"
         metrics.gauge("a", "A.", labels: ["b": "c"], 1)
-        #expect(metrics.text.hasSuffix("a{cluster=\"shop\",b=\"c\"} 1\n"))
+        #expect(metrics.text.hasSuffix("a{cluster=\"shop\",kingbus_cluster=\"shop\",b=\"c\"} 1\n"))
     }
 }
