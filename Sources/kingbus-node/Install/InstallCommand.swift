@@ -14,7 +14,7 @@ struct InstallCommand: ParsableCommand {
         discussion: """
             The files go to /etc/kingbus/CLUSTER/, and the node will keep its log in /var/lib/kingbus-CLUSTER/. If the node is installed \
             already, it gets its new certificate, and what init --renew has replaced. Its options stay. So do tokens and secrets that the \
-            bundle does not know; the command names them, and ends with the exit code 2.
+            bundle does not know; the command names them. If init --renew has replaced any, the exit code is then 2.
 
             client.bundle is for the machines of the application, and database.bundle for those of MySQL servers without a node.
 
@@ -77,8 +77,8 @@ struct InstallCommand: ParsableCommand {
         try TextFile.makeFolder(folder, mode: 0o700)
         try giveToService(folder)
         let changes = try installFiles(merge, in: folder)
-        // A bundle of release 0.6.0 was not meant to replace them.
-        let isComplete = bundle.former == nil || !changes.kept.contains { [.token, .readToken, .secret].contains($0) }
+        // A bundle that only renews certificates was not meant to replace them. Scripts for release 0.6.0 expect 0 then.
+        let isComplete = bundle.former?.isEmpty != false || !changes.kept.contains { [.token, .readToken, .secret].contains($0) }
         guard !bundle.isForClient else { return (clientText(bundle, folder, isFirst: isFirst) + changes.text, isComplete) }
         let hasReadToken = bundle.files[NodeBundle.File.readToken.rawValue] != nil
         var note = ""
