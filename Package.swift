@@ -257,8 +257,8 @@ let package = Package(
         program(
             "flashback",
             [
-                "BinlogInput", "ClusterAPI", "Common", "Job", "MySQLWire", "Terminal", "ToolArguments", "Undo", argumentParser, nioCore,
-                nioPosix,
+                "BinlogInput", "ClusterAPI", "ClusterSetup", "Common", "Job", "LogFormat", "MySQLWire", "Terminal", "ToolArguments", "Undo",
+                argumentParser, nioCore, nioPosix,
             ]),
 
         // MARK: - Tests

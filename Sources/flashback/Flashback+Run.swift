@@ -1,7 +1,9 @@
 import ArgumentParser
 import BinlogInput
 import ClusterAPI
+import ClusterSetup
 import Common
+import FoundationEssentials
 import Glibc
 import Job
 import Terminal
@@ -22,6 +24,7 @@ extension Flashback {
             // --old-schema describes the beginning of the inputs, so no segment may be left out.
             let selection = oldSchema == nil ? job.engine.transactions : TransactionFilter()
             job.engine.archives = try archive.open(inputs, selecting: selection, logLine: notice)
+            if let cluster { job.clusterLog = try clusterLog(of: cluster, selecting: job.engine.transactions, logLine: job.logLine) }
             code = ExitCode(try job.run())
         } catch {
             job.logLine(.error, "\(error)")
@@ -39,6 +42,9 @@ extension Flashback {
         engine.rewrite = try filter.rewrite()
         engine.startPosition = filter.startPosition
         engine.stopPosition = filter.stopPosition
+        engine.positions = try position.map(Self.positions)
+        if !target.column.isEmpty { engine.selectUpdates() }
+        engine.ignoresCascades = target.ignoreCascades
         engine.maxMemory = maxMemory.value
         engine.temporaryFolder = tempDir
         engine.givesNewKeys = noPrimaryKey
@@ -53,9 +59,17 @@ extension Flashback {
         return engine
     }
 
+    private static func positions(_ value: String) throws -> Positions {
+        let text = value.hasPrefix("@") ? try? String(contentsOfFile: String(value.dropFirst()), encoding: .utf8) : value
+        guard let text else { throw ValidationError("--position: \(value.dropFirst()) cannot be read") }
+        guard let positions = Positions(parsing: text) else { throw ValidationError("write --position like binlog.000012:157:4711") }
+        return positions
+    }
+
     private func job() throws -> UndoJob {
         let dialogue = Dialogue(tool: "flashback", logLevel: logLevel, isDryRun: target.dryRun, isConfirmed: target.isConfirmed)
-        var job = UndoJob(try engine(), inputs: inputs, dialogue: dialogue)
+        var job = UndoJob(try engine(), inputs: inputs.isEmpty && target.wholeRows ? [target.url ?? ""] : inputs, dialogue: dialogue)
+        job.needsYes = target.wholeRows
         job.target = target.settings
         job.repairSettings = target.repairSettings
         job.outputFile = outputFile
@@ -70,7 +84,9 @@ extension Flashback {
     }
 
     private func transactions(ofCluster addresses: String) throws(ToolError) -> (gtids: GTIDSet, warnings: [String]) {
-        let held = try HeldTransactions.ask(addresses, tokenFile: tokenFile, authority: tlsCa, logLevel: logLevel)
+        var access = ClusterAccess(endpoints: try AdminClient.endpoints(parsing: addresses))
+        (access.tokenFile, access.authority) = (tokenFile, tlsCa)
+        let held = try ask(access, for: "--not-in") { client async throws(ToolError) in try await client.committedSet() }
         notice("\(held.leader), the leader of term \(held.term), has committed \(held.gtidSet), up to entry \(held.index)")
         guard let upstream = held.upstream else { return (held.gtidSet, []) }
         let warning =

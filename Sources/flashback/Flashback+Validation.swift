@@ -10,10 +10,14 @@ extension Flashback {
     func validate() throws {
         let engine = try engine()
         let hasOnlyGTIDFilter = engine.rows.isEmpty && engine.transactions.excluded == nil && !engine.selectsPartOfLog
-        guard !inputs.isEmpty || mode == .repair else {
+        guard !inputs.isEmpty || mode == .repair || target.wholeRows else {
             throw ValidationError("name a file, a data directory, or - for stdin; or a server with --repair mysql://user@host")
         }
-        if mode == .repair, let url = target.url { try validateRepair(engine, at: url) }
+        if mode == .repair || target.wholeRows, let url = target.url { try validateRepair(engine, at: url) }
+        guard mode == .repair || position == nil && cluster == nil else {
+            throw ValidationError(
+                "\(position == nil ? "--cluster" : "--position") is only for --repair\(target.wholeRows ? " without --whole-rows" : "")")
+        }
         guard !check || outputFile == nil else { throw ValidationError("--check does not write a file; leave out -o") }
         guard check || format == .text else { throw ValidationError("--format is for the result of --check; add --check") }
         try filter.checkPositions(in: inputs.isEmpty ? [target.url ?? ""] : inputs)
@@ -55,8 +59,8 @@ extension Flashback {
         if mode == .apply, !target.dryRun, filter.hasRelativeTimes {
             let fixed = engine.absoluteTimeArguments
             throw ValidationError(
-                "--apply needs absolute times, so that the same command continues after an interruption: write "
-                    + "\(fixed.joined(separator: " ")); or use --repair instead of --apply, which lists the changes and asks")
+                "\(target.wholeRows ? "--whole-rows" : "--apply") needs absolute times, so that the same command continues after an interruption: write "
+                    + "\(fixed.joined(separator: " ")); or use --repair alone, which lists the changes and asks")
         }
         if let notIn {
             do throws(ToolError) { _ = try AdminClient.endpoints(parsing: notIn) } catch { throw ValidationError("--not-in: \(error)") }
@@ -77,6 +81,18 @@ extension Flashback {
             throw ValidationError(
                 "say when the accident happened: flashback --repair \(server)\(tables) --since -15m lists the last 15 minutes and asks; "
                     + "or name it with --gtid or --thread")
+        }
+        if cluster != nil {
+            guard inputs.isEmpty, oldSchema == nil, position == nil else {
+                throw ValidationError("--cluster finds the log by itself; leave out the inputs, --old-schema and --position")
+            }
+            guard engine.transactions.since != nil || engine.transactions.included != nil else {
+                throw ValidationError("with --cluster, say where to begin in the log: add --since or --gtid")
+            }
+        }
+        let changes = try filter.rows().changes
+        guard target.column.isEmpty || changes.isEmpty || changes.contains(.update) else {
+            throw ValidationError("--column is only for updates; leave out --type")
         }
         guard !inputs.contains("-") || target.isConfirmed else {
             throw ValidationError("--repair cannot ask while it reads the binlog from stdin; name a file, or add --yes")

@@ -1,6 +1,7 @@
 import ArgumentParser
 import BinlogInput
 import Common
+import Job
 import Terminal
 import ToolArguments
 import Undo
@@ -59,6 +60,19 @@ struct Flashback: ParsableCommand {
     @OptionGroup(title: "What is undone")
     var filter: FilterOptions
 
+    @Option(
+        help: ArgumentHelp(
+            "With --repair: only the transactions that begin at these bytes, such as binlog.000012:157:4711. @FILE reads them from a file. "
+                + "This names transactions without GTIDs.", valueName: "places"))
+    var position: String?
+
+    @Option(
+        name: [.long, .customShort("c")],
+        help: ArgumentHelp(
+            "With --repair: read the log and the archive of this cluster, as kingbus-ctl knows it, instead of the primary's binlog.",
+            valueName: "name"))
+    var cluster: String?
+
     @OptionGroup(title: "Where it is undone")
     var target: TargetOptions
 
@@ -103,8 +117,8 @@ struct Flashback: ParsableCommand {
     @OptionGroup(title: "Archives")
     var archive: ArchiveOptions
 
-    @Option(help: ArgumentHelp("Folder for temporary files.", valueName: "folder"))
-    var tempDir = "/tmp"
+    @Option(help: ArgumentHelp("Folder for temporary files. TMPDIR changes the default.", valueName: "folder"))
+    var tempDir: String = Environment()["TMPDIR"].flatMap { $0.isEmpty ? nil : $0 } ?? "/tmp"
 
     @Option(help: ArgumentHelp("Lowest level of the messages on stderr.", valueName: "level"))
     var logLevel = LogLevel.notice

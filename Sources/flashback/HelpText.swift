@@ -12,15 +12,16 @@ enum HelpText {
         Later changes stay. A row that cannot be put back safely is left alone, and listed in a file.
 
           --repair URL          The primary: mysql://user@host:port. Its binlog is read, unless you also
-                                name files, a node's data directory or an archive.
+                                name files, a data directory, an archive, or a cluster with -c NAME.
           --since, --until TIME -15m, 14:05 or '2026-11-21 08:00:00'; in UTC without --time-zone.
           --table DB.TABLE      Only changes of this table.
-          --changed COLUMN      Only rows in which an UPDATE changed this column.
-          --where CONDITION     Only rows that match, such as 'id=42'.
+          --became CONDITION    Only rows that an UPDATE made match, such as 'price=0'.
+          --where CONDITION     Only rows that match before or after their change, such as 'id=42'.
+          --column NAME         Put back only this column. The rest of each UPDATE stays.
           --thread ID           Only changes by this connection, such as a bad script.
           --gtid SET            Exactly these transactions.
           --dry-run             Print the list and the plan, and change nothing.
-          --yes                 Do not ask. Name the accident with --gtid or --thread then.
+          --yes                 Do not ask. Name the accident with --gtid, --thread or --became then.
           --on-conflict WHAT    skip (default) or overwrite rows whose wrong values were changed since.
           --password-file FILE  Default: MYSQL_PWD, ~/.my.cnf, or a prompt.
 
@@ -29,7 +30,7 @@ enum HelpText {
           flashback --schema mysql://reader@db1 --gtid UUID:23 binlog.000012 > undo.sql
 
         The binlog needs binlog_format=ROW and binlog_row_image=FULL. DROP, TRUNCATE and ALTER cannot be
-        undone: restore a backup on a spare server, and see kingbus-ctl pitr --help.
+        undone: for those, see kingbus-ctl restore --help.
 
         Exit codes: 0 done; 5 some rows need your decision, the others are repaired; 3 or 4 cannot be
         undone, and nothing was changed; 64 wrong usage.
@@ -48,7 +49,7 @@ enum HelpText {
         writes nothing. DDL and other statements cannot be undone. Leave them out with --type, with --table (if they change other \
         tables) or with --exclude-table (for all tables that they change), and run the command again.
 
-        Without --repair and --apply, the output undoes the last transaction first, and each transaction stays one transaction. It is SQL for mysql or mariadb, \
+        Without --repair, the output undoes the last transaction first, and each transaction stays one transaction. It is SQL for mysql or mariadb, \
         which works with any settings of the session, or a binlog file for mysqlbinlog or mariadb-binlog. SQL needs the names of \
         columns. A binlog has them only with binlog_row_metadata=FULL (MySQL's default is MINIMAL); otherwise add --schema. Triggers \
         fire again when the SQL runs, although the binlog already contains what they changed. A binlog file does not fire triggers.
@@ -61,13 +62,14 @@ enum HelpText {
           flashback --repair mysql://admin@db1 --table shop.items --since -15m
           flashback --repair mysql://admin@db1 --gtid UUID:23 --yes
           flashback --repair mysql://admin@db1 --since -2h --thread 88 s3://logs/shop
+          flashback --repair mysql://admin@db1 -c shop --since -3d --column phone
+          flashback --repair mysql://admin@db1 --whole-rows --dry-run --gtid UUID:23
           flashback --check binlog.000012
           flashback --schema mysql://reader@db1 --gtid UUID:23 binlog.000012 | mysql
           flashback --table shop.orders --where 'id=42' binlog.000012 > undo.sql
           flashback --output binlog --gtid UUID:23-25 -o undo.binlog binlog.000012
           mysqlbinlog undo.binlog | mysql
           flashback --verify mysql://reader@db1 --undone --gtid UUID:23 binlog.000012
-          flashback --apply mysql://admin@db1 --dry-run --gtid UUID:23 binlog.000012
           flashback --not-in http://n1:8707 mysql://repl@old/binlog.000012 > undo.sql
 
         EXIT CODES

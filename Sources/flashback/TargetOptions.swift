@@ -24,13 +24,42 @@ struct TargetOptions: ParsableArguments {
                 + "ask, and put back the columns that they changed. Later changes stay.", valueName: "URL"))
     var repair: String?
 
+    @Option(
+        help: ArgumentHelp(
+            "With --repair: put back only this column of UPDATEs, as column or table.column; * for all. May be repeated.", valueName: "name"
+        ))
+    var column: [String] = []
+
+    @Option(help: ArgumentHelp("With --repair: leave this column of UPDATEs as it is. May be repeated.", valueName: "name"))
+    var excludeColumn: [String] = []
+
+    @Flag(help: "With --repair: leave all that the filters cut off from the selected transactions, also if a foreign key ties it to them.")
+    var excludeRest = false
+
+    @Option(
+        help: ArgumentHelp(
+            "With --repair: keep the rows that triggers have added to an audit trail; or undo all that triggers did; or fire them for "
+                + "the repair, and leave what they did. (default: keep)", valueName: "action"))
+    var triggers: TriggerRule?
+
+    @Flag(
+        help: ArgumentHelp(
+            "With --repair: bring deleted rows back although the binlog lacks what ON DELETE CASCADE or SET NULL has done to their children."
+        ))
+    var ignoreCascades = false
+
+    @Flag(
+        help: ArgumentHelp(
+            "With --repair: undo each transaction whole, if all columns of its rows are as it left them, and stop at the first one for which "
+                + "they are not. There is no list."))
+    var wholeRows = false
+
     @Flag(help: "Do not ask. --repair needs this without a terminal; --apply asks only on a terminal.")
     var yes = false
 
     @Option(
         help: ArgumentHelp(
-            "With --repair: skip or overwrite rows whose wrong values were changed since. --apply with this option means --repair --yes. "
-                + "(default: skip)", valueName: "action"))
+            "With --repair: skip or overwrite rows whose wrong values were changed since. (default: skip)", valueName: "action"))
     var onConflict: ConflictAction?
 
     @Option(
@@ -54,10 +83,8 @@ struct TargetOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Undo the changes on this server, mysql://user@host:port, one transaction at a time. Each is committed only if its rows have "
-                + "their old values again. If this is interrupted, the same command "
-                + "continues it. The server keeps the progress in its database kingbus_flashback, which can be dropped when everything is "
-                + "undone.",
+            "Another spelling of --repair URL --whole-rows. It needs an input, and asks only on a terminal. With --on-conflict, it means "
+                + "--repair --yes.",
             valueName: "URL"))
     var apply: String?
 
@@ -71,7 +98,7 @@ struct TargetOptions: ParsableArguments {
 
     @Flag(
         help: ArgumentHelp(
-            "Print the plan; change no rows, and write no output. --apply without --rewind also undoes everything in one transaction, and "
+            "Print the plan; change no rows, and write no output. --whole-rows also undoes everything in one transaction, and "
                 + "rolls it back."))
     var dryRun = false
 
@@ -84,7 +111,7 @@ struct TargetOptions: ParsableArguments {
     @Flag(
         help: ArgumentHelp(
             "With --apply, --disable-log-bin and --gtid: undo the last transactions of a MySQL server also if they have triggers, or prepare "
-                + "or end XA transactions. A node does this for a former primary."))
+                + "or end XA transactions. A node does this for a former primary.", visibility: .hidden))
     var rewind = false
 
     @Option(help: ArgumentHelp("With --repair, --apply or --verify: refuse a server that has another server_uuid.", valueName: "UUID"))
@@ -101,6 +128,7 @@ struct TargetOptions: ParsableArguments {
 
     /// Nil without a server.
     var mode: UndoMode? {
+        if repair != nil, wholeRows { return .apply }
         if repair != nil || apply != nil && onConflict != nil { return .repair }
         // A node has checked the later transactions itself. It knows which of them it has undone before, or will undo next.
         if apply != nil { return rewind ? .rewind(whileSession == nil ? .lastTransactions : .selectedTransactions) : .apply }
@@ -123,6 +151,13 @@ struct TargetOptions: ParsableArguments {
         settings.overwrites = onConflict == .overwrite
         settings.conflictsPath = conflicts
         settings.replicas = replica
+        // An empty variable in a script must not select all columns.
+        func names(_ values: [String]) -> [String] {
+            values.flatMap { $0.split(separator: ",", omittingEmptySubsequences: false).map(String.init) }
+        }
+        (settings.columns.included, settings.columns.excluded) = (names(column), names(excludeColumn))
+        settings.excludesRest = excludeRest
+        settings.triggers = triggers ?? settings.triggers
         return settings
     }
 
@@ -135,10 +170,16 @@ struct TargetOptions: ParsableArguments {
             for: "--repair and --apply", mode?.changesRows == true,
             ["--disable-log-bin": disableLogBin, "--on-conflict": onConflict != nil])
         found += only(
-            for: "--repair", mode == .repair,
-            ["--conflicts": conflicts != nil, "--part-rows": partRows != nil, "--replica": !replica.isEmpty, "--trust-values": trustValues])
+            for: wholeRows ? "--repair without --whole-rows" : "--repair", mode == .repair,
+            [
+                "--conflicts": conflicts != nil, "--part-rows": partRows != nil, "--replica": !replica.isEmpty,
+                "--trust-values": trustValues,
+                "--column": !column.isEmpty, "--exclude-column": !excludeColumn.isEmpty, "--exclude-rest": excludeRest,
+                "--triggers": triggers != nil, "--ignore-cascades": ignoreCascades, "--on-conflict": onConflict != nil,
+            ])
+        found += only(for: "--repair", repair != nil, ["--whole-rows": wholeRows])
         found += only(for: "--verify", mode == .verifyUndone, ["--undone": undone])
-        found += only(for: "--apply, without --on-conflict", mode != .repair, ["--rewind": rewind])
+        found += only(for: "--apply, without --on-conflict", mode != .repair && !wholeRows, ["--rewind": rewind])
         return found
     }
 
@@ -154,3 +195,5 @@ struct TargetOptions: ParsableArguments {
         }
     }
 }
+
+extension TriggerRule: ExpressibleByArgument {}

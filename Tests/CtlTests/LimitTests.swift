@@ -1,9 +1,7 @@
-import ClusterAPI
+import ClusterSetup
 import Common
 import TestSupport
 import Testing
-
-@testable import kingbus_ctl
 
 /// What the programs read at most.
 @Suite struct LimitTests {

@@ -76,6 +76,19 @@ import ToolArguments
         #expect(log.transactions.allSatisfy { $0.mariaDBGTID.map(choice.mariaDBGTIDs.contains) == ($0.thread == 88) })
     }
 
+    @Test("each state has a line, and one that is new comes first")
+    func states() throws {
+        var log = Log()
+        for index: UInt64 in 0..<400 {
+            let state = index > 300 && index % 4 == 0 ? "cancelled" : index % 3 == 0 ? "sent" : "paid"
+            log.update("state", to: state, thread: index % 7)
+            log.transactions[Int(index)].traits = [
+                .init(table: TableName(database: "shop", table: "items"), column: "state", effect: "→ \(state)")
+            ]
+        }
+        #expect(try log.list().map { $0.split(separator: " ")[8] } == ["cancelled", "paid", "sent"])
+    }
+
     @Test("the list stays short with many shapes and threads, and counts every transaction")
     func bounded() throws {
         var log = Log()

@@ -62,7 +62,7 @@ import Testing
                 let image = changes.images.add(row.map { Array("\($0)".utf8) }, layout)
                 judge.rows[changes.images.identity(of: image, layout)] = image
             }
-            return changes.all.map { judge.decide($0, followsConflict: false).verdict }.last
+            return judge.decide(changes.all.indices) { _ in nil }.last?.verdict
         }
     }
 

@@ -17,6 +17,16 @@ import Testing
         #expect(grants.statementToSeeAllTables == nil)
     }
 
+    @Test("a wildcard counts unless another grant for the database may be used instead")
+    func wildcards() {
+        let grants = Grants([
+            "GRANT ALL PRIVILEGES ON `s%`.* TO `kb`@`%`", #"GRANT SELECT ON `st_re\_%`.* TO `kb`@`%`"#,
+            "GRANT SELECT ON `sale`.* TO `kb`@`%`",
+        ])
+        #expect(["s", "shop", "stores"].allSatisfy { grants.has("TRIGGER", database: $0) })
+        #expect(!["bus", "store_1", "sale"].contains { grants.has("TRIGGER", database: $0) })
+    }
+
     @Test("a user sees all tables unless a database that is not the server's own is hidden")
     func hiddenTables() {
         let hidden = Grants(["GRANT SELECT ON *.* TO `kb`@`%`", "REVOKE SELECT ON `a``b`.* FROM `kb`@`%`"])

@@ -97,7 +97,7 @@ import Testing
             "levels of a JSON value": ["Common/Rows/JSONB maxDepth"],
             "levels of parentheses in `--where`": ["\(sql) maxNesting"],
             "file of `--schema`": ["Shared/BinlogInput/Schema/SchemaStore maxFileBytes"],
-            "`~/.config/kingbus/ctl.yaml`": ["kingbus-ctl/Client/ConfigurationFile maxBytes"],
+            "`~/.config/kingbus/ctl.yaml`": ["Jobs/ClusterSetup/Apply/ConfigurationFile maxBytes"],
             "other options, and lists of them": [],
         ]
     }()

@@ -19,7 +19,7 @@ package struct UndoJob {
         case irreversible
         /// The definitions of tables are needed to decide.
         case undecidable
-        /// A repair has left some rows for the user's decision.
+        /// A repair has left some rows for the user's decision, or the damage goes on.
         case conflicts
 
         init(_ outcome: Verdict.Outcome) { self = outcome == .reversible ? .done : outcome == .irreversible ? .irreversible : .undecidable }
@@ -31,6 +31,10 @@ package struct UndoJob {
     /// It must be set exactly if the mode has a target.
     package var target: TargetSettings?
     package var repairSettings = RepairSettings()
+    /// Where a repair reads the log, in the place of its inputs; nil without `--cluster`.
+    package var clusterLog: ClusterLog?
+    /// Whether ``UndoMode/apply`` needs `--yes` without a terminal, as a repair does.
+    package var needsYes = false
     /// The file for SQL or a binlog; nil for stdout.
     package var outputFile: String?
     /// Whether ``UndoMode/check`` prints JSON.
@@ -78,10 +82,12 @@ package struct UndoJob {
     }
 
     /// The work with the definitions of tables, for one examination of the inputs.
-    func prepared(_ undo: UndoEngine, for server: Target?) throws(ToolError) -> UndoEngine {
+    ///
+    /// - Parameter tables: Those that are needed; nil for all.
+    func prepared(_ undo: UndoEngine, for server: Target?, tables: Set<TableName>? = nil) throws(ToolError) -> UndoEngine {
         var undo = undo
         (undo.server, undo.targetLogin) = (server, server?.credentials)
-        undo.schema = try server?.schema(undo.rewrite) { [logLevel = dialogue.logLevel] in
+        undo.schema = try server?.schema(of: tables, undo.rewrite) { [logLevel = dialogue.logLevel] in
             LogLevel.warning.logLine($0, tool: "flashback", threshold: logLevel)
         }
         if let server, mode.isOnline { undo.rememberedRuns = try RunProgress.remembered(on: server) }
@@ -94,6 +100,7 @@ package struct UndoJob {
     /// Checks, writes, applies or verifies.
     private func run(on server: Target?) throws(ToolError) -> Outcome {
         var undo = engine
+        if let server, needsYes, dialogue.isConfirmed { try RepairLog(of: self, on: server).checkBeginning() }
         if let server, mode == .apply { undo.runs = try RunProgress.all(on: server) }
         if let kept = try keptTransactions?() {
             undo.transactions.excluded = kept.gtids
@@ -128,7 +135,8 @@ package struct UndoJob {
     private func apply(_ plan: Plan, _ undo: UndoEngine, on server: Target) throws(ToolError) -> Outcome {
         try announce(plan, undo)
         try undo.checkSelection()
-        let job = try ApplyJob(undo, plan, on: server, isDryRun: dialogue.isDryRun, logLine: logLine)
+        var job = try ApplyJob(undo, plan, on: server, isDryRun: dialogue.isDryRun, logLine: logLine)
+        job.needsYes = needsYes
         guard job.obstacles.isEmpty else { return refuse(job.obstacles) }
         if try job.propose(in: dialogue) { try job.perform(in: dialogue) }
         return .done

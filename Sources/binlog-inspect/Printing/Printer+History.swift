@@ -97,7 +97,7 @@ extension Printer {
         }
         scratch.append(text: " --table " + ShellText.word(String(decoding: table.textName, as: UTF8.self)))
         for condition in options.rows.conditions {
-            scratch.append(text: (condition.isChange ? " --changed " : " --where ") + ShellText.word(condition.text))
+            scratch.append(text: " \(condition.option) " + ShellText.word(condition.text))
         }
         for rule in options.rewrite.rules { scratch.append(text: " --rewrite-db " + ShellText.word(rule)) }
         for argument in options.inputArguments { scratch.append(text: " " + ShellText.word(argument)) }

@@ -67,7 +67,7 @@ struct Printer: ~Copyable {
         showsEveryEvent = options.format == .text && options.rows.isEmpty
         selectsKinds = !options.rows.changes.isEmpty
         selectsThreads = !options.rows.threads.isEmpty
-        selectsChanges = options.rows.conditions.contains(where: \.isChange)
+        selectsChanges = options.rows.conditions.contains { $0.isChange || $0.isOutcome }
         hasConditions = !options.rows.conditions.isEmpty
         renames = !options.rewrite.isEmpty
         zone = SessionZone(writers: options.writerZone ?? .serverDefault)

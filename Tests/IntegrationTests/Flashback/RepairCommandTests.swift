@@ -104,7 +104,7 @@ extension IntegrationTests {
             #expect(!plan.text.contains("CREATE TABLE"))
             let command = try Self.printedCommand(in: plan.text)
             let result = try await shop.run(command)
-            #expect(command.contains("--start-position") && result.status == .code(5), "\(command)\n\(result.text)")
+            #expect(command.contains("--position") && result.status == .code(5), "\(command)\n\(result.text)")
             #expect(try await shop.state() == "0 12")
         }
     }

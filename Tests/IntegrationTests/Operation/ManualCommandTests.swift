@@ -70,11 +70,12 @@ extension IntegrationTests {
                 command: "flashback --verify mysql://reader@db1 --gtid UUID:23 binlog.000012", given: { try await $0.deleteOrder() },
                 prints: ["of 1 transactions have been compared"]),
             Example(
-                command: "flashback --apply mysql://admin@db1 --dry-run --gtid UUID:23 binlog.000012",
+                command: "flashback --repair mysql://admin@db1 --whole-rows --dry-run --gtid UUID:23",
                 prints: ["1 transactions can be undone"],
                 leaves: 0),
             Example(
-                command: "flashback --apply mysql://admin@db1 --gtid UUID:23 binlog.000012", prints: ["1 transactions have been undone"],
+                command: "flashback --repair mysql://admin@db1 --whole-rows --gtid UUID:23 --yes",
+                prints: ["1 transactions have been undone"],
                 leaves: 1),
             Example(
                 command:

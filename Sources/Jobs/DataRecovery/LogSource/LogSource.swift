@@ -45,16 +45,7 @@ package struct LogSource: Sendable {
     }
 
     /// The TLS for connections from this machine to the nodes' MySQL ports.
-    func tls(_ status: StatusAnswer) -> LinkTLS {
-        guard isCluster else { return LinkTLS() }
-        let settings = status.tlsSettings
-        var link = settings.servers ?? settings.ofReplicas ?? LinkTLS()
-        if status.tls?.sharedCertificate == true, let authority = client.authority {
-            // --mysql-advertise may have another name than the certificate.
-            (link.mode, link.authority) = (link.mode == .verifyIdentity ? .verifyIdentity : .verifyCA, TextFile.absolute(authority))
-        }
-        return link
-    }
+    func tls(_ status: StatusAnswer) -> LinkTLS { isCluster ? client.tlsOfMySQLPorts(status) : LinkTLS() }
 
     /// Refuses a cut that only seems to be at the end of the log.
     package func checkIsNotAtHole(_ cut: LocateAnswer) throws(ToolError) {

@@ -19,7 +19,7 @@ struct MovedRows {
             ofAll.append(
                 Obstacle(
                     reason: "the rows of \(name) are copies from the table whose name it took: \(statement); leave them out with "
-                        + "--exclude-table \(map.pattern)"))
+                        + "--exclude-table \(ShellText.word(map.pattern))"))
         }
         if let statement = rows.swappedInEmptyBy {
             ofInserts.append(
@@ -68,14 +68,14 @@ struct MovedRows {
     static func obstacle(to map: TableMapEvent, droppedBy statement: LoggedStatement, recreatedBy other: LoggedStatement) -> Obstacle {
         Obstacle(
             reason: "`\(map.database)`.`\(map.table)` was dropped, and another table has its name now: \(statement); \(other); if the rows "
-                + "were copied to it, add --rows-copied \(map.pattern)", dependsOnCopy: true)
+                + "were copied to it, add --rows-copied \(ShellText.word(map.pattern))", dependsOnCopy: true)
     }
 }
 
 extension RowsLocation {
     /// The name that another table took, for `--rows-copied`. The table may have been renamed before that.
     fileprivate func takenPattern(_ map: TableMapEvent) -> String {
-        takenName.map { TableName(database: $0.database, table: $0.table).pattern } ?? map.pattern
+        ShellText.word(takenName.map { TableName(database: $0.database, table: $0.table).pattern } ?? map.pattern)
     }
 }
 
@@ -84,9 +84,9 @@ extension TableMapEvent {
 }
 
 extension TableName {
-    /// The table as the value of an option such as `--table`, for a shell.
-    fileprivate var pattern: String {
+    /// The table as the value of an option such as `--table`.
+    var pattern: String {
         let isPlain = (database + table).allSatisfy { $0.isLetter || $0.isNumber || $0 == "_" || $0 == "-" }
-        return isPlain ? "\(database).\(table)" : ShellText.word(quoted)
+        return isPlain ? "\(database).\(table)" : quoted
     }
 }

@@ -16,6 +16,9 @@ struct ApplyJob: PlannedJob {
     /// Why nothing can be undone; one line for each cause.
     private(set) var obstacles: [String] = []
 
+    /// Whether it needs `--yes` without a terminal. Under the name `--apply`, it does not.
+    var needsYes = false
+
     private var remainingCount: UInt64 { summary.transactionCount - min(undoneBefore, summary.transactionCount) }
 
     /// Asks the target about the tables and about earlier runs. It changes nothing.
@@ -70,7 +73,7 @@ struct ApplyJob: PlannedJob {
         }
         // The plan has only read, but its open transaction would block changes of the tables until the answer.
         if dialogue.asks { try target.query("ROLLBACK") }
-        return try dialogue.allows("Undoes \(remainingCount.counting("transaction")) at \(target.name)", needsYes: false)
+        return try dialogue.allows("Undoes \(remainingCount.counting("transaction")) at \(target.name)", needsYes: needsYes)
     }
 
     func perform(in dialogue: Dialogue) throws(ToolError) {

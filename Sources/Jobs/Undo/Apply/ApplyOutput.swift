@@ -37,6 +37,8 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
     private var rowCount: UInt64 = 0
     private var isInTransaction = false
     private var place: EventPlace?
+    /// The selected tables of the statement.
+    private var tableCount = 0
 
     init(_ schedule: any UndoSchedule, _ targets: TargetTables, _ summary: PlanSummary) {
         self.schedule = schedule
@@ -54,9 +56,13 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
         try makeRoom()
     }
 
-    func beginStatement() { undoer.writer.rowEvents.beginStatement() }
+    mutating func beginStatement() {
+        tableCount = 0
+        undoer.writer.rowEvents.beginStatement()
+    }
 
-    func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {
+    mutating func addTable(_ event: RawSpan, id: UInt64, checksum: ChecksumAlgorithm) {
+        tableCount += 1
         if !targets.triggered.isEmpty { undoer.writer.rowEvents.addTable(event, id: id, checksum: checksum) }
     }
 
@@ -94,6 +100,7 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
         if table.target.triggeredStatements.contains(plan.event.action.undoingStatement) {
             source.rowEvent = try undoer.writer.rowEvents.head(of: event, plan)
         }
+        source.sharesStatement = tableCount > 1
         let isWanted = schedule.wants(source)
         // The server's checks need the order of the log, also between tables.
         var mustFlush = !undoer.changes.accepts(table) || !targets.knowsForeignKeys && undoer.changes.all.last?.table !== table

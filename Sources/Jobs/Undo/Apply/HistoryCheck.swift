@@ -69,7 +69,7 @@ struct HistoryCheck {
         // The walk goes backwards, so the earliest of equal changes is the last one.
         try undo.walk(
             plan,
-            ChangeOutput(keyless, hasKey: false) { (change, _) throws(ToolError) in
+            ChangeOutput(keyless) { (change, _) throws(ToolError) in
                 guard isOfAllKinds || change.after == nil else { return }
                 _ = try first.update(key(change, isReversed: true)) { $0.order = change.source.place?.order ?? 0 }
             })
@@ -79,7 +79,7 @@ struct HistoryCheck {
         var found: [TableName: (first: UInt64, last: UInt64)] = [:]
         try unfiltered.walk(
             kept,
-            ChangeOutput(keyless, hasKey: false) { (change, _) throws(ToolError) in
+            ChangeOutput(keyless) { (change, _) throws(ToolError) in
                 guard change.source.header.serverID != executed.serverID, let entry = try first.find(key(change, isReversed: false)),
                     entry.order < change.source.place?.order ?? 0
                 else { return }

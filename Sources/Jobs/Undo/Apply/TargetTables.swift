@@ -9,6 +9,7 @@ struct TargetTables {
     private(set) var tables: [TableName: TargetTable] = [:]
     /// The tables in which the undoing would fire a trigger.
     private(set) var triggered: [TableName] = []
+    private var triggers: [TableName: [TableTrigger]] = [:]
     /// Whether the user sees all tables, and so all foreign keys.
     let knowsForeignKeys: Bool
     /// Whether no row may lose its parent. Otherwise the rows return to a state that they had, in which some may have been without one.
@@ -17,7 +18,7 @@ struct TargetTables {
     /// Queries the target.
     ///
     /// - Parameter changes: Whether the tables are changed, and not only read.
-    init(_ summary: PlanSummary, on target: Target, changes: Bool) throws(ToolError) {
+    init(_ summary: PlanSummary, on target: Target, changes: Bool, _ rule: TriggerRule = .undo) throws(ToolError) {
         knowsForeignKeys = target.definitions.knowsForeignKeys
         for (name, columns) in summary.tables.sorted(by: { $0.key < $1.key }) {
             var table = TargetTable()
@@ -25,21 +26,77 @@ struct TargetTables {
                 obstacles.append(obstacle)
             }
             guard changes else { continue }
-            table.triggeredStatements = summary.statements[name, default: []].intersection(try Self.triggers(of: name, on: target))
+            let own = try TableTrigger.all(of: name, on: target)
+            triggers[name] = own
+            if rule != .fire { table.triggeredStatements = summary.statements[name, default: []].intersection(own.map(\.event)) }
             if !table.triggeredStatements.isEmpty { triggered.append(name) }
             Self.addForeignKeys(of: name, in: target.definitions, to: &table)
             tables[name] = table
         }
+        guard rule != .undo else { return }
+        for (name, table) in tables where !writers(of: name, summary, rule).isEmpty {
+            tables[name]?.statementsOfTriggers = Self.statementsOfTriggers(in: name, table, summary, rule)
+        }
+        let marked = tables.filter { !$0.value.statementsOfTriggers.isEmpty }.keys
+        for name in marked.sorted() {
+            for other in writers(of: name, summary, rule) where other > name && marked.contains(other) {
+                guard writers(of: other, summary, rule).contains(name) else { continue }
+                block(
+                    "triggers of \(name.quoted) and \(other.quoted) write to each other, so their rows cannot be told from those of the "
+                        + "accident: use --triggers undo")
+            }
+        }
+    }
+
+    /// The other tables whose triggers the changes have fired, and which may have written to a table.
+    private func writers(of name: TableName, _ summary: PlanSummary, _ rule: TriggerRule) -> [TableName] {
+        triggers.filter { other, list in
+            other != name
+                && list.contains { trigger in
+                    summary.statements[other]?.contains(trigger.undoingStatement) == true
+                        && ((rule == .fire ? trigger.written : trigger.inserted).contains(name.lowercased)
+                            || trigger.callsProcedure && triggers[name]?.isEmpty == true)
+                }
+        }.keys.sorted()
+    }
+
+    private static func statementsOfTriggers(in name: TableName, _ table: TargetTable, _ summary: PlanSummary, _ rule: TriggerRule) -> Set<
+        String
+    > {
+        let statements = summary.statements[name, default: []]
+        // An audit trail only grows. Its rows cannot stay if their parents are deleted.
+        let losesParent = table.parents.contains {
+            summary.statements[TableName(database: $0.parentDatabase, table: $0.parentTable)]?.contains("DELETE") == true
+        }
+        return rule == .fire || statements == ["DELETE"] && !losesParent ? statements : []
+    }
+
+    /// Lets columns such as `updated_at` count like those with ON UPDATE.
+    mutating func findStampsByName() { for name in tables.keys { tables[name]?.hasStampsByName = true } }
+
+    /// Why the undoing would be lost: an online schema change keeps a copy up to date with triggers, which do not fire. Nil if none runs.
+    ///
+    /// - Parameter target: is asked again; nil for what it has said before.
+    func runningSchemaChange(on target: Target? = nil) throws(ToolError) -> String? {
+        for name in triggered {
+            let list = if let target { try TableTrigger.all(of: name, on: target) } else { triggers[name] ?? [] }
+            guard let copy = list.lazy.compactMap(\.copy).first else { continue }
+            return "an online schema change copies \(name.quoted) to \(copy.quoted) with triggers, and its swap would bring the wrong "
+                + "values back"
+        }
+        return nil
     }
 
     /// Queries the target for a plan that is undone while other sessions may write.
-    init(_ summary: PlanSummary, of plan: Plan, on target: Target) throws(ToolError) {
-        try self.init(summary, on: target, changes: true)
+    init(_ summary: PlanSummary, of plan: Plan, on target: Target, _ rule: TriggerRule = .undo) throws(ToolError) {
+        try self.init(summary, on: target, changes: true, rule)
+        if let reason = try runningSchemaChange() { block("\(reason): wait until it has ended, or use --repair with --triggers fire") }
         guardsForeignKeys = plan.keepsLaterRows || !summary.hasUncheckedRows
         let grants = try target.grants()
         if let name = triggered.first, let statement = grants.statementToApplyRowEvents(on: target) {
             block(
-                "\(name.quoted) has triggers, which SQL would fire again. BINLOG statements do not, but need a privilege: run \(statement)")
+                "\(name.quoted) has triggers, which SQL would fire again. BINLOG statements do not, but need a privilege: run \(statement)"
+                    + "; or use --repair with --triggers fire")
         }
         let deletesRows = summary.statements.values.contains { $0.contains("DELETE") }
         // Some servers show the foreign keys of a table only to a user who may change its whole database.
@@ -89,20 +146,18 @@ struct TargetTables {
                 reason: "\(name.quoted) is a table of \(engine), which cannot roll changes back",
                 outputAdvice: ": undo its changes with the output of --output")
         }
-        let found = try target.query("SELECT COLUMN_NAME, EXTRA FROM information_schema.COLUMNS WHERE \(isNamed)")
-        let names = found.rows.indices.map { found.text(row: $0, column: 0) ?? "" }
-        for row in found.rows.indices where found.text(row: row, column: 1)?.lowercased().contains("on update") == true {
-            described.maintainedColumns.insert(names[row])
-        }
+        let found = try self.columns(of: name, on: target)
+        let names = found.map(\.name)
+        described.maintainedColumns = Set(found.filter(\.isMaintained).map(\.name))
         return columns.subtracting(names).min().map { Obstacle(reason: "\(name.quoted) does not have the column `\($0)` there") }
     }
 
-    /// The statements that fire a trigger of a table.
-    private static func triggers(of name: TableName, on target: Target) throws(ToolError) -> [String] {
-        let found = try target.query(
-            "SELECT EVENT_MANIPULATION FROM information_schema.TRIGGERS WHERE "
-                + "EVENT_OBJECT_SCHEMA=\(SQLText.quoted(name.database)) AND EVENT_OBJECT_TABLE=\(SQLText.quoted(name.table))")
-        return found.rows.indices.map { found.text(row: $0, column: 0) ?? "" }
+    /// The columns of a table, and whether they have ON UPDATE CURRENT_TIMESTAMP.
+    static func columns(of name: TableName, on target: Target) throws(ToolError) -> [(name: String, isMaintained: Bool)] {
+        try target.session.rows(
+            "SELECT COLUMN_NAME, EXTRA FROM information_schema.COLUMNS WHERE TABLE_SCHEMA=\(SQLText.quoted(name.database)) "
+                + "AND TABLE_NAME=\(SQLText.quoted(name.table))"
+        ).map { ($0[0], $0[1].lowercased().contains("on update")) }
     }
 
     private static func addForeignKeys(of name: TableName, in schema: DatabaseSchema, to table: inout TargetTable) {

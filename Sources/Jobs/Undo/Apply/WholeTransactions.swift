@@ -110,7 +110,7 @@ final class WholeTransactions: UndoSchedule {
 
     private func undoChanges() throws(ToolError) {
         let all = undoer.changes.all.indices
-        try undoer.judge(all, lock: .waiting) { _ in false }
+        try undoer.judge(all, lock: .waiting) { _ in nil }
         if let index = all.first(where: { undoer[$0].verdict.isConflict }) { throw conflict(index, undoer[index].verdict.reason) }
         var hasSavepoint = false
         do throws(ToolError) {
@@ -175,7 +175,8 @@ final class WholeTransactions: UndoSchedule {
         switch error.code {
         case .conflict:
             let advice = error.hint.map { "\($0); " } ?? ""
-            error.hint = "\(advice)\(state); with --repair instead of --apply, all other rows are undone, and such rows are listed"
+            error.hint =
+                "\(advice)\(state); with --repair and without --whole-rows, all other rows are undone, and such rows are listed"
         case .unreachable, .timedOut: error.hint = "run the same command again to continue"
         default: error.hint = error.hint ?? state
         }

@@ -20,6 +20,9 @@ final class SeekableInput {
     /// Nil unless the file is a segment of an archive.
     private(set) var archived: ArchivedCopy?
 
+    /// Nil unless the file is one of a ``CopiedLog``.
+    private(set) var part: CopiedFile?
+
     /// Opens the file itself.
     convenience init(_ input: InputFile) throws(ToolError) {
         self.init(input, try SeekableFile(path: input.path), readPath: input.path)
@@ -36,6 +39,12 @@ final class SeekableInput {
         readPath = copy.descriptorPath
         (isSingleSegment, bounds, timeIndex, progress) = (false, nil, nil, EntryProgress())
         file = consume copy
+    }
+
+    init(_ part: CopiedFile) {
+        (path, readPath, self.part) = (part.path, "", part)
+        (isSingleSegment, bounds, timeIndex, progress) = (false, nil, nil, EntryProgress())
+        file = SeekableFile(part)
     }
 
     convenience init(_ input: InputFile, archived: ArchivedCopy) {
@@ -58,6 +67,7 @@ final class SeekableInput {
 
     /// Reads the file from its beginning.
     func open() throws(ToolError) -> ByteInput {
+        if let part { return part.open() }
         guard let archived else { return try ByteInput(path: readPath, name: path) }
         return ByteInput(path: path, of: archived, size: archived.size())
     }
@@ -74,6 +84,7 @@ final class SeekableInput {
 final class SeekableInputs {
     private let options: InputOptions
     private let temporaryFolder: String
+    private let serverCopy: CopiedLog?
     /// Inputs that were opened.
     private var opened: Set<FileIdentity> = []
     /// The copies of inputs that were made before the inputs are read, by the names of the inputs.
@@ -82,9 +93,12 @@ final class SeekableInputs {
     /// Counts the bytes that are copied.
     var meter: ProgressMeter?
 
-    init(_ options: InputOptions, temporaryFolder: String) {
+    /// - Parameter serverCopy: stands for the only input.
+    init(_ options: InputOptions, temporaryFolder: String, serverCopy: CopiedLog?) {
         self.options = options
         self.temporaryFolder = temporaryFolder
+        self.serverCopy = serverCopy
+        if let serverCopy { copies[serverCopy.argument] = serverCopy.files.map(SeekableInput.init) }
     }
 
     /// Opens the files of an input one by one.
@@ -124,6 +138,7 @@ final class SeekableInputs {
 
     /// The files in which statements that define tables can be read before any row. Inputs that can be read only once are copied first.
     func definitionSources(of inputs: [String]) throws(ToolError) -> [DefinitionWalk.Source] {
+        if let serverCopy { return serverCopy.files.map { file in .part(of: file.path, omitted: file.omitted) { file.open() } } }
         var sources: [DefinitionWalk.Source] = []
         for input in inputs where copies[input] == nil {
             guard !InputKind.isReadableTwice(input) || CompressedFile.isReadable(input) else {

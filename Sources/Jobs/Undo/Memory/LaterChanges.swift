@@ -13,8 +13,10 @@ final class LaterChanges {
     private static let anyColumn: UInt64 = 1
     private static let keyColumn: UInt64 = 2
     private static let deletion: UInt64 = 3
-    /// The pseudo-column for a selected change that has made a key free. A later DELETE of that key is that of another row.
+    /// The pseudo-column for a selected change that has made a key free. A later INSERT or DELETE of that key is that of another row.
     private static let release: UInt64 = 4
+    /// The pseudo-column that counts by how many the equal rows of a table without a key have grown.
+    private static let growth: UInt64 = 0
     /// The pseudo-column from which the places of selected changes count.
     private static let selection: UInt64 = 5
 
@@ -35,6 +37,12 @@ final class LaterChanges {
     /// - Parameter columns: The names of the columns that an UPDATE has changed.
     func keep(_ change: RowChanges.Change, columns: [String], at order: UInt64) throws(ToolError) {
         guard try table.find(Self.key(change.key, Self.selection &+ order &+ change.digest)) == nil else { return }
+        guard change.table.layout.hasKey else {
+            if change.before != nil { _ = try table.update(Self.key(change.oldKey, Self.growth)) { $0.rowDelta -= 1 } }
+            guard change.after != nil else { return }
+            _ = try table.update(Self.key(change.key, Self.growth)) { $0.rowDelta += 1 }
+            return try record(change.key, Self.anyColumn, at: order)
+        }
         if change.after == nil { return try record(change.key, Self.deletion, at: order) }
         for row in change.key == change.oldKey ? [change.key] : [change.key, change.oldKey] {
             try record(row, Self.anyColumn, at: order)
@@ -65,17 +73,34 @@ final class LaterChanges {
         return found
     }
 
-    /// Whether a kept change has deleted the row of a change. ``follow(_:)`` must have got the selected changes after it.
+    /// Whether a kept change has deleted the row of a change. ``follow(_:wasUndone:)`` must have got the selected changes after it.
     func hasDeleted(rowOf change: RowChanges.Change) throws(ToolError) -> Bool {
         guard let place = change.source.place?.order, try order(change.key, Self.deletion, after: place) != nil else { return false }
         return try order(change.key, Self.release, after: place) == nil
     }
 
+    /// Whether a kept change has given the key of a change to another row. ``follow(_:wasUndone:)`` must have got the selected changes after it.
+    func hasReplaced(rowOf change: RowChanges.Change) throws(ToolError) -> Bool {
+        guard let place = change.source.place?.order, try order(change.key, Self.keyColumn, after: place) != nil else { return false }
+        return try order(change.key, Self.release, after: place) == nil
+    }
+
+    /// How many rows kept changes have added that equal a deleted row without a key.
+    func equalRows(after change: RowChanges.Change) throws(ToolError) -> Int32 {
+        guard try order(change.key, Self.anyColumn, after: change.source.place?.order ?? 0) != nil else { return 0 }
+        return try table.find(Self.key(change.key, Self.growth))?.rowDelta ?? 0
+    }
+
     /// Takes a selected change. If it has changed a key, the later changes of its row also count under the old key, for earlier ones.
-    func follow(_ change: RowChanges.Change) throws(ToolError) {
+    ///
+    /// - Parameter wasUndone: Whether an earlier run has brought its row back. A later DELETE may then be that of this row.
+    func follow(_ change: RowChanges.Change, wasUndone: Bool) throws(ToolError) {
         guard change.table.layout.hasKey, change.after == nil || change.key != change.oldKey, let place = change.source.place?.order
         else { return }
-        if try order(change.oldKey, Self.deletion, after: place) != nil { try record(change.oldKey, Self.release, at: place) }
+        for column in [Self.deletion, Self.keyColumn] where !wasUndone {
+            guard try order(change.oldKey, column, after: place) != nil else { continue }
+            try record(change.oldKey, Self.release, at: place)
+        }
         guard change.key != change.oldKey, try order(change.key, Self.anyColumn, after: place) != nil else { return }
         for column in [Self.anyColumn, Self.keyColumn] + change.table.names.map(TransactionNames.digest) {
             if let last = try order(change.key, column, after: place) { try record(change.oldKey, column, at: last) }
@@ -103,18 +128,17 @@ struct ChangeOutput: ReversedOutput, ~Copyable {
     typealias Take = (RowChanges.Change, _ columns: [String]) throws(ToolError) -> Void
 
     private let take: Take
-    private let hasKey: Bool
     private var tables: ChangedTableCache
-    private let changes = RowChanges()
+    private let changes: RowChanges
     private let rows = BackwardRows()
     private var place: EventPlace?
     private var number: UInt64 = 0
     private var isInTransaction = false
     private var failure: ToolError?
 
-    /// - Parameter hasKey: Whether the tables with a key are wanted, or those without one.
-    init(_ tables: [TableName: TargetTable], hasKey: Bool = true, _ take: @escaping Take) {
-        self.hasKey = hasKey
+    /// - Parameter changes: Has the images of each change while it is passed on.
+    init(_ tables: [TableName: TargetTable], in changes: RowChanges = RowChanges(), _ take: @escaping Take) {
+        self.changes = changes
         self.tables = ChangedTableCache(tables)
         self.take = take
     }
@@ -133,7 +157,7 @@ struct ChangeOutput: ReversedOutput, ~Copyable {
     mutating func undo(_ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)) throws(CodecError) {
         if !isInTransaction { number += 1 }
         isInTransaction = true
-        guard let (sql, table) = tables.table(plan), table.layout.hasKey == hasKey else { return }
+        guard let (sql, table) = tables.table(plan) else { return }
         let source = RowChanges.Source(table, sql, header, plan, at: place, transaction: number)
         try rows.forEach(of: event, plan) { row in
             guard failure == nil else { return }

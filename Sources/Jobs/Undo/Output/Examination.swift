@@ -10,13 +10,15 @@ struct Examination: SharedOutput, ~Copyable {
     private var number = 0
     private let isForSQL: Bool
     private let schema: SchemaStore?
+    private let ignoresCascades: Bool
     private var serverVersion = ""
     private var reversal = RowsReversal()
     private var table: RowExamination?
 
     /// - Parameters:
     ///   - findings: Takes what is found, in the order of the queue.
-    init(_ findings: Findings, _ queue: WorkQueue, isForSQL: Bool, schema: SchemaStore?) {
+    init(_ findings: Findings, _ queue: WorkQueue, isForSQL: Bool, schema: SchemaStore?, ignoresCascades: Bool) {
+        self.ignoresCascades = ignoresCascades
         all = findings
         self.queue = queue
         self.isForSQL = isForSQL
@@ -46,7 +48,8 @@ struct Examination: SharedOutput, ~Copyable {
         findings.noteEvent()
         if table?.plan !== plan.plan {
             table = RowExamination(
-                plan.plan, at: findings.place?.order ?? 0, serverVersion: serverVersion, isForSQL: isForSQL, schema: schema)
+                plan.plan, at: findings.place?.order ?? 0, serverVersion: serverVersion, isForSQL: isForSQL, schema: schema,
+                ignoresCascades: ignoresCascades)
         }
         guard try table?.examine(event, plan.event, findings) ?? true else { return }
         try reversal.check(event, header, plan)

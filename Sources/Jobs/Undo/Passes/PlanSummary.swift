@@ -18,11 +18,17 @@ final class PlanSummary {
     fileprivate(set) var hasUncheckedRows = false
     /// The number of statements with rows that are to be undone. One statement changes a row only once.
     fileprivate(set) var statementCount: UInt64 = 0
+    /// The numbers of the small transactions with several statements; the last transaction has 1.
+    fileprivate(set) var smallTransactions: Set<UInt64> = []
     /// The tables whose columns have no names.
     fileprivate(set) var namelessTables: Set<TableName> = []
     /// A SHA-256 that identifies the changes. It covers the rows, time, server and transaction of each change, from the last change to the
     /// first. It does not depend on the files that contain them. If the same change was made twice, it is included twice.
     fileprivate(set) var identity: [UInt8] = []
+
+    /// The limits of a small transaction.
+    static let maxSmallRows: UInt64 = 100
+    fileprivate static let maxSmallBytes = 4 << 20
 
     /// The identity as text.
     var run: String { Self.text(identity) }
@@ -48,6 +54,8 @@ struct PlanSummaryOutput: ReversedOutput, ~Copyable {
     private let summary: PlanSummary
     private var isInTransaction = false
     private var isNewStatement = false
+    /// The summary's counts before the open transaction, and the bytes of its rows.
+    private var transaction: (statements: UInt64, rows: UInt64, bytes: Int) = (0, 0, 0)
     /// Whether rows were read whose GTID event was not read yet. Events are read backwards, so the GTID event comes after the rows.
     private var isUnnamed = false
     private var knownPlan: RowPlan?
@@ -69,7 +77,11 @@ struct PlanSummaryOutput: ReversedOutput, ~Copyable {
     mutating func undo(
         _ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)
     ) throws(CodecError) {
-        if !isInTransaction { summary.transactionCount += 1 }
+        if !isInTransaction {
+            summary.transactionCount += 1
+            transaction = (summary.statementCount, summary.rowCount, 0)
+        }
+        transaction.bytes += plan.event.rows.count
         isInTransaction = true
         isUnnamed = true
         if isNewStatement { summary.statementCount += 1 }
@@ -125,6 +137,11 @@ struct PlanSummaryOutput: ReversedOutput, ~Copyable {
     mutating func endTransaction() {
         guard isInTransaction else { return }
         isInTransaction = false
+        if summary.statementCount > transaction.statements + 1, summary.rowCount - transaction.rows <= PlanSummary.maxSmallRows,
+            transaction.bytes <= PlanSummary.maxSmallBytes
+        {
+            summary.smallTransactions.insert(summary.transactionCount)
+        }
         beginPart(.end)
         endPart()
     }

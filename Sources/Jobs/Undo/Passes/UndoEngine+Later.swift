@@ -10,14 +10,17 @@ extension UndoEngine {
     func followDefinitions(
         in inputs: [String], _ files: SeekableInputs, _ schema: SchemaStore, upTo target: Target, meter: ProgressMeter?
     ) throws(ToolError) -> LaterLog {
-        let executed = try target.executed()
+        let executed = if let serverCopy { serverCopy.executed } else { try target.executed() }
         let sources = try files.definitionSources(of: inputs)
         return try schema.follow(selecting: transactions, meter: meter) { (walk) throws(ToolError) in
             walk.read(sources)
             var later = LaterLog(neighbours: walk.neighbours, serverID: executed.serverID)
             guard let reach = walk.reach, reach.hasSelected else { return later }
+            later.isComplete = serverCopy?.copy.isOfTarget == true
             do throws(ToolError) {
-                if executed.continues(reach) { later.isComplete = try read(&later, after: sources, &walk, target, executed) }
+                if !later.isComplete, executed.continues(reach) {
+                    later.isComplete = try read(&later, after: sources, &walk, target, executed)
+                }
             } catch {
                 guard [.failure, .notPermitted].contains(error.code) else { throw error }
                 let refusal = refusal(after: error, at: target)

@@ -10,9 +10,9 @@ extension UndoEngine {
     ///
     /// With a ``server``, the planner also gets all that this server has executed after the inputs, as transactions that are kept.
     func examine(_ inputs: [String]) throws(ToolError) -> (plan: Plan, verdict: Verdict) {
-        // --old-schema and positions refer to the first file.
+        // --old-schema and --start-position refer to the first file.
         guard inputs.count == 1, schema?.former == nil, startPosition == 0, stopPosition == nil,
-            var input = try ServerInput(inputs[0], selecting: transactions, passwordFile: passwordFile, known: targetLogin)
+            var input = try ServerInput(inputs[0], for: self)
         else {
             var found = try examine(inputs, credentials: nil)
             let unlogged = try unloggedStatements(for: found.verdict)
@@ -34,7 +34,7 @@ extension UndoEngine {
     ///   - credentials: the login for an input that is a server; nil to look for it.
     ///   - unlogged: statements that the server has executed last, and that are in no binlog.
     /// - Returns: also whether the files before the inputs might change the result.
-    private func examine(
+    func examine(
         _ inputs: [String], credentials: Credentials?, assuming unlogged: [String] = []
     ) throws(ToolError) -> (plan: Plan, verdict: Verdict, needsEarlierFiles: Bool) {
         // Some obstacles are found only when rows are reversed. So this is done once without an output, by threads that follow the
@@ -45,7 +45,7 @@ extension UndoEngine {
         preflight.planner.runs = begunRuns
         for warning in warnings { preflight.planner.verdict.warn(warning) }
         var inputOptions = InputOptions(tool: "flashback")
-        inputOptions.passwordFile = passwordFile
+        inputOptions.passwordFile = passwordFile(for: inputs)
         // The user is asked only once for the password of the server that is both input and target.
         let readsTarget = targetLogin.map { login in inputs.allSatisfy { ServerInput.reads($0, from: login.url) } } ?? false
         inputOptions.credentials = readsTarget ? targetLogin : credentials
@@ -53,9 +53,10 @@ extension UndoEngine {
         inputOptions.selection = transactions
         // Changes that are kept matter, too.
         inputOptions.readsAll = true
+        inputOptions.warnsOfBeginning = mode != .repair && inputs.count == 1
         inputOptions.needsExactLog = true
         inputOptions.logLine = logLine
-        let files = SeekableInputs(inputOptions, temporaryFolder: temporaryFolder)
+        let files = SeekableInputs(inputOptions, temporaryFolder: temporaryFolder, serverCopy: serverCopy?.copy)
         if let schema {
             preflight.later = try followDefinitions(in: inputs, files, schema)
             for statement in unlogged {
@@ -71,8 +72,8 @@ extension UndoEngine {
             let sources = try files.definitionSources(of: inputs)
             preflight.planner.readDefinitions(in: sources, meter: firstMeter)
         }
-        let threads = Threads(threadCount, on: queue, options(preflight.planner.plan)) { [output, schema] in
-            Examination(findings, queue, isForSQL: output == .sql, schema: schema)
+        let threads = Threads(threadCount, on: queue, options(preflight.planner.plan)) { [output, schema, ignoresCascades] in
+            Examination(findings, queue, isForSQL: output == .sql, schema: schema, ignoresCascades: ignoresCascades)
         }
         let meter = showsProgress ? ProgressMeter("flashback: reading", of: InputKind.byteCount(of: inputs, archives)) : nil
         defer { meter?.end() }
@@ -95,6 +96,7 @@ extension UndoEngine {
         if mode != .repair { files.reportCopies() }
         var plan = preflight.planner.plan
         plan.isForCopy = preflight.later.isOfCopy
+        plan.laterTables.formUnion(serverCopy?.copy.laterTables ?? [])
         let laterPaths = Set(preflight.later.copy?.files.map(\.path) ?? [])
         plan.inputs.removeAll { laterPaths.contains($0.path) }
         var verdict = preflight.planner.verdict
@@ -109,12 +111,14 @@ extension UndoEngine {
             selectedBy: rows.conditions.isEmpty ? nil : rows.conditionOptions)
         // A row image without the column was refused before.
         if rows.sightings.hasIncompleteRows, verdict.blockerCount == 0, let input = plan.inputs.first {
+            let cause =
+                server == nil
+                ? "the binlog does not say which integer columns are unsigned; add --schema"
+                : "their images lack a value, because binlog_row_image was not FULL"
             verdict.add(
                 Verdict.Blocker(
-                    file: input.path, position: startPosition,
-                    reason:
-                        "--where cannot be decided for some rows: the binlog does not say which integer columns are unsigned; add --schema",
-                    needsSchema: true))
+                    file: input.path, position: startPosition, reason: "\(rows.conditionOptions) cannot be decided for some rows: \(cause)",
+                    needsSchema: server == nil))
         }
         for note in rows.sightings.notes(on: rows) { verdict.warn(note) }
         plan.history = schema?.history ?? preflight.planner.definitions.history

@@ -9,13 +9,19 @@ struct Cascades {
     private let serverVersion: String
     private let schema: SchemaStore?
     private let isMariaDB: Bool
+    private let ignoresDeletes: Bool
     /// Columns whose change would change other rows without row events, and the reason.
     private let updates: [(column: Int, reason: String)]
 
     /// - Parameters:
     ///   - map: The parent.
     ///   - keys: The foreign keys that refer to it.
-    init(_ map: TableMapEvent, _ keys: [(child: String, key: ForeignKey)], in serverVersion: String, _ schema: SchemaStore?) {
+    ///   - ignoresDeletes: See ``UndoEngine/ignoresCascades``.
+    init(
+        _ map: TableMapEvent, _ keys: [(child: String, key: ForeignKey)], in serverVersion: String, _ schema: SchemaStore?,
+        ignoresDeletes: Bool
+    ) {
+        self.ignoresDeletes = ignoresDeletes
         let name = "`\(map.database)`.`\(map.table)`"
         self.map = map
         self.name = name
@@ -52,13 +58,14 @@ struct Cascades {
         let areHidden = areHidden(by: event)
         var obstacles: [Obstacle] = []
         var warnings: [String] = []
-        for (child, key) in keys where key.onDelete.changesRows {
-            if event.action == .delete, areHidden {
-                obstacles.append(
-                    Obstacle(
-                        reason:
-                            "a DELETE from \(name), to which \(Self.shown(child, key)) refers ON DELETE \(key.onDelete.rawValue): "
-                            + "the changes by that foreign key are not in the binlog of \(serverVersion)"))
+        for (child, key) in keys where key.onDelete.changesRows && event.action == .delete && areHidden {
+            let reason =
+                "a DELETE from \(name), to which \(Self.shown(child, key)) refers ON DELETE \(key.onDelete.rawValue): "
+                + "the changes by that foreign key are not in the binlog of \(serverVersion)"
+            if ignoresDeletes {
+                warnings.append("\(reason), and are not undone")
+            } else {
+                obstacles.append(Obstacle(reason: reason, isOfCascade: true))
             }
         }
         // Without the names of columns, it is not known which of them are keys.

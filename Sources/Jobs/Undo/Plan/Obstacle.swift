@@ -10,6 +10,8 @@ struct Obstacle: Hashable, Sendable {
     var table: TableName?
     /// Whether it depends on whether rows were copied between two tables. Earlier statements may show that.
     var dependsOnCopy = false
+    /// Whether `--ignore-cascades` passes it.
+    var isOfCascade = false
     /// The end of the message if it names another output, with its punctuation. A rewind leaves it out, because a node has no such choice.
     var outputAdvice = ""
 

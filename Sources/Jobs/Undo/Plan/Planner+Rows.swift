@@ -209,7 +209,9 @@ extension Planner {
         table.lastObstacles = [obstacleToConditions(event, table)].compactMap(\.self)
         // With --where, the head matters only for matching rows.
         guard options.rows.conditions.isEmpty else { return }
-        let found = Cascades(table.map, table.foreignKeys, in: format.description.serverVersion, schema).find(event)
+        let found = Cascades(
+            table.map, table.foreignKeys, in: format.description.serverVersion, schema, ignoresDeletes: options.ignoresCascades
+        ).find(event)
         let obstacle = Obstacle.find(event, table.map, isMariaDB: isMariaDB, isDescribed: table.isDescribed)
         table.lastObstacles += found.obstacles + [obstacle].compactMap(\.self)
         table.newWarnings += found.warnings

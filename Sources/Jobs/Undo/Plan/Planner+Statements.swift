@@ -30,9 +30,14 @@ extension Planner {
                 let words = StatementWords(query.query)
                 block(
                     at: offset, input, "\(kind == .ddl ? "DDL" : "a statement without row images"): \(query.excerpt)\(advice)",
-                    onlyCreates: words.first == "CREATE" && words[1] != "OR")
+                    keepsData: Self.keepsData(words))
             }
         }
+    }
+
+    private static func keepsData(_ words: StatementWords) -> Bool {
+        ["GRANT", "REVOKE", "FLUSH", "ANALYZE", "OPTIMIZE"].contains(words.first) || words.first == "CREATE" && words[1] != "OR"
+            || ["USER", "ROLE", "PASSWORD"].contains(words[1]) && ["ALTER", "DROP", "RENAME", "SET"].contains(words.first)
     }
 
     /// Takes a LOAD DATA that was logged as a statement.
@@ -95,7 +100,8 @@ extension Planner {
     private mutating func noteLater(_ query: borrowing QueryEvent, at offset: UInt64, _ input: PlannedInput) throws(CodecError) {
         var reached = unreachedTables
         guard !reached.isEmpty else { return }
-        if case .named(let names) = ChangedTables(of: query, options.rewrite), names.count == 1, !query.mayCallStoredFunction,
+        if case .named(let names) = ChangedTables(of: query, options.rewrite), names.count == 1,
+            query.isChecksum || !query.mayCallStoredFunction,
             case let name = nameToday(names[0].database, names[0].table, at: input.place.order(at: offset)),
             name.database == StatementReach.systemDatabase
                 || schema?.hasTableWithoutTriggers(database: name.database, table: name.table) == true

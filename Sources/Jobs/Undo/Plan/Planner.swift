@@ -127,7 +127,7 @@ struct Planner: ~Copyable {
     /// Adds a reason why the transaction cannot be undone. If the transaction is kept, the reason only matters for undone changes before
     /// it.
     mutating func block(
-        at offset: UInt64, _ input: PlannedInput, _ obstacle: Obstacle, onlyCreates: Bool = false,
+        at offset: UInt64, _ input: PlannedInput, _ obstacle: Obstacle, keepsData: Bool = false,
         isOfThread: Bool = false
     ) {
         guard !transaction.isKept else {
@@ -146,12 +146,12 @@ struct Planner: ~Copyable {
         verdict.add(
             Verdict.Blocker(
                 gtid: transaction.name, file: input.path, position: offset, obstacle: obstacle,
-                isOfRows: transaction.hasRows, onlyCreates: onlyCreates, isOfThread: isOfThread))
+                isOfRows: transaction.hasRows, keepsData: keepsData, isOfThread: isOfThread))
     }
 
     /// Adds an obstacle that has only a reason.
-    mutating func block(at offset: UInt64, _ input: PlannedInput, _ reason: String, onlyCreates: Bool = false, isOfThread: Bool = false) {
-        block(at: offset, input, Obstacle(reason: reason), onlyCreates: onlyCreates, isOfThread: isOfThread)
+    mutating func block(at offset: UInt64, _ input: PlannedInput, _ reason: String, keepsData: Bool = false, isOfThread: Bool = false) {
+        block(at: offset, input, Obstacle(reason: reason), keepsData: keepsData, isOfThread: isOfThread)
     }
 
     /// The place of an event and the GTID of its transaction, as text for messages.

@@ -28,6 +28,11 @@ extension Preflight {
     mutating func checkIsFound() throws(ToolError) {
         guard !options.mustBeTail else { return }
         let inputs = "add the binlog files that are missing, or name the server as the input; an archive lacks the last seconds"
+        if let count = options.positions?.count, positionCount < count {
+            throw ToolError(
+                .usage, file: "--position", "at \(count - positionCount) of its \(count) places, the inputs have no transaction",
+                hint: inputs)
+        }
         if let missed = planner.firstMissed, options.transactions.included == nil {
             let reason = "the filters also select changes that the server has made after the inputs (the first: \(missed))"
             // Without an end or a thread, the selection ends with the inputs.

@@ -28,6 +28,8 @@ struct Preflight: ~Copyable {
     /// Whether a change after the selected transactions was refused: see ``UndoMode/RewindScope/lastTransactions``.
     var hasRefusedLater = false
     private(set) var hasSelected = false
+    /// How many transactions `--position` has found.
+    private(set) var positionCount = 0
     /// Whether the open transaction is left to ``later``. A node's log has got it after its definitions were read.
     private var isLeftOut = false
     private(set) var matches: TransactionMatches
@@ -123,6 +125,10 @@ struct Preflight: ~Copyable {
         hasTakenRest = false
         order.begin(path)
         let goesOn = try readEvents(&walk, input)
+        if let omitted = file.part?.omitted, !omitted.isEmpty {
+            order.take(new: omitted)
+            matches.take(omitted: omitted)
+        }
         if !isInLater, walk.reader.offset < start {
             throw ToolError(.usage, file: path, offset: walk.reader.offset, "the file ends before --start-position \(start)")
         }
@@ -304,7 +310,9 @@ struct Preflight: ~Copyable {
         let offset = walk.reader.offset
         isLeftOut = !isInLater && !options.mustBeTail && head.gtid.map { later.copy?.gtids.contains($0) == true } == true
         let isOfInputs = !isInLater && !isLeftOut
-        let isInPart = isOfInputs && offset >= start && offset < stop ?? .max && options.transactions.wantsOrigin(of: head)
+        let isAtPosition = isOfInputs && options.positions?.contains(offset, in: input.path) != false
+        if isAtPosition { positionCount += 1 }
+        let isInPart = isAtPosition && offset >= start && offset < stop ?? .max && options.transactions.wantsOrigin(of: head)
         let isWanted = isInPart && options.transactions.wants(head.gtid, mariaDB: head.mariaDBGTID)
         if isOfInputs { matches.take(head, isSelected: isWanted) }
         if isWanted { hasSelected = true }
@@ -315,7 +323,7 @@ struct Preflight: ~Copyable {
         next.isLater = isWanted && isLater
         next.isOfOtherServer = later.serverID.map { $0 != head.header.serverID } ?? false
         next.isReplicated = head.isReplicated(loggedBy: planner.format.serverID)
-        next.isMissed = !isOfInputs && stop == nil && options.transactions.wants(head)
+        next.isMissed = !isOfInputs && stop == nil && options.positions == nil && options.transactions.wants(head)
         walk.beginTransaction(head, isWanted: !next.isKept)
         planner.begin(consume next, of: input, planner.format)
         if options.mustBeTail, head.gtid == nil, !planner.transaction.isKept {

@@ -17,14 +17,14 @@ final class RowExamination {
     @exclusivity(unchecked) private var last: (action: RowsEvent.Action, flags: RowsEvent.Flags, needsRows: Bool)?
 
     /// - Parameter order: The place in the log of the TABLE_MAP event.
-    init(_ plan: RowPlan, at order: UInt64, serverVersion: String, isForSQL: Bool, schema: SchemaStore?) {
+    init(_ plan: RowPlan, at order: UInt64, serverVersion: String, isForSQL: Bool, schema: SchemaStore?, ignoresCascades: Bool) {
         self.plan = plan
         self.isForSQL = isForSQL
         var map = plan.table
         isMariaDB = ServerVersion(parsing: serverVersion).isMariaDB
         isDescribed = if case .same = schema?.match(&map, at: order) { true } else { false }
         let keys = schema?.foreignKeys(to: map, at: order).keys ?? []
-        cascades = Cascades(map, keys, in: serverVersion, schema)
+        cascades = Cascades(map, keys, in: serverVersion, schema, ignoresDeletes: ignoresCascades)
         sql = isForSQL ? UndoTable(map) : nil
         // SQL never writes a generated column, and MySQL 5.7 logs bytes that are not JSON for a virtual one.
         jsonColumns = isForSQL ? Set(map.columns.indices.filter { map.columns[$0].type == .json && !map.columns[$0].isGenerated }) : []

@@ -51,9 +51,9 @@ enum StatementReach {
             !options.rows.mayInclude(database: database, table: table)
         else { return .selectedTables(advice: "") }
         let caveat: String
-        if let other = loggedDatabases?.first(where: { $0.lowercased() != database.lowercased() }) {
+        if !query.isChecksum, let other = loggedDatabases?.first(where: { $0.lowercased() != database.lowercased() }) {
             caveat = "the server has logged that it may write in `\(other)`"
-        } else if query.mayCallStoredFunction {
+        } else if query.mayCallStoredFunction, !query.isChecksum {
             caveat = "it may call a stored function"
         } else if database == systemDatabase {
             return .otherTables(assumption: foreignKeys)
@@ -90,5 +90,14 @@ enum StatementReach {
         guard !names.isEmpty, !names.contains(nil) else { return false }
         let named = Set(query.query.string.lowercased().split { !($0.isASCII && ($0.isLetter || $0.isNumber) || $0 == "_" || $0 == "$") })
         return names.allSatisfy { name in !named.contains(name?.lowercased()[...] ?? "") }
+    }
+}
+
+extension QueryEvent {
+    /// Whether pt-table-checksum has run the statement. It reads one table with built-in functions, and writes only its result.
+    var isChecksum: Bool {
+        guard isComplete, StatementWords(query).first == "REPLACE" else { return false }
+        let text = query.string
+        return ["checksum table", "checksum chunk", "past lower chunk", "past upper chunk"].contains { text.hasSuffix("/*\($0)*/") }
     }
 }

@@ -40,6 +40,12 @@ package struct UndoEngine {
     package var startPosition: UInt64 = 0
     /// Only transactions that begin before this byte of the last file are undone; nil for the end of the file.
     package var stopPosition: UInt64?
+    /// Only the transactions that begin at these places are undone; nil for all.
+    package var positions: Positions?
+    /// Whether a DELETE is undone although the binlog lacks what a foreign key has done to other rows because of it.
+    package var ignoresCascades = false
+    /// The copy that is examined in the place of a server, and what the target had executed before the end of the copy was read.
+    var serverCopy: (copy: CopiedLog, executed: Target.Executed)?
     /// The server of `--apply` or `--verify`, which may have the files after the last input.
     var server: Target?
     /// The login at the target, for inputs that are the same server.

@@ -12,8 +12,8 @@ struct Verdict: Sendable {
         var obstacle: Obstacle
         /// Whether rows of the transaction are undone. An earlier run may have done that already.
         var isOfRows = false
-        /// Whether it is a CREATE that replaces nothing. It has destroyed no data, so a backup does not help.
-        var onlyCreates = false
+        /// Whether it is a statement that destroys no data, such as a GRANT or most CREATEs. A backup does not help then.
+        var keepsData = false
         /// Whether only `--thread` is ambiguous, so that another selection can undo the rows.
         var isOfThread = false
 

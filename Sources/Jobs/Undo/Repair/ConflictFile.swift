@@ -63,7 +63,8 @@ final class ConflictFile {
         func append(_ label: StaticString, _ image: RowImages.Image?, count: Int) {
             lines.append(label)
             guard let image else { return lines.append("null") }
-            for (position, column) in table.layout.columns.prefix(count).enumerated() {
+            for (position, column) in table.layout.columns.prefix(count).enumerated()
+            where position == 0 || images.knows(position, of: image) {
                 append(position == 0 ? "{" : ",", table.names[position])
                 lines.append(":")
                 column.readBack.appendJSON(images.value(position, of: image), of: table.layout.map.columns[column.index], to: &lines)

@@ -8,7 +8,10 @@ struct RepairCommandLine {
     /// Options with a value that select transactions.
     private static let selectingOptions = timeOptions.union([
         "--gtid", "--include-gtids", "--exclude-gtid", "--exclude-gtids", "--server-id", "--start-position", "--stop-position",
+        "--position",
     ])
+    private static let tableOptions: Set<Substring> = ["--table", "--database", "-d", "--type"]
+    private static let conditionOptions: Set<Substring> = ["--where", "--became", "--changed"]
     /// A longer GTID set is written to a file.
     private static let maxGTIDCharacters = 200
 
@@ -18,27 +21,28 @@ struct RepairCommandLine {
     init(_ arguments: [String]) { self.arguments = arguments.filter { $0 != "--yes" && $0 != "--dry-run" } }
 
     /// Replaces the options that select transactions.
-    ///
-    /// - Parameter inputs: Inputs to remove, because `selection` has another one.
-    mutating func select(_ selection: [String], removing inputs: [String] = []) {
-        replace(Self.selectingOptions, and: inputs, with: selection)
-    }
+    mutating func select(_ selection: [String]) { replace(Self.selectingOptions, with: selection) }
 
     /// Replaces the options that select by time.
-    mutating func replaceTimes(with times: [String]) { replace(Self.timeOptions, and: [], with: times) }
+    mutating func replaceTimes(with times: [String]) { replace(Self.timeOptions, with: times) }
 
-    private mutating func replace(_ options: Set<Substring>, and inputs: [String], with selection: [String]) {
+    /// Replaces the options that select tables, kinds of changes and rows.
+    mutating func replaceRows(with tables: [String]) { replace(Self.tableOptions.union(Self.conditionOptions), with: tables) }
+
+    mutating func add(_ options: [String]) { replace([], with: options) }
+
+    private mutating func replace(_ options: Set<Substring>, with selection: [String]) {
         var kept: [String] = []
         var rest = arguments[...]
         while let argument = rest.first, argument != "--" {
             rest.removeFirst()
-            if options.contains(argument.prefix { $0 != "=" }) {
-                if !argument.contains("=") { rest = rest.dropFirst() }
-            } else if !inputs.contains(argument) || kept.last == "--repair" || kept.last == "--apply" {
+            if !options.contains(argument.prefix { $0 != "=" }) {
                 kept.append(argument)
+            } else if !argument.contains("=") {
+                rest = rest.dropFirst()
             }
         }
-        arguments = kept + selection + rest.filter { !inputs.contains($0) }
+        arguments = kept + selection + rest
     }
 
     /// The command for a shell, without passwords.
@@ -53,7 +57,7 @@ struct RepairCommandLine {
         (["flashback"] + arguments.map { ShellText.word(withoutPassword($0)) }).joined(separator: " ")
     }
 
-    /// The value for `--gtid`: the set, or the name of a new file with it if it is long.
+    /// The value for `--gtid` or `--position`: the set, or the name of a new file with it if it is long.
     static func value(ofGTIDs set: String, temporaryFolder: String) throws(ToolError) -> String {
         guard set.count > maxGTIDCharacters else { return set }
         let suffix = ".gtids"

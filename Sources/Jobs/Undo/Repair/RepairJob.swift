@@ -15,18 +15,22 @@ final class RepairJob: PlannedJob {
 
     private let undo: UndoEngine
     private let plan: Plan
-    private let context: RepairParts.Context
+    private var context: RepairParts.Context
     private let replicas: ReplicaLag
     /// Continues the run after an interruption.
-    private let command: RepairCommandLine
+    private var command: RepairCommandLine
     /// The transactions of ``repairRows()``; nil before it has begun to write.
     private var commits: OwnCommits?
+    private var parts: RepairParts?
 
     /// Why nothing can be repaired; one line for each table.
     var obstacles: [String] { context.tables.obstacles.map(\.text) }
 
-    /// Whether inserted rows are deleted.
-    private var deletesRows: Bool { context.summary.statements.values.contains { $0.contains("DELETE") } }
+    /// What becomes of the rows that the changes have inserted into a table; nil if there are none.
+    func fateOfInsertedRows(in table: TableName) -> String? {
+        guard context.summary.statements[table]?.contains("DELETE") == true else { return nil }
+        return context.tables.tables[table]?.statementsOfTriggers.isEmpty == false ? "those of triggers stay" : "will be DELETED"
+    }
 
     /// Asks the target about the tables, and reads the later changes of their rows from the log. It changes nothing.
     init(
@@ -34,35 +38,38 @@ final class RepairJob: PlannedJob {
         logLine: @escaping (LogLevel, String) -> Void
     ) throws(ToolError) {
         // With a filter, the server would still remember the rows as repaired.
-        guard !plan.takesRunBack || undo.rows.isEmpty else {
+        guard !plan.takesRunBack || undo.rows.isEmpty && settings.columns.isEmpty else {
             throw ToolError(
                 .usage, file: "--gtid", "it names transactions of an earlier repair, which can only be taken back whole",
-                hint: "leave out the filters for tables and rows")
+                hint: "leave out the filters for tables, rows and columns")
         }
         let summary = try undo.summary(plan)
         let names = try undo.names(in: plan)
-        var tables = try TargetTables(summary, of: plan, on: target)
+        try settings.columns.check(against: summary.tables)
+        var tables = try TargetTables(summary, of: plan, on: target, settings.triggers)
         tables.guardsForeignKeys = true
+        tables.findStampsByName()
+        if let reason = try RunProgress.lackingPrivileges(on: target) { tables.block(reason) }
         if !undo.trustsValues {
             for reason in try HistoryCheck(undo, plan, summary, tables, on: target).obstaclesToRepair(names) { tables.block(reason) }
         }
-        let later = try Self.laterChanges(undo, plan, tables, names, on: target)
+        let later = try Self.laterChanges(undo, plan, tables, settings.columns, on: target)
         self.undo = undo
         self.plan = plan
         self.command = command
         replicas = try ReplicaLag(settings.replicas, passwordFile: undo.passwordFile, logLine: logLine)
         context = RepairParts.Context(
             target: target, settings: settings, tables: tables, summary: summary, names: names, later: later.changes, places: later.places,
-            temporaryFolder: undo.temporaryFolder, logLine: logLine)
+            keepsTransactionsWhole: !plan.takesRunBack, temporaryFolder: undo.temporaryFolder, logLine: logLine)
     }
 
     private static func laterChanges(
-        _ undo: UndoEngine, _ plan: Plan, _ tables: TargetTables, _ names: TransactionNames, on target: Target
+        _ undo: UndoEngine, _ plan: Plan, _ tables: TargetTables, _ choice: ColumnChoice, on target: Target
     ) throws(ToolError) -> (changes: LaterChanges, places: TransactionNames.Places) {
         var (unfiltered, kept) = (undo, plan)
         unfiltered.rows = RowFilter()
         // The filters for rows also keep changes inside the selected transactions.
-        let keepsSelected = undo.rows.selectsRows
+        let keepsSelected = undo.rows.selectsRows || !choice.isEmpty
         kept.units = plan.keptUnits + (keepsSelected ? plan.units : [])
         let keptNames = try unfiltered.names(in: kept)
         // An entry for the row, one for its key, and one for each column; twice if the key changes, and again if a selected change has changed it.
@@ -72,13 +79,24 @@ final class RepairJob: PlannedJob {
         if keepsSelected {
             try undo.walk(
                 plan,
-                ChangeOutput(tables.tables) { (change, _) throws(ToolError) in try later.select(change, at: change.source.place?.order ?? 0)
+                ChangeOutput(tables.tables) { (change, _) throws(ToolError) in
+                    // If the change of a key stays, earlier changes may find another row under the old one.
+                    let (table, keys) = (change.table, change.changed.filter { $0 < change.table.layout.identityCount })
+                    guard !table.layout.hasKey || keys.allSatisfy({ choice.wants(table.names[$0], of: table.layout.name) }) else { return }
+                    try later.select(change, at: change.source.place?.order ?? 0)
                 })
         }
         let memory = try UndoMemory(of: TransactionNames(), later: keptNames, on: target, temporaryFolder: undo.temporaryFolder)
         let output = ChangeOutput(tables.tables) { (change, columns) throws(ToolError) in
             // A change that was undone is not in the way of an earlier one.
-            if !memory.isEmpty, try memory.take(change.digest, of: TransactionNames.digest(keptNames[change.source.transaction])) { return }
+            var columns = columns
+            if !memory.isEmpty {
+                let name = TransactionNames.digest(keptNames[change.source.transaction])
+                if try memory.take(change.digest, of: name) { return }
+                for column in columns where try memory.take(UndoMemory.ofColumn(column, change.digest), of: name) {
+                    columns.removeAll { $0 == column }
+                }
+            }
             try later.keep(change, columns: columns, at: change.source.place?.order ?? 0)
         }
         try unfiltered.walk(kept, output)
@@ -87,34 +105,67 @@ final class RepairJob: PlannedJob {
 
     func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
         guard !dialogue.isConfirmed || dialogue.isDryRun else { return true }
-        dialogue.show(RepairText.plan(try preview(), context.settings, triggeredTables: context.tables.triggered, deletesRows: deletesRows))
+        while true {
+            let (counts, examples) = try preview()
+            dialogue.show(examples.lines + RepairText.plan(counts, context.settings, triggeredTables: context.tables.triggered))
+            guard let (column, _) = counts.conflictingColumn, dialogue.canAsk, !dialogue.isConfirmed else { break }
+            let isLeftOut = dialogue.agrees(to: "Leave \(column.onOneLine) as it is, in all rows?")
+            try context.target.reconnectIfLost()
+            guard isLeftOut else { break }
+            context.settings.columns.excluded.append(column)
+            command.add(["--exclude-column", column])
+        }
         guard !dialogue.isDryRun, dialogue.canAsk else {
             dialogue.show(["Nothing was changed. To repair these rows:", "    \(command.text)"])
             if dialogue.isDryRun { return false }
             throw ToolError(.usage, file: "--repair", "there is no terminal to ask on", hint: "run the printed command, which has --yes")
         }
         guard dialogue.agrees() else { throw Self.declined }
+        try context.target.reconnectIfLost()
+        if context.target.isLogged { try context.target.checkIsPrimary() }
         return true
     }
 
     func perform(in dialogue: Dialogue) throws(ToolError) -> RepairCounts {
         dialogue.show(["If this is interrupted, continue with:", "    \(command.text)"])
-        let counts = try repairRows()
-        dialogue.show(RepairText.result(counts, context.settings))
-        // The rows are repaired, so nothing here may change the exit code.
-        if let gtids = commits?.gtids() {
-            let value = (try? RepairCommandLine.value(ofGTIDs: gtids, temporaryFolder: undo.temporaryFolder)) ?? gtids
-            let login = undo.passwordFile.map { ["--password-file", $0] } ?? []
-            let reversal = RepairCommandLine.text(of: ["--repair", context.target.name, "--gtid", value] + login)
-            dialogue.show(["To take this run back:", "    \(reversal)"])
+        let signals = StopSignals()
+        let counts: RepairCounts
+        do throws(ToolError) {
+            defer { signals.release() }
+            counts = try repairRows()
+        } catch {
+            if let committed = parts?.committed, committed.repaired + committed.conflicts > 0 {
+                try? context.target.rollBack()
+                dialogue.show(RepairText.interruption(committed) + reversal())
+            }
+            throw error
         }
+        dialogue.show(RepairText.result(counts, context.settings, takesRunBack: plan.takesRunBack) + reversal())
         return counts
     }
 
+    /// Why the repair may get lost, because an online schema change has begun meanwhile; nil if none has, or if the target does not answer.
+    var lateSchemaChange: String? { try? context.tables.runningSchemaChange(on: context.target) }
+
+    /// The lines with the command that takes the run back. The rows are committed, so nothing here may change the exit code.
+    private func reversal() -> [String] {
+        guard let gtids = commits?.gtids() else { return [] }
+        let value = (try? RepairCommandLine.value(ofGTIDs: gtids, temporaryFolder: undo.temporaryFolder)) ?? gtids
+        let login = undo.passwordFile.map { ["--password-file", $0] } ?? []
+        // The parts of a repair do not show where its small transactions end, so those are taken back with their whole part.
+        let isWhole = context.keepsTransactionsWhole && !context.summary.smallTransactions.isEmpty
+        let way = context.settings.triggers == .fire ? ["--triggers", "fire"] : isWhole ? ["--whole-rows"] : []
+        return [
+            "To take this run back:",
+            "    " + RepairCommandLine.text(of: ["--repair", context.target.name, "--gtid", value] + login + way),
+        ]
+    }
+
     /// Reads the rows without locks. It does not foresee unique keys, foreign keys, and changes of rows without a key.
-    private func preview() throws(ToolError) -> RepairCounts {
+    private func preview() throws(ToolError) -> (RepairCounts, Examples) {
         try context.target.beginUndoing(isExclusive: false)
-        return try pass(memory(), writing: nil)
+        let parts = try passes(memory(), writing: nil)
+        return (parts.counts, parts.examples)
     }
 
     /// Repairs the rows that no earlier run has repaired. After an error, the parts that were committed stay.
@@ -128,15 +179,15 @@ final class RepairJob: PlannedJob {
         try target.beginUndoing(isExclusive: true)
         let memory = try memory()
         let lockSeconds = try target.query("SELECT @@SESSION.innodb_lock_wait_timeout").text(row: 0, column: 0).flatMap { UInt64($0) } ?? 0
-        if settings.partRows != nil { try target.query("SET @@SESSION.innodb_lock_wait_timeout=1") }
         let progress = try RunProgress.begin(context.summary.repairRun, transactions: 0, inputs: plan.inputs.map(\.path), on: target)
+        if settings.partRows != nil { try target.query("SET @@SESSION.innodb_lock_wait_timeout=1, @@SESSION.lock_wait_timeout=1") }
         if let warning = target.filterWarning() { context.logLine(.warning, warning) }
         try context.tables.announceRowEvents(of: plan, on: target)
         let commits = try OwnCommits(on: target)
         self.commits = commits
         let writing = RepairParts.Writing(
             progress: progress, conflicts: conflicts, replicas: replicas, commits: commits, lockSeconds: lockSeconds)
-        do { return try pass(memory, writing: writing) } catch {
+        do { return try passes(memory, writing: writing).counts } catch {
             var error = error
             if error.code == .unreachable { error.hint = "run the same command again to continue; after a failover, with the new primary" }
             throw error
@@ -147,9 +198,11 @@ final class RepairJob: PlannedJob {
         try UndoMemory(of: context.names, on: context.target, temporaryFolder: undo.temporaryFolder)
     }
 
-    private func pass(_ memory: UndoMemory, writing: RepairParts.Writing?) throws(ToolError) -> RepairCounts {
-        let parts = try RepairParts(context, memory, writing: writing)
-        try undo.walk(plan, ApplyOutput(parts, context.tables, context.summary))
-        return parts.counts
+    private func passes(_ memory: UndoMemory, writing: RepairParts.Writing?) throws(ToolError) -> RepairParts {
+        let families = try Families(undo, plan, context.tables, context.summary, later: context.settings.overwrites ? nil : context.later)
+        let parts = try RepairParts(context, memory, families, writing: writing)
+        if writing != nil { self.parts = parts }
+        repeat { try undo.walk(plan, ApplyOutput(parts, context.tables, context.summary)) } while try parts.beginPass()
+        return parts
     }
 }

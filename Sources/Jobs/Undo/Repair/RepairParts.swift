@@ -1,4 +1,5 @@
 import Common
+import Glibc
 import Job
 import LogFormat
 import MySQLClient
@@ -7,18 +8,20 @@ import Terminal
 
 /// The schedule of `--repair`: it commits every few thousand rows, and lists the rows that it cannot undo.
 ///
-/// If a part fails, it is rolled back and divided, until a single row shows the cause. So the repair never waits for a locked row while it
-/// holds the locks of others, and one refused row does not hold the others back.
+/// If a part fails, it is rolled back and divided, until a single row or small transaction shows the cause. So the repair never waits
+/// for a locked row while it holds the locks of others, and one refused row does not hold the others back.
 final class RepairParts: UndoSchedule {
     /// What all passes of a repair need.
     struct Context {
         let target: Target
-        let settings: RepairSettings
+        var settings: RepairSettings
         let tables: TargetTables
         let summary: PlanSummary
         let names: TransactionNames
         let later: LaterChanges
         let places: TransactionNames.Places
+        /// Whether small transactions are undone whole. Those of a repair that is taken back are arbitrary parts.
+        let keepsTransactionsWhole: Bool
         let temporaryFolder: String
         let logLine: (LogLevel, String) -> Void
     }
@@ -33,89 +36,119 @@ final class RepairParts: UndoSchedule {
         let lockSeconds: UInt64
     }
 
-    /// A part should hold its locks no longer. Its size follows the speed of the last one.
-    private static let partMilliseconds: UInt64 = 250
-    private static let firstPartRows = 500
-    private static let maxPartRows = 1 << 16
+    /// The pause before a small transaction is tried again. It cannot wait for one row while it holds another.
+    private static let lockPauseMicroseconds: UInt32 = 50_000
 
     let undoer: RowUndoer
     private(set) var counts = RepairCounts()
+    /// The counts at the last COMMIT.
+    private(set) var committed = RepairCounts()
+    private(set) var examples = Examples()
     private let context: Context
     private var target: Target { context.target }
     private let memory: UndoMemory
+    private let intake: ChangeIntake
     /// Nil for a preview.
     private let writing: Writing?
-    /// The rows that have a conflict, and those that a preview has already seen.
+    /// The rows and parents that have a conflict, with the pass that has postponed them, and the rows that a preview has already seen.
     private var seen: FingerprintTable
-    private var partRows: Int
-    private var transaction: (number: UInt64, name: UInt64) = (0, 0)
+    private var hasHeldRows = false
+    private var size: PartSize
+    /// What the last part has needed for a short statement, and for its COMMIT.
+    private var (roundTrip, commitTime): (Duration, Duration) = (.zero, .zero)
+    /// The number of the small transaction whose changes are being added; nil for none.
+    private var openTransaction: UInt64?
+    /// The first change that is not done.
+    private var start = 0
     private var isOneTransaction: Bool { context.settings.partRows == nil }
     private var isCounted = false
     /// Whether the one transaction of `--part-rows all` has undone something.
     private var hasOpenChanges = false
 
-    init(_ context: Context, _ memory: UndoMemory, writing: Writing?) throws(ToolError) {
+    init(_ context: Context, _ memory: UndoMemory, _ families: Families?, writing: Writing?) throws(ToolError) {
         self.context = context
         self.memory = memory
         self.writing = writing
+        intake = ChangeIntake(context, memory, families, mayPostpone: writing != nil)
         undoer = RowUndoer(context.target, context.settings.overwrites ? .overwriting : .columns)
-        seen = try FingerprintTable(capacity: 2 * context.summary.rowCount, in: context.temporaryFolder)
-        partRows = writing == nil ? Self.maxPartRows : min(context.settings.partRows ?? .max, Self.firstPartRows)
+        undoer.keepsOrder = !context.tables.knowsForeignKeys
+        let keyCount = UInt64(context.tables.tables.values.map(\.children.count).max() ?? 0)
+        seen = try FingerprintTable(capacity: (2 + keyCount) * context.summary.rowCount, in: context.temporaryFolder)
+        size = PartSize(limit: context.settings.partRows)
     }
 
-    var isFull: Bool { undoer.changes.all.count >= partRows || undoer.changes.isFull }
+    /// Begins another pass over the changes, for those that have waited for their parents.
+    ///
+    /// - Returns: false if there are none. All is committed then.
+    func beginPass() throws(ToolError) -> Bool {
+        if intake.beginPass() { return true }
+        try writing?.conflicts.sync()
+        try target.query("COMMIT")
+        if hasOpenChanges { writing?.commits.note() }
+        return false
+    }
+
+    /// The end of the changes without those of the open small transaction.
+    private var end: Int {
+        guard let openTransaction else { return undoer.changes.all.count }
+        return (undoer.changes.all.lastIndex { $0.source.transaction != openTransaction } ?? -1) + 1
+    }
+
+    var isFull: Bool {
+        let count = undoer.changes.all.count
+        return (count - start >= (writing == nil ? PartSize.maxRows : size.rows) || undoer.changes.isFull) && end == count
+    }
 
     func wants(_ source: RowChanges.Source) -> Bool {
-        if source.transaction != transaction.number, !memory.isEmpty {
-            transaction = (source.transaction, TransactionNames.digest(context.names[source.transaction]))
-        }
+        source.isIndivisible = context.keepsTransactionsWhole && context.summary.smallTransactions.contains(source.transaction)
+        openTransaction = source.isIndivisible ? source.transaction : nil
         return true
     }
 
     func takeLast() throws(ToolError) {
-        let (changes, last) = (undoer.changes, undoer.changes.all.count - 1)
-        try context.later.follow(changes[last])
-        if try memory.take(changes[last].digest, of: transaction.name) {
-            counts.remembered += 1
-            return changes.removeLast()
+        let changes = undoer.changes
+        switch try intake.take(&changes[changes.all.count - 1], changes.images) {
+        case .wanted: return
+        case .remembered: counts.remembered += 1
+        case .ofTrigger: counts.ofTriggers += 1
+        case .unwanted: break
         }
-        let order = try context.later.obstacle(to: changes[last])
-        let wasOld = try memory.take(UndoMemory.ofOldRow(changes[last].digest), of: transaction.name)
-        let isDeleted = try context.later.hasDeleted(rowOf: changes[last])
-        changes[last].isDeleted = isDeleted
-        changes[last].laterOrder = order
-        changes[last].wasOld = wasOld
+        changes.removeLast()
     }
 
-    func endTransaction(_ number: UInt64) {}
+    func endTransaction(_ number: UInt64) { openTransaction = nil }
 
     func flush() throws(ToolError) {
-        defer { undoer.removeAll() }
-        let all = undoer.changes.all.indices
-        guard !all.isEmpty else { return }
-        guard let writing else { return try preview(all) }
+        let range = start..<end
+        defer {
+            start = range.upperBound < undoer.changes.all.count ? range.upperBound : 0
+            if range.upperBound < undoer.changes.all.count { undoer.resume(from: start) } else { undoer.removeAll() }
+        }
+        guard !range.isEmpty else { return }
+        guard let writing else { return try preview(range) }
         if !isOneTransaction { writing.replicas.wait() }
-        let start = Deadline.now
-        try repair(all, writing)
-        let fitting = UInt64(all.count) * Self.partMilliseconds / max(1, UInt64((Deadline.now - start) / .milliseconds(1)))
-        guard all.count >= partRows || fitting < all.count else { return }
-        partRows = max(1, min(Int(clamping: fitting), 2 * partRows, context.settings.partRows ?? .max, Self.maxPartRows))
+        let began = Deadline.now
+        try repair(range, writing)
+        size.take(rows: range.count, in: Deadline.now - began, roundTrip: roundTrip, commit: commitTime)
     }
 
-    func finish() throws(ToolError) {
-        try flush()
-        try writing?.conflicts.sync()
-        try target.query("COMMIT")
-        if hasOpenChanges { writing?.commits.note() }
-    }
+    func finish() throws(ToolError) { try flush() }
 
     private func judge(_ range: Range<Int>, lock: RowUndoer.Lock) throws(ToolError) {
-        var conflicts: Set<Chain> = []
-        for index in range where counts.conflicts > 0 {
-            let key = undoer.changes[index].key
-            if try seen.find(key)?.hasConflict == true { conflicts.insert(key) }
+        var reasons: [Int: RowJudge.Reason] = [:]
+        for index in range where hasHeldRows {
+            let change = undoer.changes[index]
+            for key in change.needs + [change.key] {
+                guard let entry = try seen.find(key) else { continue }
+                if entry.hasConflict {
+                    reasons[index] = key == change.key ? .laterConflict : .parentConflict
+                } else if entry.requiredCount == intake.pass, reasons[index] == nil {
+                    reasons[index] = .postponed
+                }
+            }
         }
-        try undoer.judge(range, lock: lock) { conflicts.contains($0.key) }
+        undoer.isPipelined = lock != .waiting
+        try undoer.judge(range, lock: lock) { reasons[$0] }
     }
 
     private func count(_ verdict: RowJudge.Verdict, of index: Int) throws(ToolError) {
@@ -124,27 +157,56 @@ final class RepairParts: UndoSchedule {
         case .changedElsewhere: counts.changedElsewhere += 1
         case .alreadyOld: counts.alreadyOld += 1
         case .overwritten: counts.overwritten += 1
-        case .conflict:
+        case .conflict(let reason):
+            let (change, pass) = (undoer.changes[index], intake.pass)
+            hasHeldRows = true
+            // Equal rows without a key do not depend on each other.
+            let rows = reason == .postponed || change.table.layout.hasKey ? [change.key, change.oldKey] : []
+            for key in Set(rows + change.provides) {
+                _ = try seen.update(key) { if reason == .postponed { $0.requiredCount = pass } else { $0.hasConflict = true } }
+            }
+            guard reason != .postponed else { return try intake.postpone(change) }
             counts.conflicts += 1
-            if verdict.reason == .changed { counts.overwritable += 1 }
-            for key in Set([undoer.changes[index].key, undoer.changes[index].oldKey]) { _ = try seen.update(key) { $0.hasConflict = true } }
+            if reason == .changed || reason == .equalRow { counts.overwritable += 1 }
         }
+    }
+
+    /// The columns of a change that have other values now, or that were changed away and back. A sole one among several is counted.
+    private func changedColumns(of index: Int) throws(ToolError) -> [String] {
+        let change = undoer.changes[index]
+        guard let present = undoer[index].present, let after = change.after else { return [] }
+        let compared = (change.before == nil ? Array(0..<change.table.writtenCount) : change.changed).filter {
+            !change.table.isMaintained[$0]
+        }
+        var names: [String] = []
+        for position in compared {
+            let isLogged = try context.later.hasChanged(position, after: change)
+            if isLogged || !undoer.changes.images.isSame(position, present, after) { names.append(change.table.names[position]) }
+        }
+        if change.before != nil, names.count == 1, compared.count > 1, undoer[index].verdict.isConflict {
+            counts.conflictsByColumn[ColumnChoice.name(of: names[0], in: change.table.layout.name), default: 0] += 1
+        }
+        return names
     }
 
     // MARK: - The preview
 
     private func preview(_ range: Range<Int>) throws(ToolError) {
         try judge(range, lock: .none)
+        // The server does not show yet what the undoing of a later part will make of a row.
+        let hasEarlierParts = context.summary.statementCount > 1
         for index in range {
             var verdict = undoer[index].verdict
-            if context.summary.statementCount > 1 {
-                // The server does not show yet what the undoing of a later change will make of the row.
-                let change = undoer.changes[index]
-                if let entry = try seen.find(change.key), !entry.hasConflict, change.laterOrder == nil { verdict = .unchanged }
-                _ = try seen.update(change.oldKey) { _ in }
+            if hasEarlierParts, [nil, .changed, .gone, .keyTaken].contains(verdict.reason), undoer.changes[index].laterOrder == nil,
+                try seen.find(undoer.changes[index].key)?.hasConflict == false
+            {
+                verdict = .unchanged
             }
+            if verdict == .conflict(.changed) { _ = try changedColumns(of: index) }
+            examples.take(index, verdict, of: undoer)
             try count(verdict, of: index)
         }
+        for index in range where hasEarlierParts { _ = try seen.update(undoer.changes[index].oldKey) { _ in } }
     }
 
     // MARK: - The repair
@@ -152,23 +214,31 @@ final class RepairParts: UndoSchedule {
     private func repair(_ range: Range<Int>, _ writing: Writing) throws(ToolError) {
         let deadline = Deadline(after: .seconds(writing.lockSeconds))
         var hasReportedLock = false
+        var middle = undoer.changes.unit(at: range.lowerBound).upperBound
         while true {
-            do throws(ToolError) { return try attempt(range, writing) } catch {
+            guard !StopSignals.areCaught else { throw ToolError(.interrupted, "interrupted", hint: "the printed command continues") }
+            do throws(ToolError) { return try attempt(range, writing, isUnit: middle == range.upperBound) } catch {
                 let isLock = error.code == .timedOut && target.hasMetLock
                 guard error.mayBeOfBulk || isLock && !isOneTransaction else { throw isLock ? locked(error) : error }
                 try rollBack(after: error)
-                guard range.count == 1 else { break }
-                if error.code == .conflict { return try list(range.lowerBound, .conflict(.refused(error.conflictText)), writing) }
+                guard middle == range.upperBound else { break }
+                if error.code == .conflict {
+                    let text = (range.count > 1 ? "its small transaction cannot be undone whole: " : "") + error.conflictText
+                    for index in range { try list(index, .conflict(.refused(text)), writing) }
+                    return
+                }
                 guard isLock else { throw error.located(at: undoer.changes[range.lowerBound].source.place) }
                 guard !deadline.hasPassed else { throw locked(error) }
                 if !hasReportedLock {
                     let table = undoer.changes[range.lowerBound].table.layout.name.quoted
-                    context.logLine(.notice, "waiting for \(table), \(undoer.shownKey(of: range.lowerBound)): \(target.lockHolders())")
+                    let row = undoer.shownKey(of: range.lowerBound) + (range.count > 1 ? " and the rest of its transaction" : "")
+                    context.logLine(.notice, "waiting for \(table), \(row): \(target.lockHolders())")
                 }
                 hasReportedLock = true
+                if range.count > 1 { usleep(Self.lockPauseMicroseconds) }
             }
         }
-        let middle = range.lowerBound + range.count / 2
+        while case let next = undoer.changes.unit(at: middle).upperBound, next <= range.lowerBound + range.count / 2 { middle = next }
         try repair(range.lowerBound..<middle, writing)
         try repair(middle..<range.upperBound, writing)
     }
@@ -190,13 +260,21 @@ final class RepairParts: UndoSchedule {
     }
 
     /// Undoes changes, and commits them.
-    private func attempt(_ range: Range<Int>, _ writing: Writing) throws(ToolError) {
+    ///
+    /// - Parameter isUnit: Whether they cannot be divided.
+    private func attempt(_ range: Range<Int>, _ writing: Writing, isUnit: Bool) throws(ToolError) {
+        let began = Deadline.now
         // The progress is the first change of a transaction: later runs recognise their own transactions by it.
         if !isCounted { try writing.progress.count(after: nil, on: target) }
         isCounted = isOneTransaction
         if isOneTransaction { try target.query("SAVEPOINT kingbus") }
+        roundTrip = Deadline.now - began
         try judge(range, lock: range.count == 1 || isOneTransaction ? .waiting : .noWait)
-        try undoer.write(inBulk: true) {}
+        try undoer.write(inBulk: !isUnit) {}
+        // Only the write shows whether a row without a key exists.
+        for index in range where undoer[index].verdict == .conflict(.goneWithoutKey) && undoer.changes[index].source.isIndivisible {
+            guard range.count == 1 else { throw ToolError(.conflict, file: "", RowJudge.Reason.goneWithoutKey.description) }
+        }
         for check in context.tables.guardsForeignKeys ? undoer.foreignKeyChecks() : [] {
             if let text = try check.violation(on: target) { throw ToolError(.conflict, file: "", text) }
         }
@@ -206,32 +284,25 @@ final class RepairParts: UndoSchedule {
             for index in range { try list(index, undoer[index].verdict, writing) }
             // The file has the only copy of the values that are overwritten.
             if context.settings.overwrites { try writing.conflicts.sync() } else { try writing.conflicts.flush() }
-            if !isOneTransaction { try target.query(undone.isEmpty ? "ROLLBACK" : "COMMIT") }
-            if !undone.isEmpty { if isOneTransaction { hasOpenChanges = true } else { writing.commits.note() } }
+            guard !isOneTransaction else { return hasOpenChanges = hasOpenChanges || !undone.isEmpty }
+            let written = Deadline.now
+            try target.query(undone.isEmpty ? "ROLLBACK" : "COMMIT")
+            (commitTime, committed) = (Deadline.now - written, counts)
+            if !undone.isEmpty { writing.commits.note() }
         } catch {
             // The rows are counted, so they must not be tried again.
-            throw ToolError(error.code == .unreachable ? .unreachable : .interrupted, file: error.file, error.reason, hint: error.hint)
+            throw ToolError(
+                error.code == .unreachable ? .unreachable : .interrupted, file: error.file, error.reason,
+                hint: error.hint ?? "run the same command again to continue")
         }
-    }
-
-    /// The columns of a change that have other values now, or that were changed away and back.
-    private func changedColumns(of change: RowChanges.Change, _ present: RowImages.Image?) throws(ToolError) -> [String] {
-        guard let present, let after = change.after else { return [] }
-        var names: [String] = []
-        for position in change.before == nil ? Array(0..<change.table.writtenCount) : change.changed
-        where !change.table.isMaintained[position] {
-            let isLogged = try context.later.hasChanged(position, after: change)
-            if isLogged || !undoer.changes.images.isSame(position, present, after) { names.append("`\(change.table.names[position])`") }
-        }
-        return names
     }
 
     private func list(_ index: Int, _ verdict: RowJudge.Verdict, _ writing: Writing) throws(ToolError) {
         try count(verdict, of: index)
-        guard let reason = verdict.reason else { return }
+        guard let reason = verdict.reason, reason != .postponed else { return }
         let change = undoer.changes[index]
         let present = undoer.decisions.isEmpty ? nil : undoer[index].present
-        let columns = reason == .changed ? try changedColumns(of: change, present) : []
+        let columns = reason == .changed ? try changedColumns(of: index).map { "`\($0)`" } : []
         let conflict = ConflictFile.Conflict(
             change: change, present: present,
             reason: reason.description + (columns.isEmpty ? "" : ", in \(columns.joined(separator: ", "))"),

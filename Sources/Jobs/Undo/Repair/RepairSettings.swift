@@ -8,6 +8,10 @@ package struct RepairSettings {
     package var conflictsPath: String?
     /// The URLs of replicas. The repair pauses while one of them lags.
     package var replicas: [String] = []
+    package var columns: ColumnChoice = ColumnChoice()
+    package var triggers: TriggerRule = .keep
+    /// Whether the user has said that all stays which the filters cut off from the chosen transactions.
+    package var excludesRest = false
 
     package init() {}
 }
@@ -23,10 +27,21 @@ struct RepairCounts {
     /// An earlier run has undone the change.
     var remembered: UInt64 = 0
     var overwritten: UInt64 = 0
+    /// A trigger has made the change, and it stays.
+    var ofTriggers: UInt64 = 0
     /// The row needs a decision.
     var conflicts: UInt64 = 0
     /// The conflicts that `--on-conflict overwrite` can resolve.
     var overwritable: UInt64 = 0
     /// The file that lists the conflicts and the overwritten rows; nil if nothing was written.
     var conflictsPath: String?
+    /// The conflicts that one column causes alone, in rows whose other wrong columns could be repaired. The key is `db.table.column`.
+    var conflictsByColumn: [String: UInt64] = [:]
+
+    var repaired: UInt64 { unchanged + changedElsewhere + overwritten }
+
+    /// The column that causes at least half of the conflicts alone.
+    var conflictingColumn: (name: String, count: UInt64)? {
+        conflictsByColumn.max { ($0.value, $1.key) < ($1.value, $0.key) }.flatMap { 2 * $0.value >= conflicts ? ($0.key, $0.value) : nil }
+    }
 }

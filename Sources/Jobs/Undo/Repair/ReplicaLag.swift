@@ -1,5 +1,6 @@
 import Common
 import Glibc
+import Job
 import MySQLClient
 import MySQLWire
 import Terminal
@@ -61,16 +62,16 @@ final class ReplicaLag {
         return nil
     }
 
-    /// Returns when all replicas keep up. The caller must not hold locks.
+    /// Returns when all replicas keep up, or after Ctrl-C. The caller must not hold locks.
     func wait() {
         guard !replicas.isEmpty, MonotonicTime.now >= nextProbe else { return }
         var isPaused = false
-        while let problem = probe() {
+        while !StopSignals.areCaught, let problem = probe() {
             if !isPaused { logLine(.notice, "paused, because \(problem); to go on without it, run the command again without --replica") }
             isPaused = true
             usleep(UInt32(Self.probeMilliseconds * 1000))
         }
-        if isPaused { logLine(.notice, "the replicas have caught up") }
+        if isPaused, !StopSignals.areCaught { logLine(.notice, "the replicas have caught up") }
         nextProbe = .inMilliseconds(Self.probeMilliseconds)
     }
 }

@@ -181,7 +181,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
     /// An event of a block that is needed.
     private struct Event {
         enum Kind {
-            case gtid, query, table, rows, payload, end
+            case gtid, query, text, table, rows, payload, end
         }
 
         var kind: Kind
@@ -212,6 +212,12 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
                 case .query:
                     let query = try QueryEvent(decoding: span, checksum: checksum)
                     output.note(thread: UInt64(query.threadID), isOfBegin: query.query.spells("BEGIN"))
+                case .text:
+                    if try EventHeader(decoding: span).type == .rowsQuery {
+                        output.note(statement: try RowsQueryEvent(decoding: span, checksum: checksum).text)
+                    } else {
+                        output.note(statement: try AnnotateRowsEvent(decoding: span, checksum: checksum).text)
+                    }
                 case .table: break
                 case .end:
                     output.endTransaction()
@@ -248,6 +254,7 @@ struct BackwardWalk<Output: ReversedOutput & ~Copyable>: ~Copyable {
                 var endsStatement = false
                 switch header.type {
                 case .tableMap: kind = .table
+                case .rowsQuery where Output.takesOrigins, .annotateRows where Output.takesOrigins: kind = .text
                 case .transactionPayload: kind = .payload
                 case .gtid, .anonymousGTID, .gtidTagged, .mariaDBGTID: kind = .gtid
                 case .query:

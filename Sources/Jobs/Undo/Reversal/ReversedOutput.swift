@@ -9,10 +9,12 @@ protocol ReversedOutput: ~Copyable {
     static var takesMigratedRows: Bool { get }
     /// Whether it also takes rows with values that cannot be migrated. These values are missing.
     static var skipsRefusedValues: Bool { get }
-    /// Whether it uses ``note(thread:isOfBegin:)``, and takes the places of the events that begin a transaction.
+    /// Whether it uses ``note(thread:isOfBegin:)`` and ``note(statement:)``, and takes the places of the events that begin a transaction.
     static var takesOrigins: Bool { get }
     /// Takes the thread of the transaction, after its rows.
     mutating func note(thread: UInt64, isOfBegin: Bool)
+    /// Takes the text of a statement, after its rows, if the binlog has it.
+    mutating func note(statement: RawSpan)
     /// Begins events of a format.
     mutating func enter(_ format: FileFormat) throws(ToolError)
     /// Begins a statement. The row events that follow belong to it.
@@ -43,6 +45,7 @@ extension ReversedOutput where Self: ~Copyable {
     static var skipsRefusedValues: Bool { false }
     static var takesOrigins: Bool { false }
     func note(thread: UInt64, isOfBegin: Bool) {}
+    func note(statement: RawSpan) {}
     func move(to place: EventPlace) {}
     func keepRows(of table: TableMapEvent) {}
     func name(_ event: RawSpan, _ header: EventHeader, checksum: ChecksumAlgorithm) {}

@@ -71,7 +71,7 @@ final class RewindJob: PlannedJob {
         try Self.prepareSession(of: target)
         undo = selection
         undo.targetLogin = target.credentials
-        undo.schema = try target.schema(undo.rewrite) { [logLine] in logLine(.warning, $0) }
+        undo.schema = try target.schema(of: nil, undo.rewrite) { [logLine] in logLine(.warning, $0) }
         let grants = try target.grants()
         // The plans for earlier XA transactions are of single files, which the server's binlog does not continue.
         var whole = undo

@@ -4,8 +4,12 @@ import Common
 struct TargetTable {
     /// The columns with ON UPDATE CURRENT_TIMESTAMP.
     var maintainedColumns: Set<String> = []
+    /// Whether columns such as `updated_at` count as maintained, too.
+    var hasStampsByName = false
     /// The statements that undo changes and would fire a trigger: INSERT, UPDATE or DELETE.
     var triggeredStatements: Set<String> = []
+    /// The statements that are left out if the trigger of another table has made the change.
+    var statementsOfTriggers: Set<String> = []
     /// Its own foreign keys, and those that refer to it.
     var parents: [ForeignKey] = []
     var children: [(table: TableSchema, key: ForeignKey)] = []
@@ -23,7 +27,7 @@ final class ChangedTable {
     let writtenCount: Int
     /// The name of each of these columns, without quotes.
     let names: [String]
-    /// For each of these columns, whether the server changes it with every UPDATE.
+    /// For each of these columns, whether the server or the application changes it with every UPDATE.
     let isMaintained: [Bool]
     let hasGeneratedColumns: Bool
 
@@ -33,7 +37,10 @@ final class ChangedTable {
         self.target = target
         writtenCount = columns.count { !$0.isGenerated }
         names = columns.map { $0.name ?? "" }
-        isMaintained = names.map(target.maintainedColumns.contains)
+        isMaintained = columns.enumerated().map { position, column in
+            target.maintainedColumns.contains(column.name ?? "")
+                || target.hasStampsByName && position >= layout.identityCount && Stamp.fits(column) && Stamp.isUsualName(column.name ?? "")
+        }
         hasGeneratedColumns = layout.map.columns.contains { $0.isGenerated || $0.isHidden }
     }
 

@@ -15,6 +15,10 @@ final class RowChanges {
         let transaction: UInt64
         /// Whether the server checks foreign keys while its rows are written.
         var checksForeignKeys = false
+        /// Whether its statement has also changed another selected table.
+        var sharesStatement = false
+        /// Whether its transaction is undone whole or not at all.
+        var isIndivisible = false
         /// Nil unless SQL would fire a trigger.
         var rowEvent: RowEventStatement.Head?
 
@@ -40,8 +44,8 @@ final class RowChanges {
         /// The identity of the row before the change and after it. An INSERT and a DELETE have the same one twice.
         let oldKey: Chain
         let key: Chain
-        /// The positions of the columns that an UPDATE has changed, without generated ones.
-        let changed: [Int]
+        /// The positions of the columns that an UPDATE has changed, without generated ones. A repair removes those that it does not put back.
+        var changed: [Int]
         /// See ``RowImages/digest(before:after:identity:changed:)``.
         let digest: UInt64
         /// The place in the log of a later change that is in the way.
@@ -50,6 +54,21 @@ final class RowChanges {
         var wasOld = false
         /// Whether the log shows that the row was deleted since. A row with its key is then another one, also if it has the same values.
         var isDeleted = false
+        /// Whether the log shows that another row has got its key since.
+        var isReplaced = false
+        /// Whether the choice of columns, or an earlier run, has taken columns out of ``changed``.
+        var isPartial = false
+        /// The columns that get the present time.
+        var stamps: [Stamp] = []
+        /// Whether it has changed only a column such as `updated_at`, and not to its own time. That column then counts like any other.
+        var hasWrongTime = false
+        /// Why it is not undone now, whatever its row has.
+        var obstacle: RowJudge.Reason?
+        /// The parents in the repair to which the restored row refers, and what it is itself to children; see ``Families``.
+        var needs: [Chain] = []
+        var provides: [Chain] = []
+        /// Its place among the changes of a repair, from the last one.
+        var number = 0
 
         /// Whether the log has no later change that is in the way.
         var isLastInLog: Bool { laterOrder == nil && !isDeleted }
@@ -80,7 +99,7 @@ final class RowChanges {
     /// Adds the change of a row in an event.
     func append(_ row: borrowing RowReader, of event: RawSpan, _ source: Source) {
         let (table, start) = (source.table, rows.count)
-        if all.last?.table !== table { tables[table.layout.name] = table }
+        if all.last?.table !== table || tables.isEmpty { tables[table.layout.name] = table }
         beforeLast = images.mark
         rows.append(event.extracting(row.event.rows))
         let (before, after) = images.add(row, source.sql, table.layout)
@@ -107,6 +126,19 @@ final class RowChanges {
     func removeLast() {
         rows.truncate(to: all.removeLast().bytes.lowerBound)
         images.cut(to: beforeLast)
+    }
+
+    /// The changes that are undone together with one, which is the first of them.
+    func unit(at start: Int) -> Range<Int> {
+        let source = all[start].source
+        guard source.isIndivisible else { return start..<start + 1 }
+        return start..<(all[start...].firstIndex { $0.source.transaction != source.transaction } ?? all.count)
+    }
+
+    /// Lets ``accepts(_:)`` ignore the changes before one.
+    func forgetTables(before start: Int) {
+        tables.removeAll(keepingCapacity: true)
+        for change in all[start...] { tables[change.table.layout.name] = change.table }
     }
 
     func removeAll() {

@@ -73,24 +73,35 @@ final class RowEventStatement {
         try end(head, source, into: &statement)
     }
 
-    /// Appends the statement that gives some columns of a row with a key their old values.
+    /// Appends the statement that gives some columns of rows with a key their old values.
     ///
-    /// - Parameter positions: Of ``ProofTable/columns``.
-    func append(_ row: Int, of changes: RowChanges, positions: [Int], _ head: Head, into statement: inout ByteSink) throws(CodecError) {
-        let source = changes[row].source
+    /// - Parameters:
+    ///   - rows: Indices of changes with the same ``RowChanges/Change/stamps``. Their events have the same head.
+    ///   - positions: Of ``ProofTable/columns``.
+    ///   - now: Microseconds since 1970, for the stamps.
+    func append(_ rows: [Int], of changes: RowChanges, positions: [Int], now: UInt64, _ head: Head, into statement: inout ByteSink)
+        throws(CodecError)
+    {
+        let source = changes[rows[0]].source
         let table = source.table.layout
         let key = table.columns.prefix(table.identityCount).map(\.index).sorted()
-        let assigned = positions.map { table.columns[$0].index }.sorted()
+        var stamps: [Int: [UInt8]] = [:]
+        for stamp in changes[rows[0]].stamps {
+            let index = table.columns[stamp.position].index
+            stamps[index] = stamp.encoded(for: table.map.columns[index], now: now)
+        }
+        let assigned = (positions.map { table.columns[$0].index } + stamps.keys).sorted()
         let columnCount = source.plan.event.columnCount
         begin(head)
         events.append(contentsOf: Array(head.event.dropLast(2 * ((columnCount + 7) / 8))))
         for columns in [key, assigned] { events.append(contentsOf: Self.bitmap(columns, count: columnCount)) }
         var header = source.header
         if header.type == .partialUpdateRows { header.type = .updateRows }
-        changes.read(row) { row, sql in
-            let places = key.map { sql.afterIndices[$0] >= 0 ? (sql.afterIndices[$0], false) : (sql.beforeIndices[$0], true) }
-            appendImage(of: row, places)
-            appendImage(of: row, assigned.map { (sql.beforeIndices[$0], true) })
+        for row in rows {
+            changes.read(row) { row, sql in
+                appendImage(of: row, key.map { sql.afterIndices[$0] >= 0 ? .after(sql.afterIndices[$0]) : .before(sql.beforeIndices[$0]) })
+                appendImage(of: row, assigned.map { stamps[$0].map(Value.bytes) ?? .before(sql.beforeIndices[$0]) })
+            }
         }
         header.eventLength = UInt32(clamping: events.count - head.table.count)
         header.endPosition = 0
@@ -105,14 +116,29 @@ final class RowEventStatement {
         return bits
     }
 
-    private func appendImage(of row: borrowing RowReader, _ places: [(index: Int, isBefore: Bool)]) {
+    /// Where a value of an image comes from.
+    private enum Value {
+        case before(Int)
+        case after(Int)
+        case bytes([UInt8])
+    }
+
+    private func appendImage(of row: borrowing RowReader, _ values: [Value]) {
         var nulls: [Int] = []
-        for (position, place) in places.enumerated() where place.isBefore ? row.before(place.index).isNull : row.after(place.index).isNull {
-            nulls.append(position)
+        for (position, value) in values.enumerated() {
+            switch value {
+            case .before(let index): if row.before(index).isNull { nulls.append(position) }
+            case .after(let index): if row.after(index).isNull { nulls.append(position) }
+            case .bytes: break
+            }
         }
-        events.append(contentsOf: Self.bitmap(nulls, count: places.count))
-        for place in places {
-            events.append(place.isBefore ? row.before(place.index).encoded : row.after(place.index).encoded)
+        events.append(contentsOf: Self.bitmap(nulls, count: values.count))
+        for value in values {
+            switch value {
+            case .before(let index): events.append(row.before(index).encoded)
+            case .after(let index): events.append(row.after(index).encoded)
+            case .bytes(let bytes): events.append(contentsOf: bytes)
+            }
         }
     }
 

@@ -84,12 +84,14 @@ final class RowImages {
     /// Adds a row as it is after some of its columns got the values of `old`.
     ///
     /// - Parameter knownCount: The values from this position on are not known afterwards, because the server computes them.
-    func add(_ present: Image, assigning positions: [Int], from old: Image, knownCount: Int, _ layout: ProofTable) -> Image {
+    func add(_ present: Image, assigning positions: [Int], from old: Image, stamps: [Stamp], knownCount: Int, _ layout: ProofTable) -> Image
+    {
         let image = Image(firstCell: cells.count)
         for position in layout.columns.indices {
             cells.append(position < knownCount ? cells[present.firstCell + position] : Cell(count: Cell.unknown))
         }
         for position in positions { cells[image.firstCell + position] = cells[old.firstCell + position] }
+        for stamp in stamps { cells[image.firstCell + stamp.position] = Cell(count: Cell.unknown) }
         return image
     }
 
@@ -98,6 +100,9 @@ final class RowImages {
     private func value(of cell: Cell) -> UnsafeRawBufferPointer {
         UnsafeRawBufferPointer(rebasing: bytes.unsafeBytes[cell.start..<cell.start + max(0, cell.count)])
     }
+
+    /// Whether a value is known. One that the server will compute is not.
+    func knows(_ position: Int, of image: Image) -> Bool { cells[image.firstCell + position].count != Cell.unknown }
 
     /// A copy of a value; nil for NULL.
     func value(_ position: Int, of image: Image) -> [UInt8]? {
@@ -119,7 +124,28 @@ final class RowImages {
         return left.start == right.start || value(of: left).bytes.isEqual(to: value(of: right).bytes)
     }
 
+    /// Like ``isSame(_:_:_:)``, but false if the value of the first row is not known.
+    func isKnownSame(_ position: Int, _ one: Image, _ other: Image) -> Bool {
+        cells[one.firstCell + position].count != Cell.unknown && isSame(position, one, other)
+    }
+
     // MARK: - Digests
+
+    /// Identifies the values of a foreign key. It ignores the case of ASCII letters, as most collations do.
+    ///
+    /// - Parameter parent: Names the parent's table and columns.
+    /// - Returns: nil if one of the values is NULL.
+    func reference(_ positions: [Int], of image: Image, to parent: [UInt8]) -> Chain? {
+        digested.removeAll(keeping: Self.keptBytes)
+        digested.append(contentsOf: parent)
+        for position in positions {
+            let cell = cells[image.firstCell + position]
+            guard cell.count >= 0 else { return nil }
+            digested.append(UInt8(0))
+            for byte in value(of: cell) { digested.append(byte &- UInt8(ascii: "A") < 26 ? byte | 0x20 : byte) }
+        }
+        return Chain(digesting: digested.unsafeBytes.bytes)
+    }
 
     /// Identifies a row by its table and its key, or by all its values if it has no key.
     func identity(of image: Image, _ layout: ProofTable) -> Chain {

@@ -3,7 +3,7 @@ import LogFormat
 
 /// Undoes changes in the open transaction of a server: it locks and reads their rows, lets a ``RowJudge`` decide, writes, and reads the rows back.
 ///
-///     try undoer.judge(changes.all.indices, lock: .waiting) { _ in false }
+///     try undoer.judge(changes.all.indices, lock: .waiting) { _ in nil }
 ///     try undoer.write(inBulk: true) {}
 ///     for check in undoer.foreignKeyChecks() { … }
 ///
@@ -26,7 +26,12 @@ final class RowUndoer {
     /// Whether each statement has one row. For a list or a range, a server may also wait for the locks of other rows.
     var locksExactly = false
 
-    /// The changes of the last ``judge(_:lock:followsConflict:)``, and the decision on each.
+    /// Whether rows are written in the order of their changes, also between tables. The server's checks of foreign keys need that.
+    var keepsOrder = false
+    /// See ``Pipeline``. Then ``blamed`` means nothing.
+    var isPipelined = false
+
+    /// The changes of the last ``judge(_:lock:inherited:)``, and the decision on each.
     private(set) var range = 0..<0
     private(set) var decisions: [RowJudge.Decision] = []
     /// The change that has caused the last error; nil if it was not a single one.
@@ -55,6 +60,14 @@ final class RowUndoer {
         changes.removeAll()
     }
 
+    /// Lets more changes be added, although earlier ones were judged.
+    ///
+    /// - Parameter start: the first change that is not done.
+    func resume(from start: Int) {
+        if let mark = loggedImages.take() { changes.images.cut(to: mark) }
+        changes.forgetTables(before: start)
+    }
+
     subscript(change: Int) -> RowJudge.Decision { decisions[change - range.lowerBound] }
 
     /// Changes by table, in the order in which the tables first appear.
@@ -74,8 +87,8 @@ final class RowUndoer {
 
     // MARK: - Reading
 
-    /// Reads the rows of some changes, and decides on each. No change may be added afterwards, until ``removeAll()``.
-    func judge(_ range: Range<Int>, lock: Lock, followsConflict: (RowChanges.Change) -> Bool) throws(ToolError) {
+    /// Reads the rows of some changes, and decides on each. No change may be added afterwards, until ``removeAll()`` or ``resume(from:)``.
+    func judge(_ range: Range<Int>, lock: Lock, inherited: (Int) -> RowJudge.Reason?) throws(ToolError) {
         if let loggedImages { changes.images.cut(to: loggedImages) } else { loggedImages = changes.images.mark }
         (self.range, blamed, decisions) = (range, nil, [])
         var judge = RowJudge(rule, changes)
@@ -84,7 +97,7 @@ final class RowUndoer {
             rows += group.filter { changes[$0].key != changes[$0].oldKey }.map { ($0, true) }
             try read(rows, lock: lock) { judge.rows[$0] = $1 }
         }
-        decisions = range.map { judge.decide(changes[$0], followsConflict: followsConflict(changes[$0])) }
+        decisions = judge.decide(range, inherited: inherited)
         expected = judge.rows
     }
 
@@ -92,6 +105,12 @@ final class RowUndoer {
         guard let layout = rows.first.map({ changes[$0.change].table.layout }) else { return }
         try target.setZone(isWriters: layout.isReadInZone)
         var parts = StatementParts(rows, maxCount: locksExactly ? 1 : KeyCondition.maxRows(layout), maxBytes: target.maxStatementBytes)
+        var pipeline = Pipeline(target)
+        pipeline.isOn = isPipelined
+        func takeRow(_ found: [[UInt8]?]) {
+            let image = changes.images.add(found, layout)
+            take(changes.images.identity(of: image, layout), image)
+        }
         while let part = parts.current {
             statement.removeAll()
             statement.append(contentsOf: layout.head)
@@ -100,11 +119,9 @@ final class RowUndoer {
             if lock != .none { statement.append(" FOR UPDATE") }
             if lock == .noWait { statement.append(utf8: target.noWait) }
             guard parts.accept(bytes: statement.count) else { continue }
-            try target.execute(statement) { found in
-                let image = changes.images.add(found, layout)
-                take(changes.images.identity(of: image, layout), image)
-            }
+            try pipeline.add(statement, takeRow: takeRow)
         }
+        try pipeline.drain(takeRow: takeRow)
     }
 
     // MARK: - Writing
@@ -118,20 +135,20 @@ final class RowUndoer {
         let groups = byTable(range.lazy.filter { self[$0].writes })
         writes = groups.map { group in
             group.filter { changes[$0].before == nil || changes[$0].after == nil || !self[$0].assigned.isEmpty }.map {
-                RowWriter.Write(change: $0, assigned: self[$0].assigned, isAsLeft: self[$0].verdict == .unchanged)
+                RowWriter.Write(change: $0, assigned: self[$0].assigned, isWhole: self[$0].isWhole)
             }
         }
-        let runs = writes.flatMap { writer.runs(of: $0, inBulk: inBulk && !locksExactly) }
+        let runs = (keepsOrder ? inOrder(writes) : writes).flatMap { writer.runs(of: $0, inBulk: inBulk && !locksExactly) }
         if runs.contains(where: { $0.count > 1 }) { try beforeBulk() }
+        writer.begin(isPipelined: isPipelined)
         for run in runs {
             let first = run[run.startIndex].change
             blamed = run.count == 1 ? first : nil
             guard try !writer.write(run) else { continue }
-            guard rule != .wholeRows, !changes[first].table.layout.hasKey, changes[first].after != nil else {
-                throw ToolError(.conflict, file: "", "a statement has not found its row")
-            }
+            guard rule != .wholeRows else { throw ToolError(.conflict, file: "", "a statement has not found its row") }
             decisions[first - range.lowerBound].verdict = .conflict(.goneWithoutKey)
         }
+        try writer.finish()
         blamed = nil
         for group in groups {
             // If a session in another time zone has written the same values again, only generated columns have changed.
@@ -142,6 +159,16 @@ final class RowUndoer {
             }
             if changes[group[0]].table.layout.hasKey { try prove(written) } else { try proveWithoutKey(written) }
         }
+    }
+
+    /// The writes in the order of their changes, with a new list for each change of the table.
+    private func inOrder(_ writes: [[RowWriter.Write]]) -> [[RowWriter.Write]] {
+        var lists: [[RowWriter.Write]] = []
+        for write in writes.joined().sorted(by: { $0.change < $1.change }) {
+            if lists.last.map({ changes[$0[0].change].table }) !== changes[write.change].table { lists.append([]) }
+            lists[lists.count - 1].append(write)
+        }
+        return lists
     }
 
     private func prove(_ written: [Int]) throws(ToolError) {

@@ -1,5 +1,7 @@
 import BinlogInput
 import Common
+import MySQLClient
+import MySQLWire
 
 /// Writes the old values of rows to a server, with many rows in a statement if that is possible.
 ///
@@ -11,8 +13,8 @@ final class RowWriter {
         var change: Int
         /// See ``RowJudge/Decision/assigned``.
         var assigned: [Int]
-        /// Whether the whole row is as the change left it.
-        var isAsLeft: Bool
+        /// See ``RowJudge/Decision/isWhole``.
+        var isWhole: Bool
     }
 
     /// Fewer rows are written one by one, which needs no savepoint.
@@ -28,6 +30,11 @@ final class RowWriter {
     private let changes: RowChanges
     let rowEvents = RowEventStatement()
     private let clockChanges: ClockChanges
+    private var pipeline: Pipeline
+    /// The session's settings for the statements in the pipeline: whether they are row events, and check foreign keys.
+    private var pipelined = (isRowEvent: false, checksForeignKeys: false)
+    /// The server's time in microseconds since 1970, and the moment at which it was asked.
+    private var serverTime: (microseconds: UInt64, at: ContinuousClock.Instant)?
     private var keys = KeyCondition()
     private var writer = ValueWriter()
     private var statement = ByteSink(capacity: 1 << 12)
@@ -36,6 +43,7 @@ final class RowWriter {
         self.target = target
         self.changes = changes
         clockChanges = ClockChanges(target)
+        pipeline = Pipeline(target)
     }
 
     // MARK: - Runs
@@ -69,7 +77,8 @@ final class RowWriter {
         let (one, other) = (changes[first.change].source, changes[next.change].source)
         return one.plan.event.action == other.plan.event.action && one.checksForeignKeys == other.checksForeignKeys
             && (one.rowEvent == nil || one.plan.plan === other.plan.plan && one.plan.event.partition == nil) && isBulk(first)
-            && isBulk(next)
+            && isBulk(next) && changes[first.change].stamps == changes[next.change].stamps
+            && (one.rowEvent == nil || first.isWhole == next.isWhole && (first.isWhole || first.assigned == next.assigned))
     }
 
     private func isBulk(_ write: Write) -> Bool {
@@ -78,23 +87,53 @@ final class RowWriter {
         guard change.source.sql.zoned == nil else { return false }
         guard change.after != nil else { return true }
         guard layout.hasKey, change.key == change.oldKey else { return false }
-        if change.source.rowEvent != nil { return write.isAsLeft }
+        if change.source.rowEvent != nil { return write.isWhole || change.before != nil }
         return !write.assigned.contains { Self.singleTypes.contains(layout.map.columns[layout.columns[$0].index].type) }
     }
 
     // MARK: - Statements
 
+    /// Begins the statements of some runs.
+    func begin(isPipelined: Bool) {
+        pipeline.removeAll()
+        pipeline.isOn = isPipelined
+    }
+
+    /// Waits for the answers to all runs.
+    func finish() throws(ToolError) { try pipeline.drain() }
+
     /// Executes the statement for a run.
     ///
-    /// - Returns: False if it has not found all its rows.
-    /// - Throws: `conflict` if a constraint refuses the old values.
+    /// - Returns: False if it has not found a row without a key.
+    /// - Throws: `conflict` if a constraint refuses the old values, or a row with a key is not found. That may be one of an earlier run.
     func write(_ run: ArraySlice<Write>) throws(ToolError) -> Bool {
         let first = run[run.startIndex]
         let change = changes[first.change]
+        let searches = !change.table.layout.hasKey && change.after != nil
+        let settings = (change.source.rowEvent != nil, change.source.checksForeignKeys)
+        let isZoned = change.source.sql.zoned != nil
+        if searches || isZoned || settings != pipelined { try pipeline.drain() }
+        pipelined = settings
         try setZone(for: first.change)
         statement.removeAll(keeping: Self.keptBytes)
-        if let head = change.source.rowEvent { return try write(run, head) }
-        try target.checkForeignKeys(change.source.checksForeignKeys)
+        if let head = change.source.rowEvent {
+            guard try append(run, head) else { return false }
+            // It changes `foreign_key_checks` and the time of the session.
+            target.checksForeignKeys = nil
+            try pipeline.add(statement)
+        } else {
+            try target.checkForeignKeys(change.source.checksForeignKeys)
+            appendSQL(run)
+            if searches { return try target.execute(statement) == run.count }
+            try pipeline.add(statement, finding: run.count)
+        }
+        // The next statement may need another zone.
+        if isZoned { try pipeline.drain() }
+        return true
+    }
+
+    private func appendSQL(_ run: ArraySlice<Write>) {
+        let change = changes[run[run.startIndex].change]
         if change.after == nil {
             appendInsert(run)
         } else if change.before == nil {
@@ -103,10 +142,10 @@ final class RowWriter {
         } else {
             appendUpdate(run)
         }
-        return try target.execute(statement) == run.count
     }
 
-    private func write(_ run: ArraySlice<Write>, _ head: RowEventStatement.Head) throws(ToolError) -> Bool {
+    /// - Returns: False if a row without a key does not exist.
+    private func append(_ run: ArraySlice<Write>, _ head: RowEventStatement.Head) throws(ToolError) -> Bool {
         let first = run[run.startIndex]
         let change = changes[first.change]
         if !change.table.layout.hasKey, change.after != nil {
@@ -118,15 +157,24 @@ final class RowWriter {
             guard isFound else { return false }
             statement.removeAll(keeping: Self.keptBytes)
         }
+        let now = change.stamps.isEmpty ? 0 : try now()
         do throws(CodecError) {
-            if first.isAsLeft || change.before == nil {
+            if first.isWhole || change.before == nil {
                 try rowEvents.append(run.map(\.change), of: changes, head, into: &statement)
             } else {
-                try rowEvents.append(first.change, of: changes, positions: first.assigned, head, into: &statement)
+                try rowEvents.append(run.map(\.change), of: changes, positions: first.assigned, now: now, head, into: &statement)
             }
         } catch { throw ToolError(.damaged, file: change.source.place?.path ?? "", offset: change.source.place?.offset, error.reason) }
-        try target.executeRowEvents(statement)
         return true
+    }
+
+    /// The server's time, in microseconds since 1970.
+    private func now() throws(ToolError) -> UInt64 {
+        if let (microseconds, at) = serverTime { return microseconds + UInt64((.now - at) / .microseconds(1)) }
+        let text = try target.session.value("SELECT FLOOR(UNIX_TIMESTAMP(SYSDATE(6))*1000000)")
+        guard let microseconds = UInt64(text) else { throw ToolError(.failure, file: target.name, "its time cannot be read: \(text)") }
+        serverTime = (microseconds, .now)
+        return microseconds
     }
 
     private func setZone(for change: Int) throws(ToolError) {
@@ -162,8 +210,13 @@ final class RowWriter {
         let table = changes[run[run.startIndex].change].table
         statement.append(utf8: "UPDATE \(table.layout.name.quoted) SET ")
         let positions = Set(run.lazy.flatMap(\.assigned)).sorted()
-        // The server would give these columns the present time.
-        for name in table.target.maintainedColumns.subtracting(positions.map { table.names[$0] }).sorted() {
+        let stamps = changes[run[run.startIndex].change].stamps
+        for stamp in stamps {
+            let column = table.layout.columns[stamp.position]
+            statement.append(utf8: "\(column.name)=\(stamp.expression(for: table.layout.map.columns[column.index])),")
+        }
+        // The server would give these columns the present time, in the zone of this session.
+        for name in table.target.maintainedColumns.subtracting((positions + stamps.map(\.position)).map { table.names[$0] }).sorted() {
             let quoted = ByteSink.identifier(name)
             statement.append(contentsOf: quoted + [UInt8(ascii: "=")] + quoted + [UInt8(ascii: ",")])
         }

@@ -72,6 +72,18 @@ struct RunProgress {
         return try !target.query("SELECT 1 FROM \(other).\(tableName) WHERE run='\(run)'").rows.isEmpty
     }
 
+    /// Why the user cannot record a run; nil if the privileges allow it. A plan must show that, and not only the run.
+    static func lackingPrivileges(on target: Target) throws(ToolError) -> String? {
+        let (grants, database) = (try target.grants(), target.progressDatabase)
+        for (table, privileges) in [(tableName, ["SELECT", "INSERT", "UPDATE"]), (memoryTableName, ["SELECT", "INSERT"])] {
+            let mayWrite = privileges.allSatisfy { grants.mayHave($0, database: database, table: table) }
+            let canExist = grants.mayHave("CREATE", database: database) ? true : try target.hasOwnTable(table)
+            guard !mayWrite || !canExist else { continue }
+            return "the user may not record the repair in \(database): run GRANT ALL ON \(database).* TO \(grants.account)"
+        }
+        return nil
+    }
+
     /// Creates the tables and the run's row, if they do not exist.
     ///
     /// - Parameter inputs: For users who read the table.

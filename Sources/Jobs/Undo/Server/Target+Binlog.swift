@@ -56,7 +56,7 @@ extension Target {
         }
     }
 
-    var binlog: BinlogServer { BinlogServer(credentials: credentials) }
+    var binlog: BinlogServer { BinlogServer(credentials, tool: "flashback") }
 
     func executed() throws(ToolError) -> Executed {
         let names = isMariaDB ? ["gtid_binlog_pos", "gtid_binlog_state"] : ["gtid_executed", "gtid_purged", "gtid_mode"]

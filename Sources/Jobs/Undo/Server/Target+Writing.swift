@@ -21,6 +21,13 @@ extension Target {
         batch.append(statement.bytes)
         var answer: MySQLConnection.Answer?
         try session.run(batch, streamingFrom: 0, takeRow: { takeRow($1) }) { answer = $1 }
+        return try rowCount(in: answer)
+    }
+
+    /// The number of rows that a statement has found to change.
+    ///
+    /// - Throws: as ``execute(_:takeRow:)``.
+    func rowCount(in answer: MySQLConnection.Answer?) throws(ToolError) -> Int {
         switch answer {
         case .ok(let packet): return Int(clamping: packet.affectedRows)
         case .refused(let packet):
@@ -29,12 +36,6 @@ extension Target {
             throw packet.isConstraintViolation ? ToolError(.conflict, file: "", packet.message) : error
         case .rows, nil: return 0
         }
-    }
-
-    /// Executes a BINLOG statement. It changes `foreign_key_checks` and the time of the session.
-    func executeRowEvents(_ statement: borrowing ByteSink) throws(ToolError) {
-        checksForeignKeys = nil
-        try execute(statement)
     }
 
     /// Sets `foreign_key_checks`, unless the session has that value.
@@ -66,6 +67,8 @@ extension Target {
         }
         // Queries see the children that were committed a moment ago, and lock no gaps in which the application inserts rows.
         try query("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED")
+        // Behind LOCK TABLES, the default is to wait for a year.
+        try query("SET @@SESSION.lock_wait_timeout=LEAST(@@SESSION.innodb_lock_wait_timeout, @@SESSION.lock_wait_timeout)")
         guard isExclusive, try query("SELECT GET_LOCK('\(Self.runLock)', \(Self.runLockSeconds))").text(row: 0, column: 0) != "1" else {
             return
         }
@@ -79,12 +82,21 @@ extension Target {
     func lockHolders() -> String {
         let refusal = session.lastRefusal
         defer { session.lastRefusal = refusal }
+        let tables = try? session.rows(
+            "SELECT PROCESSLIST_ID, OBJECT_SCHEMA, OBJECT_NAME FROM performance_schema.metadata_locks JOIN performance_schema.threads ON "
+                + "THREAD_ID=OWNER_THREAD_ID WHERE OBJECT_TYPE='TABLE' AND LOCK_TYPE IN ('SHARED_READ_ONLY', 'SHARED_NO_WRITE', "
+                + "'SHARED_NO_READ_WRITE', 'EXCLUSIVE') LIMIT 1")
+        let table = tables?.first.map { "session \($0[0]) locks the table \(TableName(database: $0[1], table: $0[2]).quoted); " }
+        return (table ?? "") + rowLockHolders()
+    }
+
+    private func rowLockHolders() -> String {
         let found = try? query(
             "SELECT trx_mysql_thread_id FROM information_schema.INNODB_TRX WHERE trx_rows_locked>0 AND trx_state<>'LOCK WAIT' AND "
                 + "trx_mysql_thread_id<>CONNECTION_ID() ORDER BY trx_started LIMIT 3")
         guard let found else { return "with the privilege PROCESS, flashback would name the session that has the lock" }
         let ids = found.rows.indices.compactMap { found.text(row: $0, column: 0) }
-        guard !ids.isEmpty else { return "the transaction that had the lock has ended" }
+        guard !ids.isEmpty else { return "no other transaction locks rows now" }
         let sessions = ids.map { $0 == "0" ? "a prepared XA transaction" : "session \($0)" }
         return "the oldest transactions that lock rows are: \(sessions.joined(separator: ", "))"
     }

@@ -5,7 +5,7 @@ import MySQLWire
 
 /// The server on which changes are undone, or rows are compared.
 final class Target {
-    let session: MySQLSession
+    private(set) var session: MySQLSession
     let credentials: Credentials
     /// For messages. It has no password.
     let name: String
@@ -15,12 +15,15 @@ final class Target {
     let isLogged: Bool
     /// The server's limit for one statement.
     private(set) var maxStatementBytes = 0
-    /// The tables as ``schema(_:logLine:)`` has read them.
+    /// The tables as ``schema(of:_:logLine:)`` has read them.
     private(set) var definitions = DatabaseSchema(tables: [], knowsForeignKeys: false)
     /// The user and the host of the session, as a literal.
     private(set) var quotedUser = "''"
     /// The session's `foreign_key_checks`; nil if it is not known.
     var checksForeignKeys: Bool? = false
+
+    /// What ``reconnectIfLost()`` has found at its first call.
+    private var identity: [[String]]?
 
     /// The time zone of the session.
     var zone = SessionZone(writers: .utc)
@@ -29,6 +32,8 @@ final class Target {
 
     /// The command's byte, and the header of the packet.
     private static let statementOverheadBytes = 64
+    /// A firewall may drop an idle connection without closing it.
+    private static let probeMilliseconds: UInt64 = 10_000
 
     /// Connects, and sets the session variables that the statements need.
     ///
@@ -49,11 +54,7 @@ final class Target {
             let credentials = try Credentials(for: url, passwordFile: passwordFile)
             self.credentials = credentials
             if let warning = credentials.warning { logLine(warning) }
-            var options = profile.options
-            options.programName = "flashback"
-            // A refused login must not get the hints for statements.
-            let connection = try MySQLConnection(to: credentials.url, password: credentials.password, options: options)
-            session = MySQLSession(connection) { error, _ in Target.error(error) }
+            session = try Self.connect(credentials, profile)
             name = credentials.url.withoutPassword
         } catch { throw ToolError(error) }
         if let uuid {
@@ -70,6 +71,34 @@ final class Target {
         let limit = try query("SELECT @@SESSION.max_allowed_packet").text(row: 0, column: 0).flatMap { Int($0) } ?? 0
         maxStatementBytes = limit - Self.statementOverheadBytes
         quotedUser = SQLText.quoted(try session.value("SELECT USER()"))
+    }
+
+    private static func connect(_ credentials: Credentials, _ profile: SessionProfile) throws(ClientError) -> MySQLSession {
+        var options = profile.options
+        options.programName = "flashback"
+        // A refused login must not get the hints for statements.
+        let connection = try MySQLConnection(to: credentials.url, password: credentials.password, options: options)
+        return MySQLSession(connection) { error, _ in Target.error(error) }
+    }
+
+    /// Connects again if a proxy has closed the idle connection. Call it only before anything is locked or written.
+    ///
+    /// - Throws: `unreachable` if another server answers then.
+    func reconnectIfLost() throws(ToolError) {
+        let question = "SELECT @@GLOBAL.server_id" + (isMariaDB ? "" : ", @@GLOBAL.server_uuid")
+        guard let identity else { return identity = try session.rows(question) }
+        let timeout = exchange(&session.connection.answerTimeoutMilliseconds, with: Self.probeMilliseconds)
+        let isAlive = (try? session.rows(question)) == identity
+        session.connection.answerTimeoutMilliseconds = timeout
+        guard !isAlive else { return }
+        let profile = SessionProfile.changingRows(isLogged: isLogged)
+        do throws(ClientError) { session = try Self.connect(credentials, profile) } catch { throw ToolError(error) }
+        guard try session.rows(question) == identity else {
+            throw ToolError(
+                .unreachable, file: name, "another server answers there now; nothing was changed", hint: "run the command again")
+        }
+        try setSession()
+        try session.use(profile)
     }
 
     /// - Throws: unless the session with this id holds the lock of the nodes' tasks. After a restart, another session may have the id.
@@ -102,9 +131,16 @@ final class Target {
 
     /// The server's tables as they are now.
     ///
-    /// - Parameter rewrite: The new names of the binlog's databases.
-    func schema(_ rewrite: DatabaseRewrite, logLine: @escaping (String) -> Void) throws(ToolError) -> SchemaStore {
-        let schema = try session.read { (connection) throws(ClientError) in try connection.databaseSchema() }
+    /// - Parameters:
+    ///   - names: The tables that are needed; nil for all.
+    ///   - rewrite: The new names of the binlog's databases.
+    func schema(of names: Set<TableName>?, _ rewrite: DatabaseRewrite, logLine: @escaping (String) -> Void) throws(ToolError) -> SchemaStore
+    {
+        let schema = try session.read { (connection) throws(ClientError) in
+            let some = try connection.databaseSchema(of: names)
+            // An empty schema would be reported as one that the user cannot see.
+            return some.tables.isEmpty && names != nil ? try connection.databaseSchema() : some
+        }
         // Reading the schema has changed the character set, and a later query must not read the same snapshot.
         try setSession()
         try query("COMMIT")

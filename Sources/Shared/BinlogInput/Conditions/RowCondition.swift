@@ -17,8 +17,15 @@ package struct RowCondition: Sendable {
     let nearMiss: NearMiss
     /// Whether it is a `--changed`. Then ``text`` names the only column, and ``expression`` is not used.
     package private(set) var isChange = false
+    /// Whether it is a `--became`: it must hold after an UPDATE, and not before it.
+    package internal(set) var isOutcome = false
     /// Whether it compares the value of a column that it names by its number, as `@1`.
     package var comparesNumbered: Bool { !isChange && columns.contains { $0.name.hasPrefix("@") } }
+
+    /// The names of its columns, as they were typed.
+    package var columnNames: [String] { columns.map(\.name) }
+    /// The option that gave it.
+    package var option: String { isChange ? "--changed" : isOutcome ? "--became" : "--where" }
 
     /// - Throws: ``ParseError`` if a part of the text cannot be parsed. No part is ignored.
     package init(parsing text: String) throws(ParseError) {

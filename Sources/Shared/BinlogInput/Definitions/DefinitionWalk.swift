@@ -17,6 +17,8 @@ package struct DefinitionWalk {
         case file(String)
         /// A copy of an input that can be read only once. Messages show the name of the input, and not that of the copy.
         case copy(of: String, at: String)
+        /// A copy of a server's file that lacks some transactions. None of them has a statement.
+        case part(of: String, omitted: GTIDSet, open: () -> ByteInput)
         /// A node's data directory.
         case directory(String)
         case archive(ArchiveInput)
@@ -92,6 +94,7 @@ package struct DefinitionWalk {
         for source in sources {
             switch source {
             case .copy(let path, let copy): readFile(path, reading: copy)
+            case .part(let path, let omitted, let open): readPart(of: path, omitted: omitted, open())
             case .directory(let path): readDirectory(path)
             case .archive(let archive): readArchive(archive)
             case .file(let path): readSeries(of: path, among: sources)
@@ -222,6 +225,14 @@ package struct DefinitionWalk {
         }
     }
 
+    /// An error is reported when the rows are read.
+    private mutating func readPart(of path: String, omitted: GTIDSet, _ input: consuming ByteInput) {
+        log.begin(path)
+        reach?.take(omitted: omitted)
+        try? read(input, within: nil, nil)
+        nextFile = nil
+    }
+
     private mutating func read(_ input: consuming ByteInput, within bounds: LogBounds?, _ timeIndex: SegmentIndex?) throws(ToolError) {
         input.meter = meter
         var walk = FileWalk(reader: try EventReader(input), bounds: bounds, timeIndex: timeIndex)
@@ -262,17 +273,8 @@ package struct DefinitionWalk {
 
     /// - Parameter event: a TABLE_MAP, at least up to the end of the table's name.
     private mutating func takeTable(_ event: RawSpan, _ format: FormatDescriptionEvent?) throws(CodecError) {
-        var reader = ByteReader(event)
-        // The id is followed by two bytes of flags, and each name by a zero.
-        try reader.skip(EventHeader.byteCount + (format?.postHeaderLength(of: .tableMap) == 6 ? 4 : 6) + 2)
-        var names: [String] = []
-        for _ in 0..<2 {
-            let count = Int(try reader.uint8())
-            let start = reader.offset
-            try reader.skip(count + 1)
-            names.append(event.extracting(start..<start + count).string)
-        }
-        log.takeRows(database: names[0], table: names[1])
+        let name = try TableName(inTableMap: event, format)
+        log.takeRows(database: name.database, table: name.table)
     }
 
     /// Takes the tables of a compressed transaction, up to its first rows. A transaction that copies rows has no others before them.

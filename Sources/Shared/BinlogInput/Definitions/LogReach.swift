@@ -46,6 +46,9 @@ package struct LogReach {
         if hasSelected { skipped.formUnion(previous.subtracting(gtids)) } else { gtids.formUnion(previous) }
     }
 
+    /// Takes transactions that are known not to matter.
+    mutating func take(omitted: GTIDSet) { gtids.formUnion(omitted) }
+
     /// Takes transactions that are not read.
     mutating func take(_ mark: SegmentIndex.Mark) {
         gtids.formUnion(mark.gtids)

@@ -186,7 +186,9 @@ package final class FilterMatches: Sendable {
             if notes.isEmpty, !filter.threads.isEmpty, !hasThread.load(ordering: .relaxed) {
                 notes.append("--thread \(filter.threads.sorted().map(String.init).joined(separator: ", ")) selects nothing")
             }
-            if notes.isEmpty, !filter.changes.isEmpty, !filter.conditions.contains(where: \.isChange), !hasKind.load(ordering: .relaxed) {
+            if notes.isEmpty, !filter.changes.isEmpty, !filter.conditions.contains(where: { $0.isChange || $0.isOutcome }),
+                !hasKind.load(ordering: .relaxed)
+            {
                 notes.append("--type \(filter.changes.map(\.rawValue).sorted().joined(separator: ",")) selects nothing")
             }
             let (rows, statements) = (seen.excludingRows, seen.excludingStatements)

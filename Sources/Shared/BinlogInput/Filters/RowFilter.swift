@@ -1,7 +1,7 @@
 import Common
 
 /// The row changes and statements that are selected in the selected transactions: `--database`, `--table`, `--type`, `--where`,
-/// `--changed`, `--thread`, `--exclude-database` and `--exclude-table`.
+/// `--changed`, `--became`, `--thread`, `--exclude-database` and `--exclude-table`.
 package struct RowFilter: Sendable {
     package var databases: [Glob] = []
     /// Compared with `table`, or with `database.table` if the pattern has a dot.
@@ -38,7 +38,7 @@ package struct RowFilter: Sendable {
 
     /// The options that gave the ``conditions``, for messages.
     package var conditionOptions: String {
-        conditions.allSatisfy { !$0.isChange } ? "--where" : conditions.allSatisfy(\.isChange) ? "--changed" : "--where with --changed"
+        conditions.isEmpty ? "--where" : Set(conditions.map(\.option)).sorted(by: >).joined(separator: " with ")
     }
 
     /// Why `--thread` cannot be decided for rows.

@@ -8,8 +8,9 @@ package struct RowMatcher: ~Copyable {
 
     /// Whether the conditions match one of the row's images. A column that is missing in the after image of an update has its old value.
     package mutating func matches(_ rows: borrowing RowReader, _ condition: TableCondition) -> Bool {
-        if !condition.changed.isEmpty {
+        if !condition.changed.isEmpty || !condition.outcomes.isEmpty {
             for column in condition.changed where !rows.changes(column: column.index) { return false }
+            for outcome in condition.outcomes where !becomesTrue(outcome, rows, condition) { return false }
             if condition.expression == nil { condition.sightings.noteMatch() }
         }
         guard let expression = condition.expression else { return true }
@@ -21,6 +22,16 @@ package struct RowMatcher: ~Copyable {
         }
         if after == .missing || before == .missing { condition.sightings.noteMissingValue() }
         return false
+    }
+
+    private mutating func becomesTrue(_ expression: LogicalExpression<ColumnTest>, _ rows: borrowing RowReader, _ condition: TableCondition)
+        -> Bool
+    {
+        guard rows.event.hasBefore, rows.event.hasAfter else { return false }
+        let after = truth(of: expression, rows, isAfter: true)
+        let before = after == .yes ? truth(of: expression, rows, isAfter: false) : .no
+        if after == .missing || before == .missing { condition.sightings.noteMissingValue() }
+        return after == .yes && before != .yes && before != .missing
     }
 
     private mutating func truth(

@@ -8,13 +8,16 @@ package final class TableCondition: Sendable {
     package let columns: [(index: Int, name: String)]
     /// The columns of `--changed`, and their names there.
     let changed: [(index: Int, name: String)]
+    /// The conditions of `--became`.
+    let outcomes: [LogicalExpression<ColumnTest>]
     let sightings: FilterMatches
 
     init(
         _ expressions: [LogicalExpression<ColumnTest>], columns: [(index: Int, name: String)], changed: [(index: Int, name: String)] = [],
-        _ sightings: FilterMatches
+        outcomes: [LogicalExpression<ColumnTest>] = [], _ sightings: FilterMatches
     ) {
         self.changed = changed
+        self.outcomes = outcomes
         expression = expressions.count > 1 ? .all(expressions) : expressions.first
         self.columns = columns
         self.sightings = sightings
@@ -51,6 +54,7 @@ extension RowFilter {
             return isUndecidable ? .undecidable : .nothing
         }
         var expressions: [LogicalExpression<ColumnTest>] = []
+        var outcomes: [LogicalExpression<ColumnTest>] = []
         var columns: [(index: Int, name: String)] = []
         var changed: [(index: Int, name: String)] = []
         for (condition, indices) in zip(conditions, indices) {
@@ -59,11 +63,12 @@ extension RowFilter {
                 continue
             }
             var compiler = ConditionCompiler(condition, map, indices: indices)
-            expressions.append(try compiler.compile())
+            let expression = try compiler.compile()
+            if condition.isOutcome { outcomes.append(expression) } else { expressions.append(expression) }
             sightings.take(notes: compiler.notes, hints: compiler.hints)
             columns += zip(indices, condition.columns).map { ($0, $1.name) }
         }
-        return .matching(TableCondition(expressions, columns: columns, changed: changed, sightings))
+        return .matching(TableCondition(expressions, columns: columns, changed: changed, outcomes: outcomes, sightings))
     }
 
     /// The columns of each condition; nil if the table does not have all of them.

@@ -55,6 +55,9 @@ package struct TransactionMatches {
         return true
     }
 
+    /// Takes transactions of the input that were left out because they do not matter.
+    package mutating func take(omitted: GTIDSet) { if namesGTIDs { gtids.formUnion(omitted) } }
+
     private mutating func take(server: UInt32) {
         if filter.wants(serverID: server) {
             hasServer = true

@@ -6,6 +6,8 @@ import LogStore
 /// The warnings for a reader whose timeline lacks transactions that it may want. Its result would otherwise look complete.
 struct ArchiveLacks {
     private(set) var lines: [String] = []
+    /// Whether `--since` or `--gtid` may select transactions from before the first segment.
+    private(set) var cutsSelection = false
 
     /// - Parameters:
     ///   - objects: the closed segments.
@@ -40,6 +42,7 @@ struct ArchiveLacks {
         let wanted = filter.included?.intersection(start.executed) ?? start.executed
         if !wanted.isEmpty, filter.since != nil || filter.included != nil {
             lines.append("the selection may begin before the archive, which does not have \(wanted)")
+            cutsSelection = true
         }
         return wanted
     }

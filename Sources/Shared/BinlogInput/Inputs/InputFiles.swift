@@ -20,6 +20,8 @@ package struct InputOptions {
     package var selection = TransactionFilter()
     /// Whether all transactions are read, also those that are not selected.
     package var readsAll = false
+    /// Whether ``readsAll`` also warns if a server's binlog begins after `--since`.
+    package var warnsOfBeginning = false
     /// Whether it is an error that a file of a data directory is missing. If not, the caller checks the directory after reading it.
     package var checksFiles = true
     /// Whether a data directory is read beyond its last commit.
@@ -132,6 +134,11 @@ package final class InputFiles {
             source = .archive(ArchiveSeries(of: archive, readsToEnd: options.readsAll), archive)
         case .directory:
             let series = try SegmentSeries(in: input, options, progress)
+            if !options.readsAll, options.selection.since != nil, let beginning = LogBeginning(ofLocal: input),
+                beginning.cuts(options.selection)
+            {
+                options.logLine("\(beginning)")
+            }
             if options.follows {
                 try series.checkBeginning()
                 source = .growingLog(LogGrowth(of: series.log, in: input, bounds: series.bounds, stopper: options.stopper))
@@ -189,12 +196,31 @@ package final class InputFiles {
         }
         if let warning = credentials.warning { options.logLine(warning) }
         let selection = options.readsAll ? TransactionFilter() : options.selection
-        let wanted = ServerBinlog.Wanted(file: url.path, included: selection.included, excluded: selection.excluded)
+        var wanted = ServerBinlog.Wanted(file: url.path, included: selection.included, excluded: selection.excluded)
+        if url.path.isEmpty, options.selection.since != nil, options.selection.included == nil,
+            !options.readsAll || options.warnsOfBeginning
+        {
+            let first = firstFile(of: BinlogServer(credentials, tool: options.tool), options.selection, options)
+            // A dump by GTIDs leaves out more.
+            if !options.readsAll, selection.excluded == nil { wanted.file = first }
+        }
         var connection = MySQLConnection.Options()
         connection.programName = options.tool
         return try ServerBinlog(
             at: credentials.url, password: credentials.password, wanted: wanted, follows: options.follows, options: connection,
             stopper: options.stopper, logLine: options.logLine)
+    }
+
+    /// The file in which `--since` begins; empty for the oldest one, which at a node may be in the archive.
+    private static func firstFile(of server: BinlogServer, _ selection: TransactionFilter, _ options: InputOptions) -> String {
+        // Without the privilege for the list, all files are read.
+        guard let names = try? server.files().map(\.name), let oldest = names.first else { return "" }
+        let place = server.firstFile(of: names, selectedBy: selection)
+        guard place == 0 else { return names[place] }
+        guard let beginning = LogBeginning(of: server, firstFile: oldest) else { return "" }
+        guard beginning.cuts(selection) else { return oldest }
+        if let earliest = LogBeginning(of: server), earliest.cuts(selection) { options.logLine("\(earliest)") }
+        return ""
     }
 
     private func nextFile(of binlog: ServerBinlog, _ url: MySQLURL) throws(ToolError) -> InputFile? {

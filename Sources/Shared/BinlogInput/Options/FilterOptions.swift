@@ -105,6 +105,12 @@ package struct FilterOptions: ParsableArguments {
     package var changed: [String] = []
 
     @Option(
+        help: ArgumentHelp(
+            "Only rows that match this condition after an UPDATE, and did not before it, such as price=0. Written like --where.",
+            valueName: "condition"))
+    package var became: [String] = []
+
+    @Option(
         name: .customLong("rewrite-db"),
         help: ArgumentHelp(
             "Rename a database in row changes, and as the default database of statements. May be repeated. All other options, and "
@@ -188,8 +194,10 @@ package struct FilterOptions: ParsableArguments {
             do { return try RowCondition(parsing: text) } catch { throw ValidationError("--where \(error)") }
         }
         filter.threads = Set(thread.map { UInt64($0) })
-        guard !changed.isEmpty else { return filter }
-        guard type.isEmpty || filter.changes == [.update] else { throw ValidationError("--changed selects only updates; leave out --type") }
+        guard !changed.isEmpty || !became.isEmpty else { return filter }
+        guard type.isEmpty || filter.changes == [.update] else {
+            throw ValidationError("\(changed.isEmpty ? "--became" : "--changed") selects only updates; leave out --type")
+        }
         // A statement without row images may have changed the column, too. Only --type leaves it out without a word.
         if type.isEmpty { filter.changes = [.update, .statement] }
         filter.conditions += try changed.map { name in
@@ -197,6 +205,12 @@ package struct FilterOptions: ParsableArguments {
                 throw ValidationError("--changed '\(name)' is not the name of one column; repeat the option for several")
             }
             return condition
+        }
+        for text in became {
+            var condition: RowCondition
+            do { condition = try RowCondition(parsing: text) } catch { throw ValidationError("--became \(error)") }
+            condition.isOutcome = true
+            filter.conditions.append(condition)
         }
         return filter
     }

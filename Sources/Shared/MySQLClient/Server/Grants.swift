@@ -14,12 +14,19 @@ package struct Grants: Hashable, Sendable {
     /// The global privileges that do not count in a database.
     private var revoked: [String: Set<String>] = [:]
 
+    /// The privileges for the databases that match a name with `%`.
+    private var patterns: [String: Set<String>] = [:]
+
     private static let all = "ALL PRIVILEGES"
 
     /// Asks the server.
     package init(of connection: MySQLConnection) throws(ClientError) {
         let rows = try connection.query("SHOW GRANTS")
         self.init(rows.rows.indices.compactMap { rows.text(row: $0, column: 0) })
+        // With this setting, % is an ordinary character.
+        if !patterns.isEmpty, try connection.query("SHOW VARIABLES LIKE 'partial_revokes'").text(row: 0, column: 1) == "ON" {
+            patterns = [:]
+        }
     }
 
     /// - Parameter lines: such as ``GRANT PROCESS, REPLICATION SLAVE ON *.* TO `user`@`host` ``. Lines about roles, routines and proxies are ignored.
@@ -30,8 +37,8 @@ package struct Grants: Hashable, Sendable {
                 if let database = line.scope.first { revoked[database, default: []].formUnion(line.privileges) }
                 continue
             }
-            // In a grant for a database, a backslash makes `_` an ordinary character. Wildcards are not expanded: whether they count depends on
-            // partial_revokes and on the user's other grants.
+            if line.scope.count == 1, line.scope[0].contains("%") { patterns[line.scope[0], default: []].formUnion(line.privileges) }
+            // In a grant for a database, a backslash makes `_` an ordinary character.
             let scope = line.scope.count == 1 ? [line.scope[0].replacing("\\", with: "")] : line.scope
             granted[scope, default: []].formUnion(line.privileges)
             accounts.append(line.account)
@@ -44,8 +51,37 @@ package struct Grants: Hashable, Sendable {
     package func has(_ privilege: String, database: String? = nil, table: String? = nil) -> Bool {
         func includes(_ privileges: Set<String>?) -> Bool { privileges?.isDisjoint(with: [privilege, Self.all]) == false }
         guard let database else { return includes(granted[[]]) }
-        return includes(granted[[]]) && !includes(revoked[database]) || includes(granted[[database]])
-            || table.map { includes(granted[[database, $0]]) } ?? false
+        if includes(granted[[]]) && !includes(revoked[database]) || includes(granted[[database]]) { return true }
+        if let table, includes(granted[[database, table]]) { return true }
+        // A server uses only one grant for a database, and releases choose it in different ways.
+        let matching = privileges(ofPatternsFor: database)
+        return granted[[database]] == nil && !matching.isEmpty && matching.allSatisfy(includes)
+    }
+
+    /// Like ``has(_:database:table:)``, but also true if that depends on which of several grants with wildcards the server uses.
+    package func mayHave(_ privilege: String, database: String, table: String? = nil) -> Bool {
+        has(privilege, database: database, table: table)
+            || privileges(ofPatternsFor: database).contains { !$0.isDisjoint(with: [privilege, Self.all]) }
+    }
+
+    private func privileges(ofPatternsFor database: String) -> [Set<String>] {
+        patterns.filter { Self.matches(database[...], pattern: $0.key[...]) }.map(\.value)
+    }
+
+    private static func matches(_ name: Substring, pattern: Substring) -> Bool {
+        // The lengths of the beginnings of the name that the pattern has matched so far.
+        var ends: Set<Int> = [0]
+        let characters = Array(name)
+        var rest = pattern
+        while let next = rest.popFirst(), let shortest = ends.min() {
+            if next == "%" {
+                ends = Set(shortest...characters.count)
+                continue
+            }
+            let wanted = next == "\\" ? rest.popFirst() ?? next : next
+            ends = Set(ends.filter { $0 < characters.count && (next == "_" || characters[$0] == wanted) }.map { $0 + 1 })
+        }
+        return ends.contains(characters.count)
     }
 
     /// Whether the user has a privilege globally, or somewhere outside the server's own databases.

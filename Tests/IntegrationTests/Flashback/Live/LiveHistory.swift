@@ -16,6 +16,8 @@ struct LiveHistory {
         let gtid: String?
         /// Whether it was certainly in the binlog when flashback began.
         let isKnown: Bool
+        /// The place of its statement in its transaction.
+        let step: Int
 
         var tag: String? { (before ?? after)?[.tag] }
         var keys: Set<String> { Set([oldKey, newKey].compactMap { $0 }) }
@@ -77,7 +79,7 @@ struct LiveHistory {
                     changes.append(
                         Change(
                             table: table, before: old, after: new, oldKey: old.map(tables[table].key(of:)),
-                            newKey: new.map(tables[table].key(of:)), gtid: query == nil ? nil : gtid, isKnown: isKnown))
+                            newKey: new.map(tables[table].key(of:)), gtid: query == nil ? nil : gtid, isKnown: isKnown, step: step))
                 }
             }
         }

@@ -50,8 +50,11 @@ struct LiveModel {
                 listed.insert(index)
             }
         }
-        for index in listed.sorted(by: >) where !hasCause(index) {
+        for index in listed.sorted(by: >) where !together(with: index).contains(where: { listed.contains($0) && hasCause($0) }) {
             throw wrong("listed without a cause (\(conflicts.first { $0.isOf(changes[index]) }?.reason ?? "")): \(changes[index])")
+        }
+        for index in listed where hasSeveralStatements(index) && !listed.isSuperset(of: together(with: index)) {
+            throw wrong("its transaction is undone in part: \(changes[index])")
         }
         for index in repaired where tables[changes[index].table].hasKey {
             let change = changes[index]
@@ -76,6 +79,16 @@ struct LiveModel {
 
     // MARK: - Listed changes
 
+    private func hasSeveralStatements(_ index: Int) -> Bool {
+        changes.contains { $0.gtid == changes[index].gtid && $0.step != changes[index].step }
+    }
+
+    /// The changes whose conflict may hold one back. A server may log a cascade like several statements.
+    private func together(with index: Int) -> [Int] {
+        let all = changes.indices.filter { changes[$0].gtid == changes[index].gtid }
+        return hasSeveralStatements(index) || all.contains { changes[$0].table != changes[index].table } ? all : [index]
+    }
+
     /// Whether a later change that stays can have been in the way.
     private func hasCause(_ index: Int) -> Bool {
         let (change, table) = (changes[index], tables[changes[index].table])
@@ -83,7 +96,8 @@ struct LiveModel {
         func restores(_ column: LiveRow.Column) -> Bool { change.after == nil || change.columns.contains(column) }
         return changes.indices.contains { place in
             let other = changes[place]
-            guard place > index, other.gtid == nil || listed.contains(place) else { return false }
+            guard place > index, other.gtid == nil || listed.contains(place), other.gtid != change.gtid || !hasSeveralStatements(index)
+            else { return false }
             if other.table < change.table {
                 // The parent is gone.
                 return restores(.pid) && other.oldKey != nil && other.oldKey != other.newKey && other.oldKey == change.before?.reference

@@ -39,5 +39,19 @@ extension IntegrationTests {
             guard RandomRun.isBroad else { return }
             #expect(tallies.total.kills > 0 && tallies.total.failovers > 0 && tallies.total.concurrentWrites > 0)
         }
+
+        @Test("in a shop, no right write is undone, each damaged value is repaired or listed, and the sum of the transfers stays")
+        func shop() async throws {
+            let run = RandomRun(
+                filter: "LiveRepair/shop", casesPerSeed: ShopBatch.caseCount, ordinarySeeds: { $0 == .mysql(.default) ? 1 : 0 },
+                variesLetterCase: false)
+            let tallies = try await run.run { (seed, site, tally: inout LiveTally) in
+                guard site.server.tested.isMySQL8 else { return }
+                var batch = ShopBatch(seed: seed, on: site.server)
+                defer { tally += batch.tally }
+                try await batch.run()
+            }
+            if RandomRun.isUsual { #expect(tallies.total.repaired > tallies.total.listed && tallies.total.listed > 0) }
+        }
     }
 }

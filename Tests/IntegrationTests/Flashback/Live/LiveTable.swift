@@ -62,8 +62,8 @@ struct LiveTable {
     /// What identifies a row. Without a primary key, equal rows share it.
     func key(of row: LiveRow) -> String { hasKey ? "\(row[.site])/\(row[.id])" : row[.tag] }
 
-    /// The expressions for the values of a ``LiveRow``.
-    var selection: String { "\(Self.names), stamp, \(generated == nil ? "1" : "g <=> a + b")" }
+    /// The expressions for the values of a ``LiveRow``. A repair moves the stamp of a row with a key forward.
+    var selection: String { "\(Self.names), \(hasKey ? "stamp IS NULL" : "stamp"), \(generated == nil ? "1" : "g <=> a + b")" }
     static let names = LiveRow.written.map { "\($0)" }.joined(separator: ", ")
 
     /// The statements that create it. Its triggers fail in each session but those of the application.

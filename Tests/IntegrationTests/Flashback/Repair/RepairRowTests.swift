@@ -104,7 +104,7 @@ extension RepairedServer {
         let sold = try await run("UPDATE t SET stock=4 WHERE id=2; SELECT updated_at FROM t WHERE id=2").joined()
         let repaired = try await undo(accident)
         #expect(repaired.conflicts.isEmpty)
-        try await expect("SELECT * FROM t", ["1 10 5 50 \(first)", "2 20 4 80 \(sold)"])
+        try await expect("SELECT id, price, stock, worth, updated_at > '\(sold)' FROM t", ["1 10 5 50 1", "2 20 4 80 1"])
     }
 
     fileprivate func undoesRowThatWasOld() async throws {
@@ -227,7 +227,7 @@ extension RepairedServer {
         }
     }
 
-    /// The rows that the accident's triggers wrote belong to the accident, and are deleted.
+    /// On request, the rows that the accident's triggers wrote are deleted, too.
     fileprivate func firesNoTrigger() async throws {
         let changes = "BEGIN; UPDATE t SET price=0; DELETE FROM t WHERE id=3; INSERT INTO t VALUES (4,40,5); COMMIT"
         try await begin(with: Self.auditedItems(3, after: "INSERT", "UPDATE", "DELETE"))
@@ -237,7 +237,7 @@ extension RepairedServer {
 
         let accident = try await commit(changes)
         try await run("UPDATE t SET stock=4 WHERE id=2")
-        try await undo(accident)
+        try await undo(accident, .repair, ["--triggers", "undo"])
         try await expect("SELECT * FROM t", ["1 10 5", "2 20 4", "3 30 5"])
         try await expect("SELECT item FROM audit", ["2"])
     }

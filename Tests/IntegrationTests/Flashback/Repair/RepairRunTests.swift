@@ -87,7 +87,7 @@ extension RepairedServer {
         }
         try await run("SET sql_log_bin=0; \(grant)")
         try await clerk.undo(accident)
-        try await expect("SELECT * FROM t; SELECT item FROM audit", ["1 10 5"])
+        try await expect("SELECT * FROM t; SELECT item FROM audit", ["1 10 5", "1"])
     }
 
     /// A table without a key shows if a DELETE is undone twice.

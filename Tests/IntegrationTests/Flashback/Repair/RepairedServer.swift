@@ -1,3 +1,4 @@
+import Common
 import Foundation
 import TestSupport
 import Testing
@@ -109,6 +110,37 @@ struct RepairedServer: Sendable {
     }
 
     // MARK: - The command
+
+    /// The option that selects all that is committed from now on.
+    func sinceNow() async throws -> [String] {
+        ["--since", try await send("SELECT DATE_FORMAT(UTC_TIMESTAMP(6), '%Y-%m-%dT%T.%fZ')").joined()]
+    }
+
+    /// Runs `flashback --repair`, and returns all that it has printed.
+    ///
+    /// - Parameter answers: What to type after each question; nil to run without a terminal.
+    @discardableResult
+    func repair(
+        _ options: [String], answers: [String]? = nil, expecting code: Int32 = 0, line: Int = #line, meanwhile: () async throws -> Void = {}
+    ) async throws -> String {
+        let words = [try Repository.program("flashback"), "--repair", url] + options
+        let (status, text) = try await Dialogue.run(
+            words.map(ShellText.word).joined(separator: " ") + (answers == nil ? " </dev/null" : ""), in: try TemporaryFolder("repair"),
+            environment: ["MYSQL_PWD": "", "HOME": "/nonexistent", "TERM": "dumb", "TZ": "UTC"], answers: (answers ?? []).map { $0 + "\n" },
+            meanwhile: meanwhile)
+        guard status == .code(code) else {
+            throw CommandFailed(description: "line \(line): \(options) ended with \(status), not \(code): \(text)")
+        }
+        return text
+    }
+
+    /// The options after the URL in the command that a plan has printed.
+    static func printedOptions(in text: String) throws -> [String] {
+        let line = try #require(text.split(separator: "\n").first { $0.hasPrefix("    flashback --repair ") }, "\(text)")
+        return line.matches(of: /(?:'[^']*'|\\'|[^\s'])+/).dropFirst(3).map { word in
+            String(word.0.replacing(/'([^']*)'|\\'/) { $0.1 ?? "'" })
+        }
+    }
 
     /// Runs `flashback`.
     ///

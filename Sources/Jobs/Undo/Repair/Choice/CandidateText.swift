@@ -57,15 +57,29 @@ enum CandidateText {
         return hasDate ? sink.string : String(sink.string.suffix("08:00:00".count))
     }
 
+    /// `UPDATE shop.items: price, stock`.
+    static func text(of kind: Candidate.Kind) -> String {
+        let table = "\(kind.statement) \(kind.table.database).\(kind.table.table)"
+        return (kind.columns.isEmpty ? table : "\(table): \(shortened(kind.columns, to: maxColumns).joined(separator: ", "))").onOneLine
+    }
+
     private static func changes(_ line: Candidates.Line) -> String {
+        let trait = line.key.trait
         let changes = line.first.changes.map { change in
-            let columns = zip(change.kind.columns, change.values).map { name, value in name + (value.map { " → \($0)" } ?? "") }
-            let table = "\(change.kind.statement) \(change.kind.table.database).\(change.kind.table.table)"
-            return columns.isEmpty ? table : "\(table): \(shortened(columns, to: maxColumns).joined(separator: ", "))"
+            let kind = change.kind
+            let columns = zip(kind.columns, change.values).map { name, value in
+                guard let trait, trait.table == kind.table, trait.column == name else { return name + (value.map { " → \($0)" } ?? "") }
+                return "\(name) \(trait.effect)"
+            }
+            return Self.text(of: Candidate.Kind(table: kind.table, statement: kind.statement, columns: columns))
         }
-        var text = changes.isEmpty ? "other changes" : shortened(changes, to: maxChanges).joined(separator: "; ")
+        let common = trait.map {
+            Self.text(of: Candidate.Kind(table: $0.table, statement: "UPDATE", columns: ["\($0.column) \($0.effect)"]))
+        }
+        var text = shortened(changes, to: maxChanges).joined(separator: "; ")
+        if changes.isEmpty { text = common.map { "\($0), with other changes" } ?? "other changes" }
         if line.tally.transactionCount > 1 { text += " (\(size(line.tally)))" }
-        return (text + (line.hasObstacle ? " [cannot be undone]" : "")).onOneLine
+        return (text + (line.hasObstacle ? " [cannot be undone]" : line.wasRepaired ? " [repaired before]" : "")).onOneLine
     }
 
     private static func shortened(_ items: [String], to limit: Int) -> [String] {

@@ -3,7 +3,8 @@ import Common
 /// The selected transactions as a short list, in which a person can find the accident.
 ///
 /// A transaction that is much larger than others of its shape has a line of its own. So has a thread that is nearly alone with a shape, or
-/// makes far more of it than other threads. All other transactions of a shape share a line. The transactions are read twice, first to count
+/// makes far more of it than other threads. So has a value that is new or that empties a column, in whatever shapes it is written.
+/// All other transactions of a shape share a line, or one for each state that they write. The transactions are read twice, first to count
 /// and then to fill the lines, so the memory does not grow with their number.
 struct Candidates {
     /// Passes each selected transaction to a function, always in the same order.
@@ -16,6 +17,8 @@ struct Candidates {
         fileprivate var shape: Shape
         fileprivate var isLarge = false
         fileprivate var thread: UInt64?
+        /// What all its transactions have in common.
+        fileprivate(set) var trait: Candidate.Trait?
         /// The number of the transaction, if it is alone in its line.
         fileprivate var number: Int?
     }
@@ -28,6 +31,11 @@ struct Candidates {
         fileprivate(set) var tally = Tally()
         /// Whether one of its transactions cannot be undone.
         fileprivate(set) var hasObstacle = false
+        /// Whether earlier runs have undone something of each of its transactions.
+        fileprivate(set) var wasRepaired = true
+        /// Whether its transactions have begun or become frequent during the selection, or one of them is large and alone of its kind.
+        fileprivate(set) var isNew = false
+        fileprivate var occurrences = Occurrences()
     }
 
     /// The size of some transactions.
@@ -104,20 +112,24 @@ struct Candidates {
     /// The limit for the threads of all shapes together. Later threads share the line of their shape.
     private static let maxCountedThreads = 16_384
     /// Lines with transactions of at least this size come first.
-    fileprivate static let manyRows: UInt64 = 10
+    static let manyRows: UInt64 = 10
 
-    /// Large and unusual ones first.
+    /// New and unusual ones first.
     private(set) var lines: [Line] = []
     /// The transactions that have no line.
     private(set) var rest = Tally()
     private(set) var total = Tally()
     private var censuses: [Shape: Census] = [:]
+    private var traits = TraitCensus()
 
-    /// - Parameter blocked: The GTIDs of transactions that cannot be undone.
-    init(blocked: Set<String>, _ walk: Walk) throws(ToolError) {
-        var (censuses, total, threadCount) = ([Shape: Census](), Tally(), 0)
+    /// - Parameters:
+    ///   - blocked: The GTIDs of transactions that cannot be undone.
+    ///   - repaired: See ``UndoMemory/undoneTransactions(on:)``.
+    init(blocked: Set<String>, repaired: Set<UInt64> = [], _ walk: Walk) throws(ToolError) {
+        var (censuses, traits, total, threadCount) = ([Shape: Census](), TraitCensus(), Tally(), 0)
         try walk { transaction in
             total.add(transaction)
+            traits.add(transaction)
             var shape = transaction.changes.map(\.kind)
             if censuses.count >= Self.maxShapes, censuses[shape] == nil { shape = [] }
             var census = censuses.removeValue(forKey: shape) ?? Census()
@@ -130,7 +142,8 @@ struct Candidates {
             censuses[shape] = census
         }
         for shape in Array(censuses.keys) { censuses[shape]?.findLarge() }
-        (self.censuses, self.total) = (censuses, total)
+        traits.finish(total: total.transactionCount)
+        (self.censuses, self.traits, self.total) = (censuses, traits, total)
 
         var found: [Key: Line] = [:]
         try walk { [self] transaction in
@@ -138,7 +151,14 @@ struct Candidates {
             var line = found.removeValue(forKey: key) ?? Line(key: key, first: transaction)
             line.add(transaction)
             if !blocked.isEmpty, let gtid = transaction.gtidText, blocked.contains(gtid) { line.hasObstacle = true }
+            if repaired.isEmpty || transaction.gtidText.map({ repaired.contains(TransactionNames.digest($0)) }) != true {
+                line.wasRepaired = false
+            }
             found[key] = line
+        }
+        for (key, line) in found {
+            let isOneOff = line.tally.mostRows >= Self.manyRows && (key.isLarge || censuses[key.shape]?.count == 1)
+            found[key]?.isNew = isOneOff || line.occurrences.surprise(among: total.transactionCount) > 0
         }
         let sorted = found.values.sorted { $0.rank > $1.rank }
         lines = Array(sorted.prefix(Self.maxLines))
@@ -152,6 +172,13 @@ struct Candidates {
         guard let census = censuses[key.shape] else { return key }
         key.isLarge = Census.size(of: transaction.rowCount) >= census.large.size
         if let thread = transaction.thread, key.isLarge ? census.byThread[thread] != nil : census.standsOut(thread) { key.thread = thread }
+        if !key.isLarge, total.transactionCount > Self.maxLines {
+            if let trait = traits.suspect(in: transaction) {
+                // The few threads of a small pool do not stand out.
+                return Key(shape: [], thread: census.byThread.count > Self.few ? key.thread : nil, trait: trait)
+            }
+            key.trait = traits.state(in: transaction)
+        }
         let alike = key.isLarge ? census.large.count : key.thread.flatMap { census.byThread[$0] } ?? census.count
         if alike <= Self.few || total.transactionCount <= Self.maxLines { key.number = transaction.number }
         return key
@@ -159,16 +186,22 @@ struct Candidates {
 }
 
 extension Candidates.Line {
-    /// Higher ranks come first: large transactions, then lines of one thread, then many rows, then late ones.
-    fileprivate var rank: (UInt64, Int, UInt64, Int) {
-        (tally.mostRows >= Candidates.manyRows ? tally.mostRows : 0, tally.mayHaveSeveralThreads ? 0 : 1, tally.rowCount, -first.number)
+    /// Higher ranks come first: new lines, then emptied columns, large transactions, rare ones, lines of one thread, many rows, and late ones.
+    fileprivate var rank: (UInt64, UInt64, UInt64, Int, UInt64, Int) {
+        let isRare = tally.transactionCount < Occurrences.minCount
+        return (
+            isNew ? tally.rowCount : 0, key.trait?.isEmptying == true ? tally.rowCount : 0,
+            tally.mostRows >= Candidates.manyRows ? tally.mostRows : 0, (isRare ? 2 : 0) + (tally.mayHaveSeveralThreads ? 0 : 1),
+            tally.rowCount, -first.number
+        )
     }
 
     fileprivate mutating func add(_ transaction: Candidate) {
         let later = first.changes
         first = transaction
         tally.add(transaction)
-        guard !key.shape.isEmpty || tally.transactionCount == 1 else { return first.changes = [] }
+        occurrences.add(transaction)
+        guard !key.shape.isEmpty || later.map(\.kind) == transaction.changes.map(\.kind) else { return first.changes = [] }
         for (index, change) in later.enumerated() {
             first.changes[index].values = zip(change.values, transaction.changes[index].values).map { $0 == $1 ? $0 : nil }
         }

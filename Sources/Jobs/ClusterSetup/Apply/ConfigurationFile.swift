@@ -1,4 +1,3 @@
-import ClusterSetup
 import ClusterAPI
 import Common
 import Glibc
@@ -12,8 +11,8 @@ import Terminal
 ///     tls-ca: ~/kingbus/ca.pem
 ///
 /// Each setting has one value; `admin` may have a list.
-struct ConfigurationFile: Hashable {
-    enum Setting: String, CaseIterable {
+package struct ConfigurationFile: Hashable {
+    package enum Setting: String, CaseIterable {
         case admin
         case tokenFile = "token-file"
         case authority = "tls-ca"
@@ -26,19 +25,19 @@ struct ConfigurationFile: Hashable {
     private var values: [Setting: String] = [:]
 
     /// A file without settings.
-    init() {}
+    package init() {}
 
-    subscript(_ setting: Setting) -> String? { values[setting] }
+    package subscript(_ setting: Setting) -> String? { values[setting] }
 
     /// The file's path; nil if there is no home directory.
-    static func path(_ environment: Environment) -> String? {
+    package static func path(_ environment: Environment) -> String? {
         // The XDG specification ignores relative paths.
         if let folder = environment["XDG_CONFIG_HOME"], folder.hasPrefix("/") { return folder + "/kingbus/ctl.yaml" }
         return environment["HOME"].flatMap { $0.isEmpty ? nil : $0 + "/.config/kingbus/ctl.yaml" }
     }
 
     /// Reads the file. If it does not exist, or the user may not read it, there are no settings.
-    init(reading path: String, home: String?) throws(ToolError) {
+    package init(reading path: String, home: String?) throws(ToolError) {
         let bytes: [UInt8]
         do { bytes = try ShortFile.read(path, upTo: Self.maxBytes) } catch {
             guard let number = error.openError, [ENOENT, ENOTDIR, EACCES].contains(number) else {
@@ -59,7 +58,7 @@ struct ConfigurationFile: Hashable {
     /// - Parameters:
     ///   - path: for error messages, and for the folder that relative paths begin at.
     ///   - home: the folder for `~/`.
-    init(parsing text: String, path: String, home: String?) throws(ToolError) {
+    package init(parsing text: String, path: String, home: String?) throws(ToolError) {
         func problem(in line: Int, _ reason: String, hint: String? = nil) -> ToolError {
             ToolError(.usage, "\(path), line \(line): \(reason)", hint: hint)
         }

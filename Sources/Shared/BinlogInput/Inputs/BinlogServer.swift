@@ -1,20 +1,21 @@
-import BinlogInput
 import BinlogReader
 import Common
 import MySQLClient
 import MySQLWire
 
 /// The binlog files of a server. Each question has a connection of its own, because a dump uses its connection up.
-struct BinlogServer {
+package struct BinlogServer {
     /// What the first events of a file show.
-    struct Head {
+    package struct Head {
         /// The header of its FORMAT_DESCRIPTION event, which has the time at which the file was begun.
-        var format: EventHeader?
+        package var format: EventHeader?
         /// What was executed before the file, on MySQL and on MariaDB.
-        var previous = GTIDSet()
-        var position = MariaDBGTIDPosition()
+        package var previous: GTIDSet = GTIDSet()
+        package var position: MariaDBGTIDPosition = MariaDBGTIDPosition()
         /// MariaDB's last transaction of each server in each domain.
-        var state: [MariaDBGTID] = []
+        package var state: [MariaDBGTID] = []
+        /// The file's name.
+        package var name: String = ""
     }
 
     private final class Source: ByteSource {
@@ -27,16 +28,26 @@ struct BinlogServer {
         }
     }
 
-    let credentials: Credentials
+    /// A replica logs the commit times of its source, whose clock may be ahead.
+    private static let clockMarginSeconds: UInt64 = 60
+
+    private let credentials: Credentials
+    private let tool: String
+
+    /// - Parameter tool: the program's name, which the server shows.
+    package init(_ credentials: Credentials, tool: String) { (self.credentials, self.tool) = (credentials, tool) }
+
+    /// `mysql://host:port`. Messages name a file after it.
+    package var address: String { "mysql://\(HostPort(host: credentials.url.host, port: credentials.url.port))" }
 
     private func connect() throws(ToolError) -> MySQLSession {
         var options = MySQLConnection.Options()
-        options.programName = "flashback"
+        options.programName = tool
         return try MySQLSession(to: credentials.url, password: credentials.password, profile: .serverDefaults, options: options)
     }
 
     /// The files, the oldest one first. This needs the privilege REPLICATION CLIENT.
-    func files() throws(ToolError) -> [(name: String, byteCount: UInt64)] {
+    package func files() throws(ToolError) -> [(name: String, byteCount: UInt64)] {
         let list = try connect().query("SHOW BINARY LOGS")
         return list.rows.indices.map { (list.text(row: $0, column: 0) ?? "", list.text(row: $0, column: 1).flatMap { UInt64($0) } ?? 0) }
     }
@@ -44,10 +55,9 @@ struct BinlogServer {
     /// Reads events up to the end of the binlog. This needs the privilege REPLICATION SLAVE.
     ///
     /// - Parameter take: gets each event with the name of its file. It must finish the event, and returns whether to go on.
-    func read(
+    package func read(
         from start: DumpRequest.Start, _ take: (EventHeader, inout FileWalk, _ file: String) throws -> Bool
     ) throws(ToolError) {
-        let address = "mysql://\(HostPort(host: credentials.url.host, port: credentials.url.port))"
         do {
             let stream = try DumpStream(DumpRequest(start, follows: false), on: try connect().connection)
             while let file = try stream.nextFile()?.file {
@@ -63,10 +73,12 @@ struct BinlogServer {
         } catch { throw error as? ToolError ?? ToolError(.damaged, file: address, "\(error)") }
     }
 
-    func head(of file: String) throws(ToolError) -> Head {
+    /// Reads the first events of a file; of the oldest one if the name is empty.
+    package func head(of file: String) throws(ToolError) -> Head {
         var head = Head()
-        try read(from: .beginning(of: file)) { header, walk, _ in
+        try read(from: .beginning(of: file)) { header, walk, name in
             let checksum = walk.reader.checksum
+            head.name = name
             switch header.type {
             case .formatDescription: head.format = header
             case .previousGTIDs:
@@ -89,7 +101,7 @@ struct BinlogServer {
     }
 
     /// The place of the last file whose head meets a condition; 0 if there is none. All files before that one must meet it, too.
-    func lastFile(of names: [String], where isEarly: (Head) -> Bool) throws(ToolError) -> Int {
+    package func lastFile(of names: [String], where isEarly: (Head) -> Bool) throws(ToolError) -> Int {
         var (low, high) = (0, names.count - 1)
         while low < high {
             let middle = (low + high + 1) / 2
@@ -97,8 +109,25 @@ struct BinlogServer {
         }
         return low
     }
+
+    /// The place of the last file before which a filter selects nothing; 0 if that is not known.
+    package func firstFile(of names: [String], selectedBy filter: TransactionFilter) -> Int {
+        // The reading itself reports errors.
+        (try? lastFile(of: names) { Self.hasNothingSelected(before: $0, filter) }) ?? 0
+    }
+
+    private static func hasNothingSelected(before head: Head, _ filter: TransactionFilter) -> Bool {
+        if let since = filter.since, let time = head.format?.timestamp, UInt64(time) + clockMarginSeconds < since / 1_000_000 {
+            return true
+        }
+        if let wanted = filter.included, !wanted.isEmpty { return wanted.intersection(head.previous).isEmpty }
+        guard let wanted = filter.includedMariaDB, !wanted.isEmpty else { return false }
+        let earlier = head.state.map { "\($0.domain)-\($0.server)-1:\($0.sequence)" }.joined(separator: ",")
+        return (try? MariaDBGTIDSet(parsing: earlier)).map { wanted.subtracting($0) == wanted } ?? false
+    }
 }
 
 extension DumpRequest.Start {
-    static func beginning(of file: String) -> Self { .file(file, position: UInt64(BinlogMagic.byteCount)) }
+    /// The first event of a file; of the oldest one if the name is empty.
+    package static func beginning(of file: String) -> Self { .file(file, position: UInt64(BinlogMagic.byteCount)) }
 }

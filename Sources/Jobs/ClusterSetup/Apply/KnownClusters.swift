@@ -1,5 +1,4 @@
 import ClusterAPI
-import ClusterSetup
 import Common
 import FoundationEssentials
 import Glibc
@@ -9,23 +8,23 @@ import Terminal
 
 /// The clusters that `-c NAME` finds. Each has a file in the format of ``ConfigurationFile``: `~/.config/kingbus/clusters/NAME.yaml`, or on the
 /// machine of one of its nodes `/etc/kingbus/NAME/ctl.yaml`.
-struct KnownClusters {
+package struct KnownClusters {
     /// Nil if there is no home directory.
     private let folder: String?
 
-    init(_ environment: Environment = Environment()) {
+    package init(_ environment: Environment = Environment()) {
         folder = ConfigurationFile.path(environment).map { $0.dropLast("ctl.yaml".count) + "clusters" }
     }
 
     /// In order.
-    var names: [String] {
+    package var names: [String] {
         func list(_ folder: String?) -> [String] { folder.flatMap { try? FileManager.default.contentsOfDirectory(atPath: $0) } ?? [] }
         let own = list(folder).filter { $0.hasSuffix(".yaml") }.map { String($0.dropLast(".yaml".count)) }
         return Set(own + list(NodeBundle.folder)).filter { path(of: $0) != nil }.sorted()
     }
 
     /// Nil if the cluster is not known.
-    func path(of name: String) -> String? {
+    package func path(of name: String) -> String? {
         guard ClusterSettings.isName(name) else { return nil }
         return [folder.map { "\($0)/\(name).yaml" }, "\(NodeBundle.folder)/\(name)/ctl.yaml"].compactMap(\.self).first {
             access($0, R_OK) == 0
@@ -33,7 +32,7 @@ struct KnownClusters {
     }
 
     /// Where the file that describes a cluster may be: at the end of the link that ``add(_:_:file:)`` makes, or beside the other files of `init`.
-    func files(describing name: String, _ cluster: ClusterAccess) -> [String] {
+    package func files(describing name: String, _ cluster: ClusterAccess) -> [String] {
         let link = folder.flatMap { try? FileManager.default.destinationOfSymbolicLink(atPath: "\($0)/\(name).link") }
         let beside = [cluster.passwordFile, cluster.tokenFile].compactMap { path in
             path.flatMap { path in path.lastIndex(of: "/").map { "\(path[...$0])\(name).yaml" } }
@@ -45,7 +44,7 @@ struct KnownClusters {
     ///
     /// - Parameter file: the one that describes the cluster.
     /// - Returns: a warning if `-c` does not lead to this cluster afterwards.
-    func add(_ name: String, _ cluster: ClusterAccess, file: String? = nil) -> String? {
+    package func add(_ name: String, _ cluster: ClusterAccess, file: String? = nil) -> String? {
         guard let folder else { return nil }
         let path = "\(folder)/\(name).yaml"
         let present = try? ConfigurationFile(reading: path, home: nil)[.admin].map(AdminClient.endpoints(parsing:))

@@ -8,45 +8,56 @@ import MySQLWire
 struct ServerInput {
     /// The most bytes of earlier files that are added in search of an XA PREPARE or a CREATE TABLE.
     private static let maxEarlierBytes: UInt64 = 4 << 30
-    /// A replica logs the commit times of its source, whose clock may be ahead.
-    private static let clockMarginSeconds: UInt64 = 60
 
     let credentials: Credentials
+    /// The transactions that a dump leaves out before its first one.
+    private(set) var skipped = GTIDSet()
     private var files: [(name: String, byteCount: UInt64)] = []
     /// The places of the file that the selection needs, and of the first file that is read.
     private var (needed, first) = (0, 0)
 
-    /// - Parameter known: the login of the target, which is used if that is the same server.
     /// - Returns: nil unless the input is the URL of a server without a file.
-    init?(_ input: String, selecting filter: TransactionFilter, passwordFile: String?, known: Credentials?) throws(ToolError) {
+    init?(_ input: String, for engine: UndoEngine) throws(ToolError) {
         guard MySQLURL.isURL(input), let url = try? MySQLURL(parsing: input), url.path.isEmpty else { return nil }
-        if let known, Self.reads(input, from: known.url) {
+        if let known = engine.targetLogin, Self.reads(input, from: known.url) {
             credentials = known
         } else {
-            do throws(ClientError) { credentials = try Credentials(for: url, passwordFile: passwordFile) } catch { throw ToolError(error) }
+            do throws(ClientError) { credentials = try Credentials(for: url, passwordFile: engine.passwordFile(for: [input])) } catch {
+                throw ToolError(error)
+            }
         }
-        guard filter.since != nil || filter.included != nil || filter.includedMariaDB != nil else { return }
-        let server = BinlogServer(credentials: credentials)
+        let filter = engine.transactions
+        guard filter.since != nil || engine.namesTransactions else { return }
         // Without the privilege for the list, all files are read. Other errors are reported by the reading.
         files = (try? server.files()) ?? []
-        needed = (try? server.lastFile(of: files.map(\.name)) { Self.hasNothingSelected(before: $0, filter) }) ?? 0
+        let names = files.map(\.name)
+        needed = engine.positions.map { names.firstIndex(where: $0.hasFile) ?? 0 } ?? server.firstFile(of: names, selectedBy: filter)
         first = needed
     }
 
-    private static func hasNothingSelected(before head: BinlogServer.Head, _ filter: TransactionFilter) -> Bool {
-        if let since = filter.since, let time = head.format?.timestamp, UInt64(time) + clockMarginSeconds < since / 1_000_000 {
-            return true
+    /// Logs in at the first node that answers.
+    init(_ log: ClusterLog) throws(ToolError) {
+        guard let first = log.nodes.first else { throw ToolError(.failure, file: "--cluster", "no node's MySQL port is known") }
+        let login: Credentials
+        do throws(ClientError) { login = try Credentials(for: first, passwordFile: log.passwordFile) } catch { throw ToolError(error) }
+        let logins = log.nodes.map { url in
+            var other = login
+            other.url = url
+            return other
         }
-        if let wanted = filter.included, !wanted.isEmpty { return wanted.intersection(head.previous).isEmpty }
-        guard let wanted = filter.includedMariaDB, !wanted.isEmpty else { return false }
-        let earlier = head.state.map { "\($0.domain)-\($0.server)-1:\($0.sequence)" }.joined(separator: ",")
-        return (try? MariaDBGTIDSet(parsing: earlier)).map { wanted.subtracting($0) == wanted } ?? false
+        credentials = logins.first { (try? BinlogServer($0, tool: "flashback").files()) != nil } ?? login
+        skipped = log.skipped
     }
+
+    var server: BinlogServer { BinlogServer(credentials, tool: "flashback") }
+
+    /// The name of the first file that is read; empty for the oldest one.
+    var firstFile: String { first > 0 ? files[first].name : "" }
 
     /// The input, with the first file that is read.
     var argument: String {
         var url = credentials.url
-        url.path = first > 0 ? files[first].name : ""
+        url.path = firstFile
         return url.withoutPassword
     }
 

@@ -1,0 +1,16 @@
+import Common
+import MySQLWire
+
+/// How a repair reads the log and the archive of a cluster, in the place of the primary's binlog.
+package struct ClusterLog: Sendable {
+    /// The nodes' MySQL ports, tried in turn. The name of the user says where the dump begins.
+    let nodes: [MySQLURL]
+    /// A file with the password of that user; nil to look for it in the usual places.
+    let passwordFile: String?
+    /// The transactions before that beginning.
+    let skipped: GTIDSet
+
+    package init(nodes: [MySQLURL], passwordFile: String?, skipped: GTIDSet) {
+        (self.nodes, self.passwordFile, self.skipped) = (nodes, passwordFile, skipped)
+    }
+}

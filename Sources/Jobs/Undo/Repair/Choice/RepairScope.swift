@@ -1,0 +1,210 @@
+import BinlogInput
+import Common
+import Job
+
+/// What is undone of the chosen transactions. The filters have only found them, and damage can be smaller or larger than what they match:
+/// one column of a right save, or a parent with its children.
+struct RepairScope {
+    private typealias Part = ChangeTotals.Part
+
+    /// The filters and the options, with the user's answers.
+    private(set) var rows: RowFilter
+    private(set) var settings: RepairSettings
+    var command: RepairCommandLine
+    /// Whether ``rows`` select more than they did.
+    private(set) var isWidened = false
+    private let choice: Choice
+    private let log: ExaminedLog
+    private let server: Target
+    private let dialogue: Dialogue
+    /// The changes that are undone, and all changes of their transactions.
+    private var chosen: ChangeTotals
+    private let all: ChangeTotals
+
+    /// Reads what the chosen transactions have changed besides.
+    init(
+        _ choice: Choice, in log: ExaminedLog, _ settings: RepairSettings, _ command: RepairCommandLine, on server: Target,
+        _ dialogue: Dialogue
+    )
+        throws(ToolError)
+    {
+        (self.choice, self.log, self.server, self.dialogue) = (choice, log, server, dialogue)
+        (rows, self.settings, self.command, chosen) = (log.undo.rows, settings, command, choice.changes)
+        var whole = RowFilter()
+        (whole.excludedDatabases, whole.excludedTables) = (rows.excludedDatabases, rows.excludedTables)
+        let cuts = rows.selectsRows || !rows.tables.isEmpty || !rows.databases.isEmpty || !settings.columns.isEmpty
+        all = cuts ? try choice.changes(in: log.walk(whole, ColumnChoice())) : choice.changes
+    }
+
+    /// Asks about columns and tables. Without a terminal, it takes the usual answers.
+    ///
+    /// - Throws: `usage` if `--yes` leaves such a question open.
+    mutating func settle() throws(ToolError) {
+        if settings.columns.isEmpty { try settleColumns() }
+        if !settings.excludesRest { try settleRows() }
+    }
+
+    /// The first lines of the plan.
+    ///
+    /// - Parameter fate: What becomes of the rows that were inserted into a table.
+    func lines(fate: (TableName) -> String?) -> [String] {
+        let (first, last) = (choice.first?.time ?? 0, choice.last?.time ?? 0)
+        let times = first == last ? "at" : "from \(CandidateText.time(first)) to"
+        var lines = ["To be undone, of \(choice.tally.transactionCount.counting("transaction")) \(times) \(CandidateText.time(last)) UTC:"]
+        lines += Self.table(chosen.parts) { $0.kind.statement == "INSERT" ? fate(today($0.kind.table)) : nil }
+        if let statement = choice.first?.statement { lines.append("The first statement: \(statement.onOneLine)") }
+        let rest = all.parts(besides: chosen)
+        return lines + (rest.isEmpty ? [] : ["Also changed by them, and left as it is:"] + Self.table(rest) { _ in nil })
+    }
+
+    private static func table(_ parts: [Part], remark: (Part) -> String?) -> [String] {
+        let rows = parts.map {
+            ["  " + $0.rowCount.counting("row"), CandidateText.text(of: $0.kind) + (remark($0).map { " (\($0))" } ?? "")]
+        }
+        return CandidateText.table(rows, rightAligned: [0])
+    }
+
+    private func today(_ name: TableName) -> TableName {
+        let rows = log.plan.history?.locateRows(database: name.database, table: name.table, since: 0)
+        return TableName(database: rows?.database ?? name.database, table: rows?.table ?? name.table)
+    }
+
+    /// - Parameter usually: The answer for an empty line, and without a terminal; nil if the user must decide, which is no without one.
+    private func agrees(to question: String, usually: Bool?) throws(ToolError) -> Bool {
+        guard dialogue.canAsk else { return usually == true }
+        let answer = dialogue.ask("\(question.onOneLine) [\(usually.map { $0 ? "Y/n" : "y/N" } ?? "y/n")] ", help: "Type y or n.") { text in
+            let word = text.lowercased().filter { !$0.isWhitespace }
+            return word.isEmpty ? usually : ["y": true, "yes": true, "n": false, "no": false][word]
+        }
+        guard let answer else { throw RepairJob.declined }
+        try server.reconnectIfLost()
+        return answer
+    }
+
+    // MARK: - Columns
+
+    /// The columns that `--changed` and `--became` name.
+    private var columnsOfFilters: [String] {
+        rows.conditions.filter { $0.isChange || $0.isOutcome }.flatMap(\.columnNames).filter { !$0.hasPrefix("@") }
+    }
+
+    /// A filter or a line names the wrong column, but its rows may have got right values in others.
+    private mutating func settleColumns() throws(ToolError) {
+        var named = columnsOfFilters
+        let isOfFilter = !named.isEmpty
+        let traits = choice.lines.compactMap(\.key.trait)
+        if !isOfFilter, traits.count == choice.lines.count { named = traits.map { ColumnChoice.name(of: $0.column, in: today($0.table)) } }
+        guard !named.isEmpty else { return }
+        var limited = ColumnChoice()
+        limited.included = Set(named).sorted()
+        var others: [String] = []
+        for part in chosen.parts {
+            let table = today(part.kind.table)
+            var columns = part.kind.columns.filter { !limited.wants($0, of: table) && !Stamp.isUsualName($0) }
+            if !columns.isEmpty {
+                let maintained = try TargetTables.columns(of: table, on: server).filter(\.isMaintained).map(\.name)
+                columns.removeAll(where: maintained.contains)
+            }
+            others += part.kind.statement == "UPDATE" ? columns : ["rows of \(table.table)"]
+        }
+        guard !others.isEmpty else { return }
+        let (options, also) = (limited.included.flatMap { ["--column", $0] }, Wording.list(Set(others)))
+        guard !dialogue.isConfirmed else {
+            throw ToolError(
+                .usage, file: "--yes", "the selected changes have also changed \(also), which may be right writes",
+                hint: "add \(options.map(ShellText.word).joined(separator: " ")) to put back only that, or --column '*' for all columns")
+        }
+        let question = "These transactions have also changed \(also). Put back only \(Wording.list(limited.included))?"
+        guard try agrees(to: question, usually: isOfFilter || choice.lines.contains { $0.first.changes.isEmpty } ? true : nil) else {
+            if isOfFilter { command.add(["--column", ColumnChoice.all]) }
+            return
+        }
+        settings.columns = limited
+        command.add(options)
+        chosen = try choice.changes(in: log.walk(rows, limited))
+    }
+
+    // MARK: - Rows
+
+    private mutating func settleRows() throws(ToolError) {
+        let rest = settings.columns.included.isEmpty ? all.parts(besides: chosen).filter { !$0.isOfChosenRows } : []
+        let (tied, torn, hasConditions) = (tied(rest), try torn(), !rows.conditions.isEmpty)
+        let needed = tied.isEmpty ? torn : tied
+        let offered = needed.isEmpty ? rest : needed
+        let (wider, options) = widened(by: offered)
+        if dialogue.isConfirmed, !needed.isEmpty {
+            let names = needed.map { "\(CandidateText.text(of: $0.kind)) (\($0.rowCount.counting("row")))" }.joined(separator: "; ")
+            let way =
+                hasConditions
+                ? "name the transactions with --gtid, and leave out \(rows.conditionOptions),"
+                : "use \(options.map(ShellText.word).joined(separator: " "))"
+            let kind = tied.isEmpty ? "a part of a small transaction" : "changes that a foreign key ties to the selected ones"
+            throw ToolError(
+                .usage, file: "--yes", "the filters cut off \(kind): \(names)",
+                hint: "\(way) to undo them too, or add --exclude-rest to leave them as they are")
+        }
+        // A condition is meant to leave other rows of its table.
+        let isWorthAsking = !needed.isEmpty || dialogue.canAsk && offered.contains { !hasConditions || !chosen.hasTable($0.kind.table) }
+        guard isWorthAsking, !dialogue.isConfirmed else { return }
+        let heading =
+            !tied.isEmpty
+            ? "A foreign key ties these changes of the same transactions to them:"
+            : torn.isEmpty ? "The same transactions have also changed:" : "The filters cut off these parts of small transactions:"
+        dialogue.show([heading] + Self.table(offered) { _ in nil })
+        guard dialogue.canAsk || !hasConditions else { return dialogue.show(["To leave them as they are, add --exclude-rest."]) }
+        let question = hasConditions ? "Undo them, too, and all other rows that \(rows.conditionOptions) cuts off?" : "Undo them, too?"
+        guard try agrees(to: question, usually: needed.isEmpty ? false : hasConditions ? nil : true) else {
+            if !needed.isEmpty { command.add(["--exclude-rest"]) }
+            return
+        }
+        (rows, isWidened) = (wider, true)
+        command.replaceRows(with: options)
+        chosen = try choice.changes(in: log.walk(rows, settings.columns))
+        if hasConditions { try settleRows() }
+    }
+
+    /// What conditions cut off from small transactions in the chosen tables and columns, such as the other half of a transfer.
+    private func torn() throws(ToolError) -> [Part] {
+        guard !rows.conditions.isEmpty else { return [] }
+        var (whole, columns) = (rows, settings.columns)
+        whole.conditions = []
+        if columns.included.allSatisfy({ $0 == ColumnChoice.all }) { columns.included = columnsOfFilters }
+        return try choice.changes(ofSmallIn: log.walk(whole, columns), besides: log.walk(rows, columns)).filter {
+            chosen.hasTable($0.kind.table)
+        }
+    }
+
+    /// The parts that foreign keys tie to chosen ones, also through each other.
+    private func tied(_ rest: [Part]) -> [Part] {
+        func touches(_ part: Part, _ database: String, _ table: String, _ columns: [String]) -> Bool {
+            today(part.kind.table).lowercased == TableName(database: database, table: table).lowercased
+                && (part.kind.statement != "UPDATE" || columns.contains(where: part.kind.columns.contains))
+        }
+        func refers(_ child: Part, to parent: Part) -> Bool {
+            server.definitions.tables.contains { table in
+                table.foreignKeys.contains {
+                    touches(child, table.database, table.name, $0.columns)
+                        && touches(parent, $0.parentDatabase, $0.parentTable, $0.parentColumns)
+                }
+            }
+        }
+        var (found, rest, open) = ([Part](), rest, chosen.parts)
+        while let part = open.popLast() {
+            let start = rest.partition { refers($0, to: part) || refers(part, to: $0) }
+            (found, open) = (found + rest[start...], open + rest[start...])
+            rest.removeSubrange(start...)
+        }
+        return found
+    }
+
+    /// The filter that also selects some parts, and its options.
+    private func widened(by parts: [Part]) -> (RowFilter, [String]) {
+        let kinds = (chosen.parts + parts).map(\.kind)
+        var filter = rows
+        let tables = Set(kinds.map(\.table.pattern)).sorted()
+        (filter.databases, filter.tables, filter.conditions) = ([], tables.map { TablePattern($0) }, [])
+        if !rows.changes.isEmpty { filter.changes.formUnion(kinds.compactMap { ChangeKind(rawValue: $0.statement.lowercased()) }) }
+        let types = filter.changes.isEmpty ? [] : ["--type", filter.changes.map(\.rawValue).sorted().joined(separator: ",")]
+        return (filter, ["--table", tables.joined(separator: ",")] + types)
+    }
+}
