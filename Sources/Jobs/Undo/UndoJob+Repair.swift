@@ -56,7 +56,7 @@ extension UndoJob {
         let isExamined = isNamed || dialogue.isConfirmed
         guard !isExamined || verdict.outcome == .reversible else { return refuse(verdict) }
         var scope = try RepairScope(choice, in: found, repairSettings, command, on: server, dialogue)
-        try scope.settle()
+        if !found.plan.takesRunBack { try scope.settle() }
         if !isExamined || scope.isWidened || scope.settings.columns.included != repairSettings.columns.included {
             // Other transactions that the user has named may have changes in the added tables.
             if isNamed, scope.isWidened { try select(choice, in: &narrowed, &scope.command) }

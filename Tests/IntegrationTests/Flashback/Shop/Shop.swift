@@ -109,6 +109,8 @@ struct Shop {
     {
         var transaction = right("UPDATE \(table) SET \(values), \(Self.touch) WHERE id=\(id)")
         if let accident, accident == deploy { transaction.sql.replace(Self.touch, with: "\(wrong), \(Self.touch)") }
+        // The right value was never written, so no repair can know it.
+        if accident == .cancelledOrders, accident == deploy { transaction.right.replace("\(values), ", with: "") }
         return transaction
     }
 
