@@ -25,6 +25,8 @@ struct BinlogInspect: ParsableCommand {
 
             transactions prints one line for each transaction: its time, GTID, thread, rows, tables, changed columns and statement.
 
+            csv prints one line for each changed value, for spreadsheets.
+
             summary counts rows by table, and shows the largest and the longest transactions.
 
             Only the committed transactions of a data directory are printed, unless you add --uncommitted.
@@ -38,6 +40,7 @@ struct BinlogInspect: ParsableCommand {
               binlog-inspect --format transactions --since -15m --table shop.items --changed price binlog.000012
               binlog-inspect --format summary binlog.0000*
               binlog-inspect --history shop.orders --where 'id=42' ./kingbus-data
+              binlog-inspect --format csv --table shop.staff --changed wage --redact iban binlog.0000*
               binlog-inspect --verify ./kingbus-data > /dev/null && echo intact
               binlog-inspect --since -2h --key-file archive.key s3://logs/shop
               ssh db1 cat /var/lib/mysql/binlog.000012 | binlog-inspect --limit 20 -
@@ -54,7 +57,7 @@ struct BinlogInspect: ParsableCommand {
     )
 
     enum Format: String, ExpressibleByArgument, CaseIterable {
-        case text, json, sql, summary, transactions
+        case text, json, sql, summary, transactions, csv
 
         var options: PrintOptions.Format {
             switch self {
@@ -63,6 +66,7 @@ struct BinlogInspect: ParsableCommand {
             case .sql: .sql
             case .summary: .summary
             case .transactions: .transactions
+            case .csv: .csv
             }
         }
     }
@@ -92,11 +96,18 @@ struct BinlogInspect: ParsableCommand {
     @Option(
         help: ArgumentHelp(
             "Print the history of the rows of this table that --where selects: time, thread, statement and columns of each change, and how "
-                + "to undo it.",
+                + "to undo it. It follows new keys and names, and shows statements that may have changed the rows. Also as json or csv.",
             valueName: "db.table"))
     var history: String?
 
-    @Flag(help: "Print whole statements in text, transactions and --history, each on one line, with line ends as \\n.")
+    @Option(
+        help: ArgumentHelp(
+            "Hide the values of the columns with these names, separated by commas, all values in statements that change rows, and the "
+                + "hashes of the passwords of database accounts. With the word passwords, no further column is hidden. May be repeated.",
+            valueName: "columns"))
+    var redact: [String] = []
+
+    @Flag(help: "Print whole statements in text, transactions, csv and --history, each on one line, with line ends as \\n.")
     var fullStatements = false
 
     @Option(help: ArgumentHelp("Print at most this many events, lines of json, or changes as sql.", valueName: "n"))
@@ -116,7 +127,7 @@ struct BinlogInspect: ParsableCommand {
         name: [.long, .customLong("verify-binlog-checksum")],
         help: """
             Check everything: checksums, positions, structure, log entries and their chain, and that no transaction is missing between two \
-            files or present twice. Gaps in the GTIDs of a server are reported.
+            files or present twice. Gaps in the GTIDs of a server are reported. With --since or --until, the inputs must have the whole period.
             """)
     var verify = false
 
@@ -189,6 +200,7 @@ struct BinlogInspect: ParsableCommand {
 
     private func rowFilter() throws -> RowFilter {
         var rows = try filter.rows()
+        rows.hidesValues = !redact.isEmpty
         if let history { rows.tables.append(TablePattern(history)) }
         return rows
     }
@@ -203,10 +215,16 @@ struct BinlogInspect: ParsableCommand {
                 "--history already names the table; leave out --table, --database, --exclude-table and --exclude-database")
         }
         guard zone.writerTimeZone == nil || format == .sql else { throw ValidationError("--writer-time-zone is only for --format sql") }
-        guard history == nil || format == .text else { throw ValidationError("--history has its own format; leave out --format") }
-        guard !fullStatements || format == .text || format == .transactions else {
+        guard history == nil || [.text, .json, .csv].contains(format) else {
+            throw ValidationError("--history has its own format; leave out --format, or use json or csv")
+        }
+        guard redact.isEmpty || format != .sql else { throw ValidationError("SQL needs all values; leave out --redact") }
+        if let name = redact.first(where: { $0.isEmpty || $0.contains { ".* ".contains($0) } }) {
+            throw ValidationError("--redact '\(name)' is not a list of columns; write them like iban,wage, without their table")
+        }
+        guard !fullStatements || [.text, .transactions, .csv].contains(format) else {
             throw ValidationError(
-                "--full-statements is only for text, transactions and --history; json and sql always print whole statements")
+                "--full-statements is only for text, transactions, csv and --history; json and sql always print whole statements")
         }
         guard !inputs.isEmpty else { throw ValidationError("name a file, a data directory, or - for stdin") }
         for input in inputs + [schema].compactMap(\.self) where MySQLURL.isURL(input) {
@@ -243,12 +261,16 @@ struct BinlogInspect: ParsableCommand {
         options.isForTerminal = isForTerminal
         defer { options.meter?.end() }
         options.logLine = { LogLevel.warning.logLine($0, tool: "binlog-inspect", threshold: logLevel) }
+        options.logNotice = { LogLevel.notice.logLine($0, tool: "binlog-inspect", threshold: logLevel) }
         if follow {
             options.follows = true
             _ = FollowWatch(options.stopper)
         }
         options.print = PrintOptions(
-            format: history == nil ? format.options : .history, rows: try rowFilter(), limit: limit, writesInt64AsString: int64 == .string)
+            format: history == nil || format != .text ? format.options : .history, rows: try rowFilter(), limit: limit,
+            writesInt64AsString: int64 == .string)
+        options.print.isHistory = history != nil
+        options.print.redaction = redact.isEmpty ? nil : Redaction(redact)
         options.print.rewrite = try filter.rewrite()
         options.print.interval = try intervalSeconds()
         options.print.writerZone = zone.writerTimeZone
@@ -273,8 +295,8 @@ struct BinlogInspect: ParsableCommand {
             }
             let files = inputs.compactMap(InputKind.files).flatMap(\.self)
             let output = ResultFile(try OutputFile(path: resultFile, mode: OutputFile.mode(replacing: resultFile, inputs: files)))
-            var inspection = Inspection(options, output: output)
-            try inspection.run(inputs)
+            var inspection = Inspection(of: inputs, options, output: output)
+            try inspection.run()
             try output.finish()
             for note in options.print.rewrite.notes { options.logLine(note) }
         } catch {

@@ -13,6 +13,10 @@ struct DefinitionFeed {
     private let makeCreated: (() -> CreatedTables)?
     /// The tables that were created since the last gap in the inputs.
     private(set) var created: CreatedTables?
+    /// The statements of the whole log; nil if they are not searched beforehand.
+    private var survey: DefinitionLog?
+    /// The inputs that are servers, if they were searched.
+    private(set) var servers: [String: ServerSurvey] = [:]
     /// The last file, and the index of its last log entry; 0 if it has no entries.
     private var last: (name: NumberedName?, entry: UInt64) = (nil, 0)
     /// The maximum number of bytes to search in the files after the inputs. The user waits for the first line during this search, and a
@@ -20,31 +24,45 @@ struct DefinitionFeed {
     private static let maxLaterBytes: UInt64 = 2 << 30
 
     /// Searches the inputs for statements that alter tables, unless this is done while they are read.
-    init(_ inputs: [String], _ options: InspectOptions) {
+    init(_ list: InputList, _ options: InspectOptions) {
+        let inputs = list.all
         let namesNoColumns = options.print.format == .summary && options.print.rows.conditions.isEmpty
         schema = namesNoColumns ? nil : options.print.schema
-        let isReadableTwice = inputs.allSatisfy(InputKind.isReadableTwice)
+        let isReadableTwice = inputs.allSatisfy { list.logins[$0] != nil || InputKind.isReadableTwice($0) }
         isWatching = options.follows || !isReadableTwice
         // A server does not send the transactions that the filters leave out.
         let hasGaps = !options.filter.isEmpty && inputs.contains { InputKind(of: $0) == .server }
         let (rewrite, hints) = (options.print.rewrite, options.hints)
         // Scripts rely on the keys and values of json and sql, and on how a condition compares a column that it names by its number.
         let isForScripts =
-            [.json, .sql].contains(options.print.format) || options.print.rows.conditions.contains(where: \.comparesNumbered)
+            [.json, .sql].contains(options.print.format) && !options.print.isHistory
+            || options.print.rows.conditions.contains(where: \.comparesNumbered)
         makeCreated = namesNoColumns || hasGaps || isForScripts || schema != nil ? nil : { CreatedTables(rewrite: rewrite, hints: hints) }
-        guard let schema else { return }
+        guard schema != nil || options.print.tellsStory || options.print.redaction != nil else { return }
         guard !isWatching else {
-            schema.watch()
+            schema?.watch()
             return
         }
         let meter =
             options.meter == nil
             ? nil : ProgressMeter("binlog-inspect: reading definitions", of: InputKind.byteCount(of: inputs, options.archives))
         defer { meter?.end() }
-        schema.follow(
-            inputs.map { DefinitionWalk.Source($0, options.archives) }, maxLaterBytes: Self.maxLaterBytes, meter: meter,
-            logLine: options.logLine)
+        servers = list.logins.mapValues { ServerSurvey(of: $0, tool: InspectOptions.tool, selecting: options.filter) }
+        let sources = inputs.map { servers[$0].map(DefinitionWalk.Source.server) ?? DefinitionWalk.Source($0, options.archives) }
+        var followed = hints
+        followed.followsNames = options.print.followsRows
+        guard let schema else {
+            let empty = DefinitionLog(rewrite: rewrite, hints: followed)
+            survey = DefinitionWalk.read(sources, into: empty, maxLaterBytes: Self.maxLaterBytes, meter: meter).log
+            return
+        }
+        schema.hints.followsNames = followed.followsNames
+        schema.follow(sources, maxLaterBytes: Self.maxLaterBytes, meter: meter, logLine: options.logLine)
+        survey = schema.definitions
     }
+
+    /// The statements of the whole log, with the place of a file among them; nil if they were not searched beforehand.
+    func survey(of file: InputFile) -> (log: DefinitionLog, place: FilePlace)? { survey.map { ($0, $0.place(of: file.path)) } }
 
     /// Begins a file, and returns its place in the log.
     mutating func begin(_ file: InputFile) -> FilePlace {

@@ -5,37 +5,6 @@ import LogFormat
 import MySQLClient
 import Terminal
 
-/// The options of the command line.
-struct InspectOptions {
-    var filter = TransactionFilter()
-    var print = PrintOptions()
-    var hints = TableHints()
-    var verify = false
-    var showsUncommitted = false
-    /// Characters of the bars in a summary; 0 for no bars.
-    var barWidth = 0
-    /// Threads that print.
-    var threadCount = 1
-    /// Whether to wait for more at the end of the last input.
-    var follows = false
-    /// Events of the first file that begin before this byte are not printed.
-    var startPosition: UInt64 = 0
-    /// The first event of the last file that begins at or after this byte ends the reading; nil for the end of the file.
-    var stopPosition: UInt64?
-    /// The value of `--password-file`.
-    var passwordFile: String?
-    /// The inputs that are archives.
-    var archives: [String: ArchiveInput] = [:]
-    /// Lets another thread end the waiting.
-    var stopper = Stopper()
-    /// Counts the bytes that were read.
-    var meter: ProgressMeter?
-    /// Whether the output goes to a terminal.
-    var isForTerminal = true
-    /// Writes a line to stderr.
-    var logLine: (String) -> Void = { _ in }
-}
-
 /// Reads the inputs in order, chooses the events that are wanted, and gives them to a ``WorkWriter`` to be printed.
 struct Inspection: ~Copyable {
     /// The part of a file that is printed.
@@ -44,6 +13,8 @@ struct Inspection: ~Copyable {
         var start: UInt64 = 0
         /// Events that begin at or after it are not printed; nil for the end of the file.
         var stop: UInt64?
+        /// Whether a server may have written more after ``stop``, which was not searched for definitions.
+        var endsSurvey = false
     }
 
     let options: InspectOptions
@@ -52,10 +23,17 @@ struct Inspection: ~Copyable {
     /// Nil without `--verify`.
     private var check: InputCheck?
     private var definitions: DefinitionFeed?
+    private let inputs: InputList
+    private var limits: InputLimits
     /// Whether whole transactions are taken without looking at their GTIDs and times.
     private let takesAll: Bool
-    /// Whether there is a filter for transactions.
+    /// Whether there is a filter for transactions, or their GTIDs are recorded.
     private let selectsSome: Bool
+    /// Whether the open transaction was in an earlier input.
+    private var isRepeated = false
+    /// Whether the current file is a binlog that its server has closed, and its last event that is not in a plain transaction.
+    private var isClosed = false
+    private var lastEvent: EventHeader?
     /// The first problem that did not end the reading.
     private var flaw: ToolError?
     private var misfits: Set<String> = []
@@ -75,24 +53,34 @@ struct Inspection: ~Copyable {
     private var hasNotedRest = false
     private var matches: TransactionMatches
 
-    init(_ options: InspectOptions, output: ResultFile) {
+    init(of arguments: [String], _ options: InspectOptions, output: ResultFile) {
         self.options = options
         self.output = output
+        inputs = InputList(arguments, options)
+        limits = InputLimits(inputs, options)
         writer = WorkWriter(options, output: output)
         check = options.verify ? InputCheck() : nil
         matches = TransactionMatches(options.filter)
-        takesAll = options.filter.isEmpty && options.print.format != .summary
-        selectsSome = !options.filter.isEmpty
+        // The files of one server have no gaps but missing files.
+        selectsSome =
+            options.asks || options.verify || inputs.mayOverlap || !inputs.hasOnlyFiles
+        takesAll = !selectsSome && options.print.format != .summary
+        if selectsSome { matches.coverage = Coverage(mayOverlap: inputs.mayOverlap) }
     }
 
     /// Prints all inputs. If this throws, everything before the error has been printed.
-    mutating func run(_ inputs: [String]) throws(ToolError) {
+    mutating func run() throws(ToolError) {
         var failure: ToolError?
         definitions = DefinitionFeed(inputs, options)
+        // With --follow, the reading may never end.
+        for gap in limits.gaps { options.logLine(gap) }
+        var reportedCount = limits.gaps.count
         writer.add(.prologue)
         do throws(ToolError) {
-            for (place, input) in inputs.enumerated() where !writer.isDone {
-                let isLast = place == inputs.count - 1
+            for (place, input) in inputs.all.enumerated() where !writer.isDone {
+                let isLast = place == inputs.all.count - 1
+                begin(input)
+                for gap in limits.gaps.dropFirst(exchange(&reportedCount, with: limits.gaps.count)) { options.logLine(gap) }
                 nextPart = Part(start: place == 0 ? options.startPosition : 0, stop: isLast ? options.stopPosition : nil)
                 do throws(ToolError) { try inspect(input, follows: options.follows && isLast) } catch {
                     guard error.code == .interrupted else { throw error }
@@ -120,38 +108,69 @@ struct Inspection: ~Copyable {
         // An error of the printing threads comes first: they print events from before the one that ended the reading.
         if let failure = end.failure ?? failure { throw failure }
         // If --limit ended the printing, not everything was read.
-        if end.isComplete { try reportFilter(inputs) }
+        guard end.isComplete else { return }
+        let hasPeriod = options.filter.since != nil || options.filter.until != nil
+        limits.finish(matches.coverage, expecting: inputs.expected, findsHoles: !options.verify || hasPeriod)
+        if options.asks || inputs.mayOverlap, options.startPosition == 0, let summary = matches.coverage.flatMap(InputLimits.summary) {
+            options.logNotice(summary)
+        }
+        for gap in limits.gaps.dropFirst(reportedCount) { options.logLine(gap) }
+        try reportFilter()
+        if let late = matches.coverage?.late, !inputs.hasOnlyFiles {
+            let reason = "\(late) fills a gap of an earlier input, so it is out of order, and its tables may have wrong columns"
+            throw ToolError(.failure, reason, hint: "ask each input by itself")
+        }
+        if options.verify, hasPeriod, let gap = limits.gaps.first {
+            throw ToolError(.damaged, file: "--verify", "the period is not whole: \(gap)")
+        }
     }
 
     /// Reports the parts of the filters that match nothing.
-    private func reportFilter(_ inputs: [String]) throws(ToolError) {
-        let hasServer = inputs.contains { InputKind(of: $0) == .server }
+    private func reportFilter() throws(ToolError) {
+        let hasServer = inputs.all.contains { InputKind(of: $0) == .server }
         // GTIDs of the other kind of server were reported at once.
         if misfits.isEmpty {
             for note in matches.notes(hasReadAll: options.stopPosition == nil, hasReadExcluded: !hasServer) { options.logLine(note) }
         }
         let rows = options.print.rows
         if let reason = rows.sightings.obstacle(to: rows) { throw ToolError(.usage, file: rows.conditionOptions, reason) }
-        for note in rows.sightings.notes(on: rows, tableOption: options.print.format == .history ? "--history" : "--table") {
+        for note in rows.sightings.notes(on: rows, tableOption: options.print.followsRows ? "--history" : "--table") {
             options.logLine(note)
         }
-        guard rows.sightings.hasIncompleteRows else { return }
-        options.logLine(
-            "some rows could not be compared with --where: their images do not hold all of its columns (binlog_row_image was not FULL), or "
-                + "the binlog does not say whether a number is unsigned")
+        for note in options.print.redaction?.notes ?? [] { options.logLine(note) }
+        if rows.sightings.hasIncompleteRows {
+            options.logLine(
+                "some rows could not be compared with --where: their images do not hold all of its columns (binlog_row_image was not FULL), or "
+                    + "the binlog does not say whether a number is unsigned")
+        }
+        if rows.sightings.has(.nameless) {
+            throw ToolError(.failure, file: "--where", "it cannot be decided for some changes of a selected table")
+        }
     }
 
     // MARK: - Files
 
+    private mutating func begin(_ input: String) {
+        if inputs.mayOverlap { matches.coverage?.beginInput() }
+        guard let gap = limits.begin(input) else { return }
+        // With GTIDs, --verify finds out whether the file had any transaction.
+        if !options.verify { limits.add(gap: gap) } else if matches.coverage?.hasGTIDs == false { noteFlaw(.missingFile, gap) }
+    }
+
     private mutating func inspect(_ input: String, follows: Bool) throws(ToolError) {
+        // Everything before damage is printed.
+        let failure = definitions?.servers[input]?.failure
+        if let failure, failure.code != .damaged { throw failure }
         let kind = InputKind(of: input)
         if kind == .directory || kind == .archive { check?.beginLog() }
         try inspectFiles(of: input, follows: follows)
+        if let failure { throw failure }
         if kind == .directory, !follows { try check?.endDirectory(input) }
     }
 
     private mutating func inspectFiles(of input: String, follows: Bool) throws(ToolError) {
-        var inputOptions = InputOptions(tool: "binlog-inspect")
+        var inputOptions = InputOptions(tool: InspectOptions.tool)
+        inputOptions.credentials = inputs.logins[input]
         inputOptions.passwordFile = options.passwordFile
         inputOptions.archives = options.archives
         inputOptions.selection = options.filter
@@ -166,6 +185,9 @@ struct Inspection: ~Copyable {
         while !writer.isDone {
             if files.isIdle { flush() }
             guard !writer.isDone, let file = try files.next() else { break }
+            if let end = definitions?.servers[input]?.end, end.path == file.path, nextPart.stop == nil {
+                (nextPart.stop, nextPart.endsSurvey) = (end.offset, true)
+            }
             do throws(ToolError) {
                 guard try inspect(file) else { break }
             } catch {
@@ -202,7 +224,8 @@ struct Inspection: ~Copyable {
         defer { definitions?.end(file) }
         writer.enter(
             InspectedFile(
-                path: file.path, name: file.archived?.fileName, input: file.argument, place: place, created: definitions?.created),
+                path: file.path, name: file.archived?.fileName, input: file.argument, place: place, created: definitions?.created,
+                survey: definitions?.survey(of: file)),
             isInside: writer.isOpen)
         if options.filter.wantsOthers || options.verify, options.print.format != .transactions {
             writer.addComment("# \(file.path == "-" ? "stdin" : file.path)\n")
@@ -248,7 +271,9 @@ struct Inspection: ~Copyable {
             guard let header = try walk.reader.next() else { return true }
             let isInside = walk.isInTransaction
             if let stop = part.stop, walk.reader.offset >= stop {
-                if isInside { noteUnfinished("--stop-position is inside a transaction", walk) }
+                if isInside {
+                    noteUnfinished("\(part.endsSurvey ? "the end of the log" : "--stop-position") is inside a transaction", walk)
+                }
                 writer.isOpen = false
                 return false
             }
@@ -262,9 +287,13 @@ struct Inspection: ~Copyable {
 
     private mutating func enterFormat(_ header: EventHeader, _ walk: borrowing FileWalk) {
         let file = writer.file
+        limits.begin(file: file.path, at: header.timestamp)
+        if walk.eventCount == 1 {
+            isClosed = header.flags.isDisjoint(with: [.binlogInUse, .relayLog]) && InputKind(of: file.path) != .server
+        }
         writer.enter(
             InspectedFile(
-                path: file.path, name: file.name, input: file.input, place: file.place, created: file.created,
+                path: file.path, name: file.name, input: file.input, place: file.place, created: file.created, survey: file.survey,
                 description: walk.description, serverID: header.serverID, checksum: walk.reader.checksum),
             isInside: walk.isInTransaction && walk.isWanted)
         // GTIDs of the other kind of server match nothing. That is reported once.
@@ -303,6 +332,14 @@ struct Inspection: ~Copyable {
         if walk.eventCount == 0 { throw walk.reader.damage("the file ends before its FORMAT_DESCRIPTION event") }
         split = walk.splitTransaction
         if split == nil, let unfinished = walk.openTransaction { noteUnfinished("the file ends inside \(unfinished)", walk) }
+        if isClosed, walk.entry == nil, let lastEvent {
+            limits.end(closed: writer.file.path, at: lastEvent.timestamp)
+            if options.verify, lastEvent.type != .rotate, lastEvent.type != .stop {
+                options.logLine(
+                    "\(writer.file.path) does not end with Rotate or Stop: it is cut, or a copy of a file in use, or its server has crashed"
+                )
+            }
+        }
         guard options.verify else { return }
         note(
             .verified,
@@ -320,16 +357,12 @@ struct Inspection: ~Copyable {
                 head = walk.head(of: plain)
                 if head == nil { return }
             }
-            if selectsSome, let head {
-                let isWanted = options.filter.wants(head)
-                matches.take(head, isSelected: isWanted)
-                guard isWanted else {
-                    try walk.finish(plain)
-                    continue
-                }
-            }
             // Reading event by event finds the damaged one.
-            if writer.checksValues, !walk.isIntact(plain) { return }
+            if writer.checksValues, !selectsSome || head.map(options.filter.wants) == true, !walk.isIntact(plain) { return }
+            if selectsSome, let head, !select(head) {
+                try walk.finish(plain)
+                continue
+            }
             try writer.append(plain, head, &walk)
         }
     }
@@ -362,6 +395,7 @@ struct Inspection: ~Copyable {
 
     private mutating func takeEvent(_ header: EventHeader, _ walk: inout FileWalk) throws(CodecError) -> Bool {
         if check != nil { try walk.checkPosition(header) }
+        lastEvent = header
         let action = try walk.advance(header)
         if walk.hasNews {
             if let unfinished = walk.takeUnfinished() { noteUnfinished("\(unfinished) was never finished", walk) }
@@ -375,7 +409,12 @@ struct Inspection: ~Copyable {
         if let transaction = try walk.begunTransaction(header, action) { begin(transaction, &walk) }
         switch header.type {
         case .previousGTIDs, .gtidList: guard try takePrevious(header, &walk) else { return false }
+        case .executeLoadQuery where options.print.format == .summary && walk.isWanted:
+            noteUncounted(try ExecuteLoadQueryEvent(decoding: walk.reader.head, checksum: walk.reader.checksum).statement)
         case .query, .queryCompressed:
+            if options.print.format == .summary, header.type == .query, walk.isWanted {
+                noteUncounted(try QueryEvent(decoding: walk.reader.head, checksum: walk.reader.checksum))
+            }
             let transaction = walk.transaction
             for line in try definitions?.take(header, &walk, gtid: transaction?.name) ?? [] { noteMisread(line) }
         default: break
@@ -408,9 +447,30 @@ struct Inspection: ~Copyable {
             before: try PreviousGTIDsEvent(decoding: walk.reader.head, checksum: walk.reader.checksum).gtidSet())
     }
 
-    private mutating func begin(_ transaction: TransactionHead, _ walk: inout FileWalk) {
+    /// Notes a statement whose changes the summary does not count as they are.
+    private func noteUncounted(_ query: borrowing QueryEvent) {
+        guard !query.query.spells("BEGIN") else { return }
+        let rows = options.print.rows
+        let words = StatementWords(query.query)
+        if words.first == "XA", words[1] == "ROLLBACK" {
+            rows.sightings.take(.xa, "the rows of XA transactions that were rolled back are counted, too")
+        }
+        guard let kind = ChangeKind(words), rows.wants(thread: UInt64(query.threadID)) else { return }
+        _ = rows.wants(kind)
+        guard !rows.isEmpty || kind == .statement else { return }
+        if kind == .ddl { rows.takeHidden(definition: query, options.print.rewrite) } else { rows.takeHidden(query, options.print.rewrite) }
+    }
+
+    /// Whether a transaction is printed.
+    private mutating func select(_ transaction: TransactionHead) -> Bool {
         let isWanted = options.filter.wants(transaction)
-        matches.take(transaction, isSelected: isWanted)
+        isRepeated = inputs.mayOverlap && isWanted && matches.coverage?.takeRepeated(transaction) == true
+        if !isRepeated { matches.take(transaction, isSelected: isWanted) }
+        return isWanted && !isRepeated
+    }
+
+    private mutating func begin(_ transaction: TransactionHead, _ walk: inout FileWalk) {
+        let isWanted = select(transaction)
         walk.beginTransaction(transaction, isWanted: isWanted)
         writer.begin(transaction, at: walk.reader.offset, isWanted: isWanted)
         if isWanted, walk.isUncommitted { uncommittedCount += 1 }
@@ -418,7 +478,9 @@ struct Inspection: ~Copyable {
 
     private mutating func endTransaction(_ walk: inout FileWalk) {
         walk.endTransaction()
-        guard check != nil, let transaction = walk.transaction, check?.end(transaction) == false, let name = transaction.name else {
+        guard check != nil, let transaction = walk.transaction, check?.end(transaction) == false, let name = transaction.name,
+            !isRepeated, walk.isWanted || !inputs.mayOverlap
+        else {
             return
         }
         noteFlaw(.gtidTwice, "\(name) is there twice", gtid: name)
@@ -461,6 +523,7 @@ struct Inspection: ~Copyable {
     /// Notes that a transaction has begun and will never end.
     private mutating func noteUnfinished(_ text: String, _ walk: borrowing FileWalk) {
         writer.abandon()
+        if walk.isWanted, let transaction = walk.transaction { matches.coverage?.forget(transaction) }
         note(.unfinished, text, gtid: walk.transaction?.name)
     }
 
@@ -490,7 +553,7 @@ struct Inspection: ~Copyable {
     /// Prints something about the file between its events. It also goes to stderr if a program reads the output.
     private mutating func note(_ kind: Note.Kind, _ text: String, gtid: String? = nil) {
         writer.add(Note(kind: kind, text: text, gtid: gtid))
-        guard kind.isWarning, !options.isForTerminal || options.print.format == .json || options.print.format == .sql else { return }
+        guard kind.isWarning, !options.isForTerminal || [.json, .sql, .csv].contains(options.print.format) else { return }
         options.logLine("\(writer.file.path): \(text)")
     }
 }

@@ -35,8 +35,10 @@ struct WorkWriter: ~Copyable {
         countsOnly = isSummary && print.interval == nil && print.rows.threads.isEmpty && !options.verify
         checksValues = !isSummary || options.verify
         readsAll = options.verify
-        // To count lines, one thread must print all of them.
-        pipeline = Pipeline(threadCount: print.limit == nil ? options.threadCount : 1, output: output) { Printer(print) }
+        // To count lines, or to remember keys and names, one thread must print everything.
+        pipeline = Pipeline(
+            threadCount: print.limit == nil && !print.tellsStory && print.redaction == nil ? options.threadCount : 1, output: output
+        ) { Printer(print) }
         work = pipeline.make(in: file, isContinued: false)
         context = TransactionContext(keepsVariables: print.format == .sql)
     }

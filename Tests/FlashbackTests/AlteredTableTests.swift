@@ -364,9 +364,7 @@ import Testing
         let undone = ["UPDATE `shop`.`a` SET `cost`=10 WHERE `id`<=>1 LIMIT 1;"]
         #expect(try Self.result(script, schema: today) == undone)
         #expect(try Self.result(script, schema: today) { $0.rows.conditions = [try RowCondition(parsing: "price=10")] } == undone)
-        #expect(throws: ToolError.self) {
-            try Self.result(script, schema: today) { $0.rows.conditions = [try RowCondition(parsing: "cost=10")] }
-        }
+        #expect(try Self.result(script, schema: today) { $0.rows.conditions = [try RowCondition(parsing: "cost=10")] } == undone)
     }
 
     @Test("if a table's definition is not known, the result is open and names the statement that hides it")

@@ -14,7 +14,7 @@ import Testing
         #expect(lines.first?.hasPrefix("# SQL by flashback") == true)
         #expect(lines.last?.hasPrefix("SET @@SESSION.character_set_client=@kingbus_character_set_client") == true)
         let start = try #require(lines.firstIndex { $0.hasPrefix("SET @@SESSION.time_zone='+00:00'") })
-        return Array(lines[(start + 1)...].dropLast())
+        return lines[(start + 1)...].dropLast().filter { !$0.hasPrefix("-- undone above: ") }
     }
 
     @Test("MariaDB takes back rows that break a CHECK constraint, and its session is as before afterwards")

@@ -89,7 +89,7 @@ import Testing
         let archive = try folder.write(CompressedBytes.gzip(try folder.bytes("binlog.000009")), "binlog.000009.gz")
         let (shown, told) = try Self.inspect([path, folder.path("./binlog.000009"), link, archive], schema: Self.today)
         let rows = [#"{"id":1,"v":2}"#, #"{"id":1,"w":2}"#]
-        #expect(Self.rows(shown) == rows + rows + rows + rows && told == [])
+        #expect(Self.rows(shown) == rows + rows + rows + rows && told.allSatisfy { $0.hasSuffix("may be there twice") }, "\(told)")
     }
 
     @Test("a compressed file of the same name is another file if the server was reset in between")

@@ -98,7 +98,7 @@ extension Inspected {
     /// All lines except those about the end of the file.
     fileprivate var printed: [String] {
         lines.prefix { $0 != "notes" }.filter {
-            !$0.hasPrefix("# note") && !$0.hasPrefix("unfinished ") && !$0.contains(#","type":"note","kind":"#)
+            !$0.hasPrefix("# note") && !$0.contains(",note,,") && !$0.hasPrefix("unfinished ") && !$0.contains(#","type":"note","kind":"#)
         }
     }
 }

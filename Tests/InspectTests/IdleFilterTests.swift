@@ -45,7 +45,7 @@ import Testing
     @Test("filters that match are not reported, also if they only match a statement")
     func matching() throws {
         let arguments = ["--exclude-gtid", "0-21641-1:4", "--server-id", "21641", "--since", "2020-01-01T00:00:00Z", "--type", "delete"]
-        #expect(try Self.notes(arguments) == [])
+        #expect(try Self.notes(arguments).map { $0.prefix(14) } == ["the log begins"])
         #expect(try Self.notes(["--exclude-table", "shop.ord*"]) == [])
         #expect(try Self.notes(["--exclude-table", "log", "--exclude-database", "mysql"], of: "indirect-mariadb-10.11.000005") == [])
     }

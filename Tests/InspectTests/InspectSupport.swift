@@ -25,14 +25,14 @@ struct Inspected {
         let path = folder.path("out")
         #expect(FileManager.default.createFile(atPath: path, contents: nil))
         let handle = try #require(FileHandle(forWritingAtPath: path))
-        var inspection = Inspection(options, output: ResultFile(descriptor: handle.fileDescriptor))
-        do throws(ToolError) { try inspection.run(inputs) } catch { self.error = error }
+        var inspection = Inspection(of: inputs, options, output: ResultFile(descriptor: handle.fileDescriptor))
+        do throws(ToolError) { try inspection.run() } catch { self.error = error }
         try handle.close()
         // In SQL, statements keep their character set. Everything else is UTF-8.
         let text =
             options.print.format == .sql
             ? String(decoding: try Data(contentsOf: URL(filePath: path)), as: UTF8.self) : try String(contentsOfFile: path, encoding: .utf8)
-        lines = text.split(separator: "\n").map(String.init)
+        lines = text.split { $0 == "\n" || $0 == "\r\n" && options.print.format == .csv }.map(String.init)
     }
 }
 

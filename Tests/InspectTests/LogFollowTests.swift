@@ -25,8 +25,8 @@ import Testing
                 var options = InspectOptions()
                 options.follows = true
                 options.stopper = stopper
-                var inspection = Inspection(options, output: ResultFile(descriptor: descriptor))
-                do throws(ToolError) { try inspection.run([directory]) } catch {
+                var inspection = Inspection(of: [directory], options, output: ResultFile(descriptor: descriptor))
+                do throws(ToolError) { try inspection.run() } catch {
                     try? ResultFile(descriptor: descriptor).write("failed: \(error)\n".utf8Span.span.bytes)
                 }
                 close(descriptor)

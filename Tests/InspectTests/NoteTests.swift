@@ -71,9 +71,9 @@ import Testing
     func summary(threads: Int) throws {
         let folder = try TemporaryFolder()
         let path = try folder.write(losses())
-        let lines = try inspect([path, path], .summary, threads: threads).shown.lines
-        #expect(lines.contains("incidents       2") && lines.contains("row data pieces 6"))
-        #expect(lines.contains { $0.split(separator: " ").last == "d.t" && $0.split(separator: " ").first == "2" })
+        let lines = try inspect([path], .summary, threads: threads).shown.lines
+        #expect(lines.contains("incidents       1") && lines.contains("row data pieces 3"))
+        #expect(lines.contains { $0.split(separator: " ").last == "d.t" && $0.split(separator: " ").first == "1" })
     }
 
     @Test("sql refuses a row event in pieces, with its place, and an incident")
@@ -115,6 +115,7 @@ import Testing
         let texts = ["transaction 0-1-7 was never finished", "the file ends inside transaction 0-1-9"]
         switch format {
         case .text, .history, .transactions: #expect(texts.allSatisfy { shown.lines.contains("# note: \($0)") } && told.isEmpty)
+        case .csv: #expect(texts.allSatisfy(shown.lines.joined().contains) && told == texts.map { "\(path): \($0)" })
         case .sql:
             #expect(texts.allSatisfy { shown.lines.contains("# note: \($0)") })
             #expect(told == texts.map { "\(path): \($0)" })

@@ -49,7 +49,7 @@ import Testing
             let (isShown, notes) = try Self.inspect(statement, filter, format)
             #expect(!isShown && notes.contains { $0.hasPrefix("DDL that drops or empties") && !$0.contains("crm") }, "\(filter): \(notes)")
         }
-        #expect(try !Self.inspect(statement, table + ["--type", "delete"], .text).notes.contains { $0.hasPrefix("DDL") })
+        #expect(try !Self.inspect(statement, table + ["--type", "insert"], .text).notes.contains { $0.hasPrefix("DDL") })
     }
 
     @Test func `a name in another letter case is still reported`() throws {

@@ -10,8 +10,8 @@ import Testing
 @Suite struct ResultFileTests {
     private static func inspect(_ input: String, into path: String) throws {
         let output = ResultFile(try OutputFile(path: path, mode: OutputFile.mode(replacing: path, inputs: [input])))
-        var inspection = Inspection(InspectOptions(), output: output)
-        try inspection.run([input])
+        var inspection = Inspection(of: [input], InspectOptions(), output: output)
+        try inspection.run()
         try output.finish()
     }
 

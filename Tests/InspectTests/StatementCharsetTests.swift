@@ -47,8 +47,9 @@ import Testing
         #expect(FileManager.default.createFile(atPath: output, contents: nil))
         let handle = try #require(FileHandle(forWritingAtPath: output))
         var inspection = Inspection(
-            InspectOptions(print: PrintOptions(format: .sql)), output: ResultFile(descriptor: handle.fileDescriptor))
-        try inspection.run([try folder.write(file.bytes)])
+            of: [try folder.write(file.bytes)], InspectOptions(print: PrintOptions(format: .sql)),
+            output: ResultFile(descriptor: handle.fileDescriptor))
+        try inspection.run()
         try handle.close()
         #expect(try Data(folder.bytes("out")).range(of: Data(Self.statement)) != nil)
     }

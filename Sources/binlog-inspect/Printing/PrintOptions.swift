@@ -3,10 +3,13 @@ import Common
 
 /// What is printed of the selected transactions, and how.
 struct PrintOptions: Sendable {
-    enum Format: CaseIterable, Sendable { case text, json, sql, summary, history, transactions }
+    enum Format: CaseIterable, Sendable { case text, json, sql, summary, history, transactions, csv }
 
     var format = Format.text
+    /// Whether JSON or CSV is that of `--history`.
+    var isHistory = false
     var rows = RowFilter()
+    var redaction: Redaction?
     var rewrite = DatabaseRewrite()
     /// Whether text has whole statements, and not only their beginnings.
     var showsWholeStatements = false
@@ -26,4 +29,9 @@ struct PrintOptions: Sendable {
     var writesInt64AsString = false
     /// Reports tables whose columns have no names or an unknown sign.
     var notices = WarnOnce { _ in }
+
+    /// Whether the selection follows rows through new keys and names.
+    var followsRows: Bool { isHistory || format == .history }
+    /// Whether the output has entries that refer to earlier transactions. One thread must print them.
+    var tellsStory: Bool { followsRows || format == .csv }
 }

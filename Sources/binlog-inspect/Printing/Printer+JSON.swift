@@ -22,14 +22,19 @@ extension Printer {
             sink.append(",\"type\":\"")
             sink.append(utf8: rows.event.action.kind.rawValue)
             sink.append(UInt8(ascii: "\""))
+            if followsRows {
+                sink.append(",\"row\":{")
+                print(identity(of: rows, table), of: rows, isAfter: !rows.event.hasBefore, table, as: .json)
+                sink.append(UInt8(ascii: "}"))
+            }
             if rows.event.hasBefore {
                 sink.append(",\"before\":{")
-                writer.write(before: rows, as: .json, labels: table.jsonLabels, into: &sink)
+                printImage(of: rows, isAfter: false, table, as: .json)
                 sink.append(UInt8(ascii: "}"))
             }
             if rows.event.hasAfter {
                 sink.append(",\"after\":{")
-                writer.write(after: rows, as: .json, labels: table.jsonLabels, into: &sink)
+                printImage(of: rows, isAfter: true, table, as: .json)
                 sink.append(UInt8(ascii: "}"))
             }
             if table.hasJSON { print(.null, of: rows, table) }
@@ -81,6 +86,7 @@ extension Printer {
     }
 
     private mutating func add(_ reading: Reading, of value: borrowing RowValue, _ table: TablePrinting, isFirst: Bool) {
+        guard !table.hides(value.columnIndex) else { return }
         if reading == .null {
             guard value.isJSONNull else { return }
             table.jsonLabels.append(value.columnIndex, isFirst: isFirst, to: &comparison)
@@ -106,7 +112,10 @@ extension Printer {
         if query.query.spells("BEGIN") { return }
         let words = StatementWords(query.query)
         guard let kind = ChangeKind(words) else { return printEnd(query.query, words, header, place) }
-        guard isWanted(query, kind) else { return }
+        if isWanted(query, kind) { printJSON(query, kind, header, place) }
+    }
+
+    mutating func printJSON(_ query: borrowing QueryEvent, _ kind: ChangeKind, _ header: EventHeader, _ place: Place) {
         lines += 1
         makeHead(header, place)
         sink.append(scratch)
@@ -117,13 +126,17 @@ extension Printer {
         sink.append("\",\"thread_id\":")
         sink.append(decimal: UInt64(query.threadID))
         sink.append(",\"query\":")
-        if !clientText.decoder.append(jsonString: query.query, in: charset, to: &sink) { print(queryBytes: query.query) }
+        if !clientText.append(jsonString: query.query, from: charset, to: &sink) { print(queryBytes: query.query) }
+        if kind == .ddl, let invoker = query.invoker {
+            sink.append(",\"invoker\":")
+            sink.append(jsonString: invoker)
+        }
         endObject(place)
     }
 
     /// Prints how a statement ends a transaction. An XA COMMIT or XA ROLLBACK is printed whatever the filter is, because the transaction
     /// was prepared before, perhaps with selected rows.
-    private mutating func printEnd(_ statement: RawSpan, _ words: StatementWords, _ header: EventHeader, _ place: Place) {
+    mutating func printEnd(_ statement: RawSpan, _ words: StatementWords, _ header: EventHeader, _ place: Place) {
         switch words.first {
         case "COMMIT": printCommit(header, place)
         case "ROLLBACK" where !words.words.contains("TO"): printCommit(header, place, "rollback")
@@ -139,6 +152,7 @@ extension Printer {
 
     /// Prints the end of a transaction that has its own event.
     mutating func printCommit(_ header: EventHeader, _ event: RawSpan, _ place: Place, _ checksum: ChecksumAlgorithm) throws(CodecError) {
+        if tellsStory { try endInStory(header, event, checksum) }
         if options.format == .transactions { return try endTransaction(header, event, place, checksum) }
         guard options.format == .json else { return }
         guard header.type == .xaPrepare else { return printCommit(header, place) }

@@ -17,7 +17,9 @@ extension Printer {
     ) throws(CodecError) {
         scratch.removeAll()
         let isLoss = header.type == .incident || header.type == .partialRowData
-        if !isLoss {
+        // Its XID shows which XA ROLLBACK takes the printed rows back.
+        let isPrepare = header.type == .xaPrepare && transaction.counts.isIntroduced
+        if !isLoss, !isPrepare {
             if header.type == .query {
                 guard try isWanted(statement: event, checksum) else { return }
             } else if RowsEvent.action(of: header.type) == nil, CompressedEventReader.ordinaryType(of: header.type) == nil {
@@ -33,7 +35,7 @@ extension Printer {
         }
         if place.isUncommitted { scratch.append("  [uncommitted]") }
         scratch.append("\n")
-        if header.type == .query || isLoss { printPendingLine() }
+        if header.type == .query || isLoss || isPrepare { printPendingLine() }
     }
 
     /// Prints the line of an event at once, if every event has a line.
@@ -81,7 +83,8 @@ extension Printer {
 
     private func isWanted(statement event: RawSpan, _ checksum: ChecksumAlgorithm) throws(CodecError) -> Bool {
         let query = try QueryEvent(decoding: event, checksum: checksum)
-        guard let kind = ChangeKind(StatementWords(query.query)) else { return false }
+        let words = StatementWords(query.query)
+        guard let kind = ChangeKind(words) else { return words.first == "XA" && words[1] == "ROLLBACK" && options.rows.changes != [.ddl] }
         return isWanted(query, kind)
     }
 
@@ -93,13 +96,13 @@ extension Printer {
             if rows.event.hasBefore {
                 sink.append(Self.rowIndent)
                 sink.append("- ")
-                writer.write(before: rows, as: .text, labels: table.textLabels, into: &sink)
+                printImage(of: rows, isAfter: false, table, as: .text)
                 sink.append(UInt8(ascii: "\n"))
             }
             if rows.event.hasAfter {
                 sink.append(Self.rowIndent)
                 sink.append("+ ")
-                writer.write(after: rows, as: .text, labels: table.textLabels, into: &sink)
+                printImage(of: rows, isAfter: true, table, as: .text)
                 sink.append(UInt8(ascii: "\n"))
             }
         }

@@ -20,6 +20,8 @@ final class TransactionChanges {
     fileprivate var rowCount: UInt64 = 0
     /// The first statement, in UTF-8; empty if the log has none.
     fileprivate var statement: [UInt8] = []
+    /// The account that has changed privileges.
+    fileprivate var invoker: String?
     /// The number of statements that are logged as text.
     fileprivate var statementCount = 0
 }
@@ -77,7 +79,8 @@ extension Printer {
             changes.statementCount += 1
             if changes.statement.isEmpty {
                 scratch.removeAll()
-                _ = clientText.decoder.append(query.query, in: charset, to: &scratch)
+                clientText.append(converting: query.query, from: charset, to: &scratch)
+                if query.query.changesPrivileges { changes.invoker = query.invoker }
                 changes.statement = scratch.bytes.array
             }
         }
@@ -121,12 +124,13 @@ extension Printer {
         }
         if changes.hasMoreParts { scratch.append("; and more") }
         if changes.statementCount > (changes.parts.isEmpty ? 1 : 0) { scratch.append(text: "  [statements: \(changes.statementCount)]") }
+        if let invoker = changes.invoker { scratch.append(text: "  [by \(invoker.onOneLine)]") }
         if let mark { scratch.append(text: "  [\(mark)]") }
         if place.isUncommitted { scratch.append("  [uncommitted]") }
         let statement = changes.statement
         if !statement.isEmpty {
             scratch.append("  -- ")
-            if options.showsWholeStatements {
+            if options.showsWholeStatements || statement.span.bytes.changesPrivileges {
                 scratch.append(whole: statement.span.bytes)
             } else {
                 scratch.append(excerpt: statement.span.bytes, limit: Self.maxQueryBytes)

@@ -28,13 +28,16 @@ struct Printer: ~Copyable {
     let showsEveryEvent: Bool
     private let selectsKinds: Bool
     private let selectsThreads: Bool
-    private let selectsChanges: Bool
+    let selectsChanges: Bool
     private let hasConditions: Bool
     private let renames: Bool
     /// The details of an event's line, if they were written when the event was read; else empty.
     var details = ByteSink(capacity: 1 << 10)
     private var lastBegin = PrintedBegin()
-    private var matcher = RowMatcher()
+    var matcher = RowMatcher()
+    let followsRows: Bool
+    let tellsStory: Bool
+    var trail = RowTrail()
     /// The number of lines up to now, if there is a limit.
     var lines: UInt64 = 0
 
@@ -51,7 +54,7 @@ struct Printer: ~Copyable {
 
     /// The name of the file without its folder, as a JSON string.
     private(set) var fileNameInJSON: [UInt8] = []
-    private var file = InspectedFile(path: "")
+    private(set) var file = InspectedFile(path: "")
     /// The offset of the first event that is printed. It is also used for earlier events of the same transaction, because tables are not
     /// altered inside a transaction.
     private var contextOffset: UInt64 = 0
@@ -72,8 +75,10 @@ struct Printer: ~Copyable {
         renames = !options.rewrite.isEmpty
         zone = SessionZone(writers: options.writerZone ?? .serverDefault)
         writer = ValueWriter(writesInt64AsString: options.writesInt64AsString)
+        (followsRows, tellsStory) = (options.followsRows, options.tellsStory)
         summary.intervals = IntervalSummary(seconds: options.interval)
         clientText.showsWhole = options.showsWholeStatements
+        clientText.redaction = options.redaction
     }
 
     var path: String { file.path }
@@ -110,9 +115,12 @@ struct Printer: ~Copyable {
             switch item {
             case .comment(let text): printComment(text)
             case .note(let note): printNote(note)
-            case .prologue: if options.format == .sql { sink.append(utf8: RedoScript.prologue) }
+            case .prologue:
+                if options.format == .sql { sink.append(utf8: RedoScript.prologue) }
+                if options.format == .csv { sink.append(Self.csvHeading) }
             case .unfinished: if options.format == .sql, !wasEnough { abandonSQL() }
             case .epilogue:
+                noteUndecidedXA()
                 guard options.format == .sql else { continue }
                 settleSQL(wasEnough: wasEnough)
                 sink.append(utf8: RedoScript.epilogue)
@@ -128,13 +136,14 @@ struct Printer: ~Copyable {
 
     /// Whether the output for a transaction depends on the output in the batch before.
     private var dependsOnCounts: Bool {
-        options.format == .json || options.format == .transactions || !selectsAll && (options.format == .text || options.format == .sql)
+        tellsStory || options.format == .json || options.format == .transactions
+            || !selectsAll && (options.format == .text || options.format == .sql)
     }
 
     private mutating func printComment(_ text: String) {
         switch options.format {
         case .text, .sql, .transactions: printLine(String(text.dropLast()))
-        case .json, .summary, .history: break
+        case .json, .summary, .history, .csv: break
         }
     }
 
@@ -142,6 +151,7 @@ struct Printer: ~Copyable {
         switch options.format {
         case .text, .sql, .history, .transactions: printLine(note.line)
         case .json: printJSON(note)
+        case .csv: printCSV(note: note.text, gtid: note.gtid)
         case .summary: summary.add(note)
         }
     }
@@ -193,7 +203,7 @@ struct Printer: ~Copyable {
     }
 
     /// Whether the output has the GTID and the statement of rows.
-    private var namesTransactions: Bool { options.format == .json || options.format == .history || options.format == .transactions }
+    private var namesTransactions: Bool { options.format == .json || tellsStory || options.format == .transactions }
 
     /// Whether the limit of lines is reached.
     var isEnough: Bool { options.limit.map { lines >= $0 } ?? false }
@@ -231,6 +241,12 @@ struct Printer: ~Copyable {
         case .query: try takeQuery(event, header, place, checksum, hasLine: place != nil)
         case .rowsQuery, .annotateRows: try takeRowsQuery(header, event, checksum)
         case .tableMap: try takeTableMap(event, at: place?.offset ?? contextOffset, checksum)
+        case .executeLoadQuery where tellsStory:
+            let load = try ExecuteLoadQueryEvent(decoding: event, checksum: checksum)
+            transaction.charset = load.statement.clientCharset
+            if let place { takeInStory(load.statement, header, place) }
+        case .executeLoadQuery where options.format == .text && !selectsAll:
+            options.rows.takeHidden(try ExecuteLoadQueryEvent(decoding: event, checksum: checksum).statement, options.rewrite)
         case .executeLoadQuery where options.format == .transactions:
             if let place { add(statement: try ExecuteLoadQueryEvent(decoding: event, checksum: checksum).statement, header, place) }
         case .executeLoadQuery where options.format == .json:
@@ -297,7 +313,7 @@ struct Printer: ~Copyable {
 
     private mutating func keep(query: RawSpan) {
         scratch.removeAll()
-        let isWhole = clientText.decoder.append(query, in: charset, to: &scratch)
+        let isWhole = clientText.append(converting: query, from: charset, to: &scratch)
         transaction.query.append(contentsOf: scratch.unsafeBytes)
         if !isWhole { transaction.queryBytes.append(query) }
     }
@@ -335,6 +351,7 @@ struct Printer: ~Copyable {
         if options.format == .transactions {
             if Self.isBegin(query.query) { transaction.isInside = true } else if let place { add(statement: query, header, place) }
         }
+        if tellsStory, let place { return takeInStory(query, header, place) }
         guard let place, options.format == .json || options.format == .text else { return }
         if let thread, query.query.spells("BEGIN") {
             lastBegin.take(event, query, checksum, details: details, thread: thread, transaction.charset)
@@ -378,6 +395,10 @@ struct Printer: ~Copyable {
         case .text, .sql: break
         case .json: try printLossInJSON(header, event, place, checksum)
         case .summary: summary.add(lossOf: header.type)
+        case .csv:
+            let text = "\(header.type) at \(place.offset): changes are lost, or cannot be shown"
+            options.notices.logLine(about: "\(header.type)", "\(path): \(text)")
+            printCSV(note: text, gtid: nil)
         case .history, .transactions:
             sink.append("# note: ")
             sink.append(text: "\(header.type) at \(place.offset):")
@@ -388,30 +409,17 @@ struct Printer: ~Copyable {
 
     private mutating func takeTableMap(_ event: RawSpan, at offset: UInt64, _ checksum: ChecksumAlgorithm) throws(CodecError) {
         if let known = try decoder?.knownTable(event, checksum: checksum), tables.find(known) != nil { return }
-        let table = try decoder?.addTable(event, checksum: checksum) { map in
+        let table = try decoder?.addTable(event, checksum: checksum) { [options, file] map in
             guard options.schema != nil || file.created != nil || options.writerZone != nil,
-                options.rows.wants(database: map.database, table: map.table)
-            else {
-                return
-            }
+                Self.selectedName(of: map, at: offset, in: file, options) != nil
+            else { return }
             file.created?.complete(&map, at: file.place.order(at: offset))
             options.schema?.complete(&map, at: file.place.order(at: offset))
             if options.format == .sql, options.schema?.markUses(in: &map) != true, options.writerZone != nil { map.markAllTimestamps() }
         }
         guard let table else { return }
-        let rows = options.rows.take(table)
-        if case .undecidable = rows, !selectsChanges { reportNameless(table) }
         let counts = options.format == .summary ? summary.counts(of: table) : nil
-        let printing = TablePrinting(table, rows, counts: counts, isForSQL: options.format == .sql)
-        tables.insert(printing, for: table.tableID, weight: table.columns.count)
-    }
-
-    private func reportNameless(_ table: TableMapEvent) {
-        let name = table.printedName
-        options.notices.logLine(
-            about: "the names of \(name)",
-            "--where finds nothing in \(name): the binlog does not name its columns (binlog_row_metadata was not FULL); name them "
-                + "with --schema, or by their numbers, as @1")
+        tables.insert(printing(of: table, at: offset, counts: counts), for: table.tableID, weight: table.columns.count)
     }
 
     private mutating func takeCompressed(_ event: RawSpan, _ place: Place?, _ checksum: ChecksumAlgorithm) throws(CodecError) {
@@ -458,6 +466,12 @@ struct Printer: ~Copyable {
         if selectsChanges, action.kind == .update, transaction.clientThread.map(options.rows.wants(thread:)) != false {
             try checkChanges(head.decoded(event, checksum: checksum), table)
         }
+        if !table.cascades.isEmpty { try noteCascades(event, head.decoded(event, checksum: checksum), head.plan, table) }
+        if followsRows, table.isWanted, !isWanted {
+            // A change that is left out may give the row a new key.
+            var rows = try RowReader(event, event: head.decoded(event, checksum: checksum), plan: head.plan)
+            while try rows.next() { _ = isMatch(rows, table) }
+        }
         if options.format == .summary, !hasConditions, head.hasOneRow(event, checksum: checksum) {
             if isWanted { count(1, action, table, byteCount: event.byteCount) }
         } else {
@@ -468,6 +482,7 @@ struct Printer: ~Copyable {
             case .sql: if isWanted { try printSQL(&rows, table) }
             case .summary: if isWanted { count(try matchCount(&rows, table), action, table, byteCount: event.byteCount) }
             case .transactions: if isWanted { try add(&rows, table) }
+            case .csv: if isWanted { try printCSV(&rows, table, header, place) }
             case .history: if isWanted { try printHistory(&rows, table, header, place) }
             }
         }
@@ -485,11 +500,14 @@ struct Printer: ~Copyable {
     /// Whether a statement that is logged as text is selected.
     func isWanted(_ query: borrowing QueryEvent, _ kind: ChangeKind) -> Bool {
         if selectsThreads, !options.rows.wants(thread: UInt64(query.threadID)) { return false }
-        if kind == .statement { options.rows.takeHidden(query, options.rewrite) }
         // A script for the rows of a table must not drop or alter tables.
         let isShown = kind == .ddl && options.format != .sql && options.rows.shows(definition: query, options.rewrite)
         guard options.rows.wants(statement: kind, database: query.database) || isShown else {
-            if kind == .ddl { options.rows.takeHidden(definition: query, options.rewrite) }
+            if kind == .ddl {
+                options.rows.takeHidden(definition: query, options.rewrite)
+            } else {
+                options.rows.takeHidden(query, options.rewrite)
+            }
             return false
         }
         return options.rows.exclusion(of: query, options.rewrite) != .everything
@@ -499,7 +517,7 @@ struct Printer: ~Copyable {
     mutating func isMatch(_ rows: borrowing RowReader, _ table: TablePrinting) -> Bool {
         guard hasConditions else { return table.isWanted }
         guard let condition = table.condition else { return false }
-        return matcher.matches(rows, condition)
+        return followsRows && !condition.comparedColumns.isEmpty ? follows(rows, table, condition) : matcher.matches(rows, condition)
     }
 
     /// The number of rows of an event that `--where` selects.

@@ -24,11 +24,31 @@ final class TablePrinting {
     let condition: TableCondition?
     /// Whether a column has the type JSON. Its `null` is not SQL's NULL.
     let hasJSON: Bool
+    let name: TableName
+    /// The columns of the primary key; empty if it has none, or if that is not known.
+    let key: [Int]
+    /// For each column, whether `--redact` hides it; empty if it hides none.
+    var hidden: [Bool] = []
+    /// Its last name in the log, under which the keys of its rows are remembered.
+    var lastName: TableName
+    /// The foreign keys by which its changes reach selected tables. Each is removed when it was reported.
+    var cascades: [Cascade] = []
     private var hasReportedUnknownSigns = false
+
+    struct Cascade {
+        let isOnDelete: Bool
+        /// The columns whose UPDATE is passed on.
+        let columns: [Int]
+        let note: String
+    }
+
+    func hides(_ column: Int) -> Bool { !hidden.isEmpty && hidden[column] }
 
     /// - Parameter rows: The rows that are selected.
     init(_ map: TableMapEvent, _ rows: WantedRows, counts: TableCounts?, isForSQL: Bool) {
         textName = Array(map.printedName.utf8)
+        name = TableName(database: map.database, table: map.table)
+        (lastName, key) = (name, map.keyColumns)
         self.counts = counts
         let names = map.columns.enumerated().map { $1.name ?? "@\($0 + 1)" }
         let printedNames = names.map(\.onOneLine)
@@ -67,6 +87,15 @@ final class TablePrinting {
 }
 
 extension TableMapEvent {
+    /// The columns of the primary key. For a table that was altered since, only today's key is known.
+    fileprivate var keyColumns: [Int] {
+        guard primaryKey.isEmpty, case .exists(let today)? = fate, today.rekeyedBy == nil, let names = today.primaryKey else {
+            return primaryKey.map(\.column)
+        }
+        let columns = names.compactMap { name in today.columns.first { $0.name.lowercased() == name.lowercased() }?.origin }
+        return columns.count == names.count ? columns : []
+    }
+
     /// `database.table`, for a line of text.
     var printedName: String { "\(database).\(table)".onOneLine }
 }

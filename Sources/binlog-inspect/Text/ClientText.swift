@@ -12,6 +12,7 @@ struct ClientText: ~Copyable {
     private static let keptBytes = 1 << 20
     /// Whether texts are printed whole, and not only their beginnings.
     var showsWhole = false
+    var redaction: Redaction?
 
     /// The session state from which a character set was last read, and that character set. Successive statements often have the same state,
     /// and it is then not read again.
@@ -27,6 +28,27 @@ struct ClientText: ~Copyable {
         return stateCharset
     }
 
+    /// Appends a whole statement in UTF-8, without what is redacted.
+    ///
+    /// - Returns: false if it has bytes that are not characters, and these may be shown.
+    @discardableResult
+    mutating func append(converting text: RawSpan, from charset: Charset, to bytes: inout ByteSink) -> Bool {
+        guard let redaction else { return decoder.append(text, in: charset, to: &bytes) }
+        var converted = ByteSink(capacity: text.byteCount + 1)
+        decoder.append(text, in: charset, to: &converted)
+        bytes.append(contentsOf: redaction.hide(in: converted.bytes.array))
+        return true
+    }
+
+    /// As ``append(converting:from:to:)``, as a string of JSON.
+    mutating func append(jsonString text: RawSpan, from charset: Charset, to bytes: inout ByteSink) -> Bool {
+        guard redaction != nil else { return decoder.append(jsonString: text, in: charset, to: &bytes) }
+        var converted = ByteSink(capacity: text.byteCount + 1)
+        append(converting: text, from: charset, to: &converted)
+        bytes.append(jsonString: converted.bytes)
+        return true
+    }
+
     /// Appends a text, or its beginning, on one line.
     ///
     /// - Parameter charset: nil for the default, ``charset``.
@@ -34,15 +56,26 @@ struct ClientText: ~Copyable {
         let charset = charset ?? self.charset
         // Most statements are a BEGIN.
         if charset.isASCIISuperset, text.isWord { return bytes.append(text) }
+        let showsWhole = showsWhole || text.changesPrivileges
         let count = showsWhole ? text.byteCount : min(text.byteCount, Self.maxHeadBytes)
         head.removeAll(keeping: Self.keptBytes)
         decoder.append(text.extracting(0..<count), in: charset, to: &head)
+        if let hidden = redaction?.hide(in: head.bytes.array) {
+            head.removeAll()
+            head.append(contentsOf: hidden)
+        }
         if showsWhole { return bytes.append(whole: head.bytes) }
         bytes.append(excerpt: head.bytes, isCut: count < text.byteCount)
     }
 }
 
 extension RawSpan {
+    /// Whether it is a GRANT or REVOKE. Its recipient is at its end, so it is never cut.
+    var changesPrivileges: Bool {
+        guard byteCount > 0, byte(at: 0) & 0xdf == UInt8(ascii: "G") || byte(at: 0) & 0xdf == UInt8(ascii: "R") else { return false }
+        return ["GRANT", "REVOKE"].contains(StatementWords(self).first)
+    }
+
     /// Whether the text is a short word in capital letters, which can be printed without any conversion.
     fileprivate var isWord: Bool {
         guard byteCount <= 8 else { return false }

@@ -51,6 +51,7 @@ extension EventText {
         bytes.append("  @`")
         bytes.append(excerpt: event.name)
         bytes.append("`=")
+        guard texts.redaction == nil else { return bytes.append(utf8: Redaction.mark) }
         switch event.value {
         case .null: bytes.append("NULL")
         case .real(let number): bytes.append(text: number.description)

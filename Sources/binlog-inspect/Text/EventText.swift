@@ -233,6 +233,7 @@ struct EventText {
             bytes.append(" error=")
             bytes.append(decimal: query.errorCode)
         }
+        if query.query.changesPrivileges, let invoker = query.invoker { bytes.append(utf8: " invoker=\(invoker.onOneLine)") }
         bytes.append(" ")
         texts.append(statement: query.query, in: texts.charset(of: query), to: &bytes)
         return thread

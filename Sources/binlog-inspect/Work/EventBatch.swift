@@ -127,6 +127,8 @@ final class InspectedFile: Sendable {
     let place: FilePlace
     /// The tables that the log has created; nil with a schema.
     let created: CreatedTables?
+    /// The statements of the whole log, with the file's place among them; nil if they were not searched beforehand.
+    let survey: (log: DefinitionLog, place: FilePlace)?
     /// The content of the last FORMAT_DESCRIPTION; nil before the first.
     let description: FormatDescriptionEvent?
     /// The server that wrote that FORMAT_DESCRIPTION.
@@ -135,6 +137,7 @@ final class InspectedFile: Sendable {
 
     init(
         path: String, name: String? = nil, input: String? = nil, place: FilePlace = .end, created: CreatedTables? = nil,
+        survey: (log: DefinitionLog, place: FilePlace)? = nil,
         description: FormatDescriptionEvent? = nil, serverID: UInt32 = 0, checksum: ChecksumAlgorithm = .none
     ) {
         self.path = path
@@ -142,6 +145,7 @@ final class InspectedFile: Sendable {
         self.input = input ?? path
         self.place = place
         self.created = created
+        self.survey = survey
         self.description = description
         self.serverID = serverID
         self.checksum = checksum

@@ -8,6 +8,8 @@ struct Note {
         case noBeginning = "no_beginning"
         /// Transactions are missing.
         case gtidGap = "gtid_gap"
+        /// A file is missing between two inputs without GTIDs.
+        case missingFile = "missing_file"
         /// A transaction is there twice.
         case gtidTwice = "gtid_twice"
         /// There are events of a type that no known version writes.

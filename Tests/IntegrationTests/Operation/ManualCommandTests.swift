@@ -58,6 +58,17 @@ extension IntegrationTests {
                 command: "binlog-inspect --format summary --interval 1m binlog.000012 | grep '^[0-9]' | sort -nk2 | tail -1",
                 prints: [":00Z  "]),
 
+            Example(
+                command: "binlog-inspect --history shop.orders --where id=42 --schema mysql://reader@db1 kingbus-data",
+                prints: ["    row                 id=42\n", "'new' → 'paid'"]),
+            Example(
+                command:
+                    "binlog-inspect --history shop.orders --changed status --format csv --redact user --schema mysql://reader@db1 kingbus-data",
+                prints: [#","id=42","status","new","paid","#]),
+            Example(
+                command: "binlog-inspect --type ddl --database shop --redact passwords --format transactions --since -90d kingbus-data",
+                given: { try await $0.grant() }, prints: ["[by root@", "TO 'reader'"]),
+
             Example(command: "flashback --check --gtid UUID:23 binlog.000012", prints: ["reversible: 1 transactions, 1 row events"]),
             Example(command: "flashback --schema mysql://reader@db1 --gtid UUID:23 binlog.000012 | mysql", leaves: 11),
             Example(
@@ -83,10 +94,12 @@ extension IntegrationTests {
                 given: { try await $0.deleteOrderWithoutCluster() }, writes: "undo.sql", prints: ["INSERT INTO `shop`.`orders`"]),
         ]
 
-        @Test("the commands of binlog-inspect.md and flashback.md do what the pages say")
+        @Test("the commands of binlog-inspect.md, audit.md and flashback.md do what the pages say")
         func tools() async throws {
             // `RepairCommandTests` runs the dialogue with which flashback.md begins.
-            let lines = try Self.code(in: "binlog-inspect") + Self.code(in: "flashback").drop { !$0.hasPrefix("flashback ") }
+            let lines =
+                try Self.code(in: "binlog-inspect") + Self.code(in: "audit")
+                + Self.code(in: "flashback").drop { !$0.hasPrefix("flashback ") }
             let commands = lines.map { $0.components(separatedBy: "  #")[0].trimmingCharacters(in: .whitespaces) }
             // A command that is new in a page, or was changed there, needs its example above.
             try #require(commands == Self.examples.map(\.command))
@@ -263,6 +276,12 @@ private final class ManualScene: Sendable {
     /// Runs a statement of a page with an empty password.
     func execute(_ statement: String) async throws {
         try await server.execute(Self.unlogged + statement.replacing("…", with: ""))
+    }
+
+    /// Grants a privilege with the time of yesterday, and waits until the node's files have that.
+    func grant() async throws {
+        try await server.execute("SET original_commit_timestamp=(UNIX_TIMESTAMP()-86400)*1000000; GRANT INSERT ON shop.orders TO reader")
+        try await node.waitToHold(try await server.executedGTIDSet())
     }
 
     func orderCount() async throws -> Int? { Int(try await server.value("SELECT COUNT(*) FROM shop.orders")) }

@@ -43,6 +43,10 @@ struct SQLOutput: SharedOutput, ~Copyable {
     private let rows = BackwardRows()
     private var tables = UndoTableCache(comparesAll: false)
     private var isInTransaction = false
+    /// The rows of the open transaction.
+    private var rowCount: UInt64 = 0
+    /// The last time in a comment, in seconds since 1970, and its text.
+    private var time: (seconds: UInt64, text: [UInt8]) = (.max, [])
     private var checksForeignKeys = false
     /// Whether the session has the SQL mode NO_BACKSLASH_ESCAPES: a backslash in quotes is an ordinary character.
     private var hasNoBackslashEscapes = false
@@ -88,9 +92,36 @@ struct SQLOutput: SharedOutput, ~Copyable {
         if destination.hasFailed, let error = destination.error { throw error }
     }
 
+    /// Writes a comment for the person who reviews the script. The rows are read before their GTID, so it follows them.
+    mutating func name(_ event: RawSpan, _ header: EventHeader, checksum: ChecksumAlgorithm) throws(CodecError) {
+        guard rowCount > 0 else { return }
+        var seconds = UInt64(header.timestamp)
+        sink.append("-- undone above: ")
+        sink.append(decimal: rowCount)
+        sink.append(exchange(&rowCount, with: 0) == 1 ? " row of " : " rows of ")
+        if header.type == .mariaDBGTID {
+            let gtid = try MariaDBGTIDEvent(decoding: event, checksum: checksum).gtid
+            sink.append(decimal: UInt64(gtid.domain))
+            sink.append("-")
+            sink.append(decimal: UInt64(gtid.server))
+            sink.append("-")
+            sink.append(decimal: gtid.sequence)
+        } else {
+            let group = try GTIDEvent(decoding: event, checksum: checksum)
+            if let gtid = group.gtid { sink.append(gtid) } else { sink.append("a transaction") }
+            seconds = header.commitTime(recorded: group.commitTime) / 1_000_000
+        }
+        if seconds != time.seconds {
+            var text = ByteSink(capacity: 64)
+            text.append(secondsSince1970: seconds)
+            time = (seconds, Array(" at \(text.string) UTC\n".utf8))
+        }
+        sink.append(contentsOf: time.text)
+    }
+
     mutating func endTransaction() {
         if isInTransaction { sink.append("COMMIT;\n") }
-        isInTransaction = false
+        (isInTransaction, rowCount) = (false, 0)
     }
 
     mutating func finish() throws(ToolError) {
@@ -128,6 +159,7 @@ struct SQLOutput: SharedOutput, ~Copyable {
             Self.write(rows, table, newKey: newKey, &writer, into: &eventStatements)
             rowEnds.append(eventStatements.count)
         }
+        rowCount += UInt64(rowEnds.count)
         for index in rowEnds.indices.reversed() {
             let start = index == 0 ? 0 : rowEnds[index - 1]
             sink.append(UnsafeRawBufferPointer(rebasing: eventStatements.unsafeBytes[start..<rowEnds[index]]).bytes)
@@ -139,7 +171,10 @@ struct SQLOutput: SharedOutput, ~Copyable {
     private mutating func undoUnbuffered(
         _ event: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan), _ table: UndoTable, newKey: Int?
     ) throws(CodecError) {
-        try rows.forEach(of: event, plan) { row in Self.write(row, table, newKey: newKey, &writer, into: &sink) }
+        try rows.forEach(of: event, plan) { row in
+            rowCount += 1
+            Self.write(row, table, newKey: newKey, &writer, into: &sink)
+        }
     }
 
     /// Writes each row with the statements that it needs before and after it.
@@ -147,6 +182,7 @@ struct SQLOutput: SharedOutput, ~Copyable {
         _ event: RawSpan, _ plan: (event: RowsEvent, plan: RowPlan), _ table: UndoTable, newKey: Int?
     ) throws(CodecError) {
         try rows.forEach(of: event, plan) { row in
+            rowCount += 1
             guard Self.needsStatement(row, table) else { return }
             if let zoned = table.zoned, zone.appendSetting(for: row, zoned, into: &sink) { sink.append(";\n") }
             Self.write(row, table, newKey: newKey, &writer, into: &sink)

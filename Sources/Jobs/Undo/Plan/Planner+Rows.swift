@@ -28,7 +28,11 @@ extension Planner {
         }
         let isSequence = isMariaDB && SequenceTable.matches(map) == true
         let isOfRuns = RunProgress.isTable(map, undone: options.undoneOwnTables)
-        let wanted = isSequence || isOfRuns ? WantedRows.nothing : options.rows.take(map)
+        var followed = map
+        if !options.rows.conditions.isEmpty {
+            followed.fate = (schema?.history ?? plan.naming)?.change(of: map, at: input.place.order(at: offset))
+        }
+        let wanted = isSequence || isOfRuns ? WantedRows.nothing : options.rows.take(followed)
         if !hasAllDefinitions { definitions.take(map) }
         let isShadow = leavesOutShadow(map)
         let keys = schema?.foreignKeys(to: map, at: input.place.order(at: offset)) ?? ForeignKeysToTable()

@@ -93,7 +93,10 @@ struct ConditionColumn: Sendable {
     private static func index(of name: String, in map: TableMapEvent) -> Int? {
         if let index = map.columns.firstIndex(where: { $0.name == name }) { return index }
         let lowercase = name.lowercased()
-        return map.columns.firstIndex { $0.name?.lowercased() == lowercase }
+        if let index = map.columns.firstIndex(where: { $0.name?.lowercased() == lowercase }) { return index }
+        // The column may have got this name later.
+        guard case .exists(let today)? = map.fate else { return nil }
+        return today.columns.first { $0.name.lowercased() == lowercase }?.origin
     }
 }
 

@@ -8,6 +8,8 @@ import Common
 ///     log.history.fate(of: map, at: file.order(at: 815))
 package struct DefinitionLog: Sendable {
     package private(set) var history: TableHistory
+    /// Nil unless ``TableHints/followsNames`` is set.
+    package private(set) var renames: TableRenames?
     /// The new names of databases.
     private let rewrite: DatabaseRewrite
     private let mayIgnoreCase: Bool
@@ -21,6 +23,7 @@ package struct DefinitionLog: Sendable {
     /// - Parameter tables: the tables of the server at the end of the log; empty if they are not known.
     package init(today tables: [TableSchema] = [], rewrite: DatabaseRewrite = DatabaseRewrite(), hints: TableHints = TableHints()) {
         self.rewrite = rewrite
+        renames = hints.followsNames ? TableRenames() : nil
         mayIgnoreCase = hints.ignoresCase != false
         history = TableHistory(
             today: tables, ignoresCase: hints.ignoresCase, expectsCopies: !hints.copied.isEmpty, isCopied: hints.isCopied)
@@ -92,6 +95,7 @@ package struct DefinitionLog: Sendable {
 
     /// - Parameter statement: has the new names of databases.
     mutating func take(_ statement: TableStatement, at offset: UInt64, gtid: String?) {
+        renames?.take(statement, at: current.place.order(at: offset))
         history.add(statement, at: current.place.order(at: offset), place: place(at: offset, gtid: gtid))
     }
 

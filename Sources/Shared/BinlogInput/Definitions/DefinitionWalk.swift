@@ -22,6 +22,7 @@ package struct DefinitionWalk {
         /// A node's data directory.
         case directory(String)
         case archive(ArchiveInput)
+        case server(ServerSurvey)
 
         /// - Parameter archives: the inputs that are archives.
         package init(_ path: String, _ archives: [String: ArchiveInput] = [:]) {
@@ -41,6 +42,8 @@ package struct DefinitionWalk {
     private var nextFile: String?
     /// The GTID event of the current transaction.
     private var identity: [UInt8] = []
+    /// The hashes of the statements with GTIDs. Sources may overlap.
+    private var takenStatements: Set<Int> = []
     /// The first reason why some statements are not known.
     package private(set) var gap: String?
     /// How many bytes of the files after the last input may still be read.
@@ -97,6 +100,7 @@ package struct DefinitionWalk {
             case .part(let path, let omitted, let open): readPart(of: path, omitted: omitted, open())
             case .directory(let path): readDirectory(path)
             case .archive(let archive): readArchive(archive)
+            case .server(let survey): readServer(survey)
             case .file(let path): readSeries(of: path, among: sources)
             }
         }
@@ -210,6 +214,20 @@ package struct DefinitionWalk {
         } catch { archive.earlierFailure.withLock { $0 = error } }
     }
 
+    private mutating func readServer(_ survey: ServerSurvey) {
+        do throws(ToolError) {
+            try survey.server.read(from: .beginning(of: survey.firstFile)) { header, walk, _ in
+                if walk.reader.path != survey.end?.path { log.begin(walk.reader.path) }
+                survey.end = (walk.reader.path, walk.reader.offset + UInt64(header.eventLength))
+                meter?.add(Int(header.eventLength))
+                try takeEvent(header, &walk)
+                try walk.reader.finish(verifying: false)
+                return true
+            }
+        } catch { survey.failure = error }
+        nextFile = nil
+    }
+
     // MARK: - A file
 
     private mutating func readFile(
@@ -255,6 +273,11 @@ package struct DefinitionWalk {
             walk.enter(entry)
             return true
         }
+        try takeEvent(header, &walk)
+        return true
+    }
+
+    private mutating func takeEvent(_ header: EventHeader, _ walk: inout FileWalk) throws(CodecError) {
         nextFile = nil
         try reach?.take(header, &walk)
         switch header.type {
@@ -268,7 +291,6 @@ package struct DefinitionWalk {
             nextFile = try RotateEvent(decoding: walk.reader.head, checksum: walk.reader.checksum).fileName.string
         default: break
         }
-        return true
     }
 
     /// - Parameter event: a TABLE_MAP, at least up to the end of the table's name.
@@ -303,8 +325,14 @@ package struct DefinitionWalk {
 
     private mutating func take(_ query: borrowing QueryEvent, _ walk: borrowing FileWalk) {
         let isMariaDB = ServerVersion(parsing: walk.description?.serverVersion ?? "").isMariaDB
-        let (identity, checksum) = (identity, walk.reader.checksum)
-        log.take(query, isMariaDB: isMariaDB, at: walk.reader.offset, gtid: Self.gtid(identity, checksum))
+        let gtid = Self.gtid(identity, walk.reader.checksum)
+        if let gtid, let time = walk.reader.header?.timestamp {
+            var hasher = Hasher()
+            hasher.combine("\(gtid) \(time)")
+            query.query.withUnsafeBytes { hasher.combine(bytes: $0) }
+            guard takenStatements.insert(hasher.finalize()).inserted else { return }
+        }
+        log.take(query, isMariaDB: isMariaDB, at: walk.reader.offset, gtid: gtid)
     }
 
     private static func gtid(_ event: [UInt8], _ checksum: ChecksumAlgorithm) -> String? {

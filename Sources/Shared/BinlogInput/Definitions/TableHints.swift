@@ -6,6 +6,9 @@ package struct TableHints: Sendable {
     package var copied: [TablePattern] = []
     package var notCopied: [TablePattern] = []
 
+    /// Whether ``DefinitionLog/renames`` are needed.
+    package var followsNames = false
+
     package init() {}
 
     /// Whether the rows of a table were copied to the next table with its name; nil if the user has not said so.

@@ -11,6 +11,11 @@ package final class FilterMatches: Sendable {
     /// The maximum length of `database.table`: 64 characters for each name, and the dot.
     private static let maxNameCharacters = 129
 
+    /// The kinds of changes that a filter cannot judge. The first one of each is reported.
+    package enum Limit: Int, Sendable {
+        case statement, removal, roles, cascade, xa, otherName, otherKey, nameless
+    }
+
     private struct Exclusions {
         var databases: Set<Glob> = []
         var tables: Set<TablePattern> = []
@@ -29,10 +34,10 @@ package final class FilterMatches: Sendable {
         /// The excluding patterns that match tables with row changes, and those that match names in statements.
         var excludingRows = Exclusions()
         var excludingStatements = Exclusions()
-        /// The first statement that changes a selected table, and is not printed.
-        var hiddenStatement: String?
-        /// A statement that drops or empties a selected table, and is not printed.
-        var hiddenRemoval: String?
+        var limits: [Limit: String] = [:]
+        /// The selected tables that have had the columns of the conditions, and the columns of those that have not.
+        var comparable: Set<TableName> = []
+        var lacking: [TableName: [String]] = [:]
         /// The columns of the tables that the filter selects by name.
         var columns: [String] = []
         var foundColumns: Set<String> = []
@@ -65,10 +70,10 @@ package final class FilterMatches: Sendable {
     /// Notes a connection that `--thread` names.
     func noteThread() { if !hasThread.load(ordering: .relaxed) { hasThread.store(true, ordering: .relaxed) } }
 
-    var hasHiddenStatement: Bool { seen.withLock { $0.hiddenStatement != nil } }
-    func take(hidden statement: String) { seen.withLock { $0.hiddenStatement = statement } }
+    package func has(_ limit: Limit) -> Bool { seen.withLock { $0.limits[limit] != nil } }
 
-    func take(hiddenRemoval statement: String) { seen.withLock { $0.hiddenRemoval = statement } }
+    /// Notes what the answer may lack.
+    package func take(_ limit: Limit, _ text: String) { seen.withLock { $0.limits[limit] = $0.limits[limit] ?? text } }
 
     /// Notes the tables of a DDL statement that is shown. A pattern that matches one of them is not misspelt.
     func take(defined names: [(database: String, table: String)], of filter: RowFilter) {
@@ -114,7 +119,13 @@ package final class FilterMatches: Sendable {
             seen.excludingRows.take(database: map.database, table: map.table, of: filter)
             guard isWanted, !filter.conditions.isEmpty else { return }
             seen.hasWantedTable = true
-            if case .nothing = rows {} else { seen.hasComparableTable = true }
+            let name = TableName(database: map.database, table: map.table)
+            if case .nothing = rows {
+                if seen.lacking.count < Self.maxNames, seen.refusals.isEmpty { seen.lacking[name] = map.columns.compactMap(\.name) }
+            } else {
+                seen.hasComparableTable = true
+                if seen.comparable.count < Self.maxNames { seen.comparable.insert(name) }
+            }
             seen.foundColumns.formUnion(found)
             guard !seen.hasComparableTable else { return }
             for (index, column) in map.columns.enumerated() where seen.columns.count < Self.maxNames {
@@ -196,22 +207,18 @@ package final class FilterMatches: Sendable {
             notes += Self.notes(on: idleDatabases.map(\.text), of: "--exclude-database", "database", seen.databases)
             let idleTables = filter.excludedTables.filter { !rows.tables.contains($0) && !statements.tables.contains($0) }
             notes += Self.notes(on: idleTables.map(\.text), of: "--exclude-table", "table", seen.tables)
-            if let statement = seen.hiddenStatement {
+            notes += seen.limits.sorted { $0.key.rawValue < $1.key.rawValue }.map(\.value)
+            for (name, columns) in seen.lacking.sorted(by: { $0.key < $1.key }) where seen.comparable.contains(name) {
                 notes.append(
-                    "\(tableOption) shows only rows, but statements without row images may change these tables, too (such as: \(statement)); "
-                        + "to see them, use --type statement without \(tableOption)")
-            }
-            if let statement = seen.hiddenRemoval {
-                notes.append(
-                    "DDL that drops or empties a selected table is left out (such as: \(statement)); to see it, use --type ddl without "
-                        + "--where, --changed and --format sql")
+                    "\(name.quoted) has not always had the columns of \(filter.conditionOptions), and its changes of that time are left out; "
+                        + "it had \(Self.list(columns, ""))")
             }
             notes += seen.notes + seen.refusals.map { "--where leaves out a table: \($0)" }
             guard seen.hasComparableTable, !hasMatch.load(ordering: .relaxed) else { return }
             notes.append("no row matches \(filter.conditionOptions)")
             notes += seen.hints + filter.conditions.flatMap(\.hints)
         }
-        for condition in filter.conditions {
+        for condition in filter.conditions where !filter.hidesValues {
             guard let found = condition.nearMiss.found else { continue }
             notes.append(
                 "--where \"\(condition.text)\" compares text exactly: a row with '\(found)' differs only by letter case, or by spaces at "

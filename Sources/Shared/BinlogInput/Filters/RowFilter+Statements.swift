@@ -77,14 +77,25 @@ extension RowFilter {
     /// Whether `--table` and `--database` select a DDL statement by the names in its text, in whichever database it was executed. This is
     /// only for showing it: the statement may change other tables, too.
     package func shows(definition query: borrowing QueryEvent, _ rewrite: DatabaseRewrite) -> Bool {
-        guard !tables.isEmpty || !databases.isEmpty, conditions.isEmpty, mayBeChanged(by: query, rewrite), wants(.ddl) else { return false }
+        guard !tables.isEmpty || !databases.isEmpty, conditions.isEmpty else { return false }
+        let own = query.database.string
+        let objects = query.namedObjects.map { ($0.database.isEmpty ? own : rewrite.newName(of: $0.database) ?? $0.database, $0.table) }
+        let isOfObject = objects.contains { $0 == QueryEvent.anyDatabase || mayInclude(database: $0, table: $1) }
+        guard isOfObject || objects.isEmpty && mayBeChanged(by: query, rewrite), wants(.ddl) else { return false }
         if case .named(let names) = ChangedTables(of: query, rewrite) { sightings.take(defined: names, of: self) }
+        sightings.take(defined: objects, of: self)
         return true
     }
 
     /// Notes DDL that is not printed, if it drops or empties a selected table. The rows that are printed would otherwise seem to exist.
     package func takeHidden(definition query: borrowing QueryEvent, _ rewrite: DatabaseRewrite) {
-        guard !tables.isEmpty || !databases.isEmpty, changes.isEmpty || changes.contains(.ddl) else { return }
+        if changes.contains(.ddl), ["GRANT", "REVOKE"].contains(StatementWords(query.query).first), query.namedObjects.isEmpty {
+            sightings.take(
+                .roles,
+                "GRANT and REVOKE of roles name no table, and are left out (such as: \(shown(query))); use --type ddl without other filters"
+            )
+        }
+        guard changes.isEmpty || !changes.isDisjoint(with: [.ddl, .delete, .statement]) else { return }
         let removes = TableStatement(query, isMariaDB: true)?.effects.contains { effect in
             switch effect {
             case .drops(let name), .empties(let name):
@@ -92,12 +103,31 @@ extension RowFilter {
             case .creates, .renames, .alters: false
             }
         }
-        if removes == true, exclusion(of: query, rewrite) != .everything { sightings.take(hiddenRemoval: query.excerpt) }
+        if removes == true, exclusion(of: query, rewrite) != .everything { noteRemoval(by: query) }
     }
 
-    /// Notes a statement without row images that is not printed because of `--table`, if it changes a selected table.
-    package func takeHidden(_ query: borrowing QueryEvent, _ rewrite: DatabaseRewrite) {
-        guard !tables.isEmpty, !sightings.hasHiddenStatement, changes.isEmpty || changes.contains(.statement) else { return }
-        if mayBeChanged(by: query, rewrite), exclusion(of: query, rewrite) != .everything { sightings.take(hidden: query.excerpt) }
+    package func noteRemoval(by query: borrowing QueryEvent) {
+        sightings.take(
+            .removal,
+            "DDL that drops or empties a selected table is left out (such as: \(query.excerpt)); to see it, use --type ddl without "
+                + "--where, --changed and --format sql")
     }
+
+    /// Notes a statement without row images that is not printed or counted, if it may have made a selected change.
+    package func takeHidden(_ query: borrowing QueryEvent, _ rewrite: DatabaseRewrite) {
+        guard changes != [.ddl], !sightings.has(.statement), tables.isEmpty && databases.isEmpty || mayBeChanged(by: query, rewrite),
+            exclusion(of: query, rewrite) != .everything
+        else { return }
+        noteStatement(query)
+    }
+
+    package func noteStatement(_ query: borrowing QueryEvent) {
+        sightings.take(
+            .statement,
+            "the answer has only rows, but statements without row images may change these tables, too (such as: \(shown(query))); "
+                + "to see them, use --type statement without other filters")
+    }
+
+    /// The beginning of a statement for a message.
+    package func shown(_ query: borrowing QueryEvent) -> String { hidesValues ? "\(StatementWords(query.query).first) …" : query.excerpt }
 }

@@ -15,6 +15,8 @@ package struct RowFilter: Sendable {
     package var conditions: [RowCondition] = []
     /// The connections whose changes are selected; empty for all.
     package var threads: Set<UInt64> = []
+    /// Whether messages must not have values of the input.
+    package var hidesValues = false
     /// Shared by all copies of the filter.
     package let sightings = FilterMatches()
 

@@ -9,8 +9,7 @@ package struct RowMatcher: ~Copyable {
     /// Whether the conditions match one of the row's images. A column that is missing in the after image of an update has its old value.
     package mutating func matches(_ rows: borrowing RowReader, _ condition: TableCondition) -> Bool {
         if !condition.changed.isEmpty || !condition.outcomes.isEmpty {
-            for column in condition.changed where !rows.changes(column: column.index) { return false }
-            for outcome in condition.outcomes where !becomesTrue(outcome, rows, condition) { return false }
+            guard matchesChange(rows, condition) else { return false }
             if condition.expression == nil { condition.sightings.noteMatch() }
         }
         guard let expression = condition.expression else { return true }
@@ -22,6 +21,26 @@ package struct RowMatcher: ~Copyable {
         }
         if after == .missing || before == .missing { condition.sightings.noteMissingValue() }
         return false
+    }
+
+    /// Whether `--changed` and `--became` select the change.
+    package mutating func matchesChange(_ rows: borrowing RowReader, _ condition: TableCondition) -> Bool {
+        for column in condition.changed where !rows.changes(column: column.index) { return false }
+        for outcome in condition.outcomes where !becomesTrue(outcome, rows, condition) { return false }
+        return true
+    }
+
+    /// Whether `--where` selects the row before its change, and after it. There must be such a condition.
+    package mutating func matchesImages(_ rows: borrowing RowReader, _ condition: TableCondition) -> (before: Bool, after: Bool) {
+        guard let expression = condition.expression else { return (false, false) }
+        let after: Truth = rows.event.hasAfter ? truth(of: expression, rows, isAfter: true) : .no
+        let before: Truth = rows.event.hasBefore ? truth(of: expression, rows, isAfter: false) : .no
+        if after == .yes || before == .yes {
+            condition.sightings.noteMatch()
+        } else if after == .missing || before == .missing {
+            condition.sightings.noteMissingValue()
+        }
+        return (before == .yes, after == .yes)
     }
 
     private mutating func becomesTrue(_ expression: LogicalExpression<ColumnTest>, _ rows: borrowing RowReader, _ condition: TableCondition)

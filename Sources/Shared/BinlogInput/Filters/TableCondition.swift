@@ -6,6 +6,8 @@ package final class TableCondition: Sendable {
     let expression: LogicalExpression<ColumnTest>?
     /// The columns that are compared, and their names in the conditions.
     package let columns: [(index: Int, name: String)]
+    /// Those of `--where`.
+    package let comparedColumns: [Int]
     /// The columns of `--changed`, and their names there.
     let changed: [(index: Int, name: String)]
     /// The conditions of `--became`.
@@ -14,10 +16,10 @@ package final class TableCondition: Sendable {
 
     init(
         _ expressions: [LogicalExpression<ColumnTest>], columns: [(index: Int, name: String)], changed: [(index: Int, name: String)] = [],
-        outcomes: [LogicalExpression<ColumnTest>] = [], _ sightings: FilterMatches
+        outcomes: [LogicalExpression<ColumnTest>] = [], compared: [Int] = [], _ sightings: FilterMatches
     ) {
         self.changed = changed
-        self.outcomes = outcomes
+        (self.outcomes, comparedColumns) = (outcomes, compared)
         expression = expressions.count > 1 ? .all(expressions) : expressions.first
         self.columns = columns
         self.sightings = sightings
@@ -57,6 +59,7 @@ extension RowFilter {
         var outcomes: [LogicalExpression<ColumnTest>] = []
         var columns: [(index: Int, name: String)] = []
         var changed: [(index: Int, name: String)] = []
+        let compared = zip(conditions, indices).flatMap { $0.isChange || $0.isOutcome ? [] : $1 }
         for (condition, indices) in zip(conditions, indices) {
             if condition.isChange {
                 changed += indices.map { ($0, condition.text) }
@@ -68,7 +71,7 @@ extension RowFilter {
             sightings.take(notes: compiler.notes, hints: compiler.hints)
             columns += zip(indices, condition.columns).map { ($0, $1.name) }
         }
-        return .matching(TableCondition(expressions, columns: columns, changed: changed, outcomes: outcomes, sightings))
+        return .matching(TableCondition(expressions, columns: columns, changed: changed, outcomes: outcomes, compared: compared, sightings))
     }
 
     /// The columns of each condition; nil if the table does not have all of them.

@@ -18,6 +18,8 @@ package struct TransactionMatches {
     /// The earliest and the latest commit, in microseconds since 1970.
     private var (earliest, latest) = (UInt64.max, UInt64.min)
     private var hasSelected = false
+    /// Takes all transactions, too; nil if nobody asks.
+    package var coverage: Coverage?
 
     package init(_ filter: TransactionFilter) {
         self.filter = filter
@@ -26,6 +28,7 @@ package struct TransactionMatches {
 
     /// Takes a transaction of the input.
     package mutating func take(_ transaction: TransactionHead, isSelected: Bool) {
+        coverage?.take(transaction, isSelected: isSelected)
         if namesGTIDs {
             if let gtid = transaction.gtid { gtids.insert(gtid) }
             if let gtid = transaction.mariaDBGTID { mariaDBGTIDs.insert(gtid) }
@@ -48,6 +51,7 @@ package struct TransactionMatches {
                 filter.included?.intersection(mark.gtids).isEmpty == true
             else { return false }
         }
+        coverage?.take(mark)
         if namesGTIDs { gtids.formUnion(mark.gtids) }
         for server in mark.serverIDs { take(server: server) }
         take(time: times.lowerBound)
@@ -129,13 +133,13 @@ package struct TransactionMatches {
         return reasons.isEmpty && !isKnown ? ["the filters select no transaction"] : reasons
     }
 
-    private static func text(_ mysql: GTIDSet, _ mariaDB: MariaDBGTIDSet) -> String {
+    static func text(_ mysql: GTIDSet, _ mariaDB: MariaDBGTIDSet) -> String {
         let text = ["\(mysql)", "\(mariaDB)"].filter { !$0.isEmpty }.joined(separator: ",")
         return text.count > maxShownCharacters ? text.prefix(maxShownCharacters) + "…" : text
     }
 
     /// `2026-11-21T02:55:40Z`
-    private static func text(_ microseconds: UInt64) -> String {
+    package static func text(_ microseconds: UInt64) -> String {
         func padded(_ number: UInt64) -> String { number < 10 ? "0\(number)" : "\(number)" }
         let (days, second) = (microseconds / 1_000_000).quotientAndRemainder(dividingBy: 86400)
         let (year, month, day) = civilDate(daysSince1970: days)

@@ -26,6 +26,8 @@ package final class ArchiveInput: Sendable {
     let end: OpenEnd
     /// The first index of the first closed segment to read; nil if there is none.
     let firstIndex: UInt64?
+    /// When the first transaction of the closed segments was committed, in seconds since 1970; nil if they have none.
+    let firstSecond: UInt64?
     /// Closed segments from this first index on have no selected transaction.
     let unselectedIndex: UInt64
     /// About how many bytes the segments from ``firstIndex`` on have without compression.
@@ -71,6 +73,7 @@ package final class ArchiveInput: Sendable {
         let ratio = end.lastSegment.map { Double($0.file.size()) / Double(max(1, $0.file.storedByteCount)) } ?? 0
         self.argument = argument
         self.end = end
+        firstSecond = objects.lazy.compactMap(\.name.seconds?.lowerBound).first
         firstIndex = objects.dropFirst(first).first?.name.firstIndex
         // A segment without transactions does not show that the pieces after it are too late.
         unselectedIndex = objects.dropFirst((last ?? -1) + 1 + margin).first { $0.name.seconds != nil }?.name.firstIndex ?? .max

@@ -20,7 +20,7 @@ package struct InputOptions {
     package var selection = TransactionFilter()
     /// Whether all transactions are read, also those that are not selected.
     package var readsAll = false
-    /// Whether ``readsAll`` also warns if a server's binlog begins after `--since`.
+    /// Whether to warn if a server's binlog begins after `--since`.
     package var warnsOfBeginning = false
     /// Whether it is an error that a file of a data directory is missing. If not, the caller checks the directory after reading it.
     package var checksFiles = true
@@ -134,11 +134,6 @@ package final class InputFiles {
             source = .archive(ArchiveSeries(of: archive, readsToEnd: options.readsAll), archive)
         case .directory:
             let series = try SegmentSeries(in: input, options, progress)
-            if !options.readsAll, options.selection.since != nil, let beginning = LogBeginning(ofLocal: input),
-                beginning.cuts(options.selection)
-            {
-                options.logLine("\(beginning)")
-            }
             if options.follows {
                 try series.checkBeginning()
                 source = .growingLog(LogGrowth(of: series.log, in: input, bounds: series.bounds, stopper: options.stopper))
@@ -219,7 +214,7 @@ package final class InputFiles {
         guard place == 0 else { return names[place] }
         guard let beginning = LogBeginning(of: server, firstFile: oldest) else { return "" }
         guard beginning.cuts(selection) else { return oldest }
-        if let earliest = LogBeginning(of: server), earliest.cuts(selection) { options.logLine("\(earliest)") }
+        if options.warnsOfBeginning, let earliest = LogBeginning(of: server), earliest.cuts(selection) { options.logLine("\(earliest)") }
         return ""
     }
 

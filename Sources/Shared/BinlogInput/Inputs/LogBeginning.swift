@@ -1,5 +1,8 @@
+import Archive
 import BinlogReader
 import Common
+import LogFormat
+import LogStore
 
 /// Where an input begins whose log had transactions before it. A selection that reaches further back gets only a part of its answer.
 ///
@@ -37,6 +40,16 @@ package struct LogBeginning: CustomStringConvertible {
         (self.path, self.time, self.missing) = (path, time, missing)
     }
 
+    /// Reads the first segment of an archive.
+    ///
+    /// - Returns: nil if the log begins there, or if the segment cannot be read.
+    package init?(of archive: ArchiveInput) {
+        guard let start = try? (archive.end.catalog.firstSegment()?.segment ?? archive.end.tails.first?.segment)?.startState,
+            !start.executed.isEmpty
+        else { return nil }
+        (path, time, missing) = (archive.argument, archive.firstSecond ?? start.segmentBeganAt, start.executed)
+    }
+
     /// The time of a binlog file is that of its first event. A segment has the first event of a server's file, which is older.
     private static func read(_ path: String, isSegment: Bool) throws -> (time: UInt64, previous: GTIDSet)? {
         var walk = FileWalk(reader: try EventReader(ByteInput(path: path, expands: true)), bounds: nil)
@@ -68,6 +81,6 @@ package struct LogBeginning: CustomStringConvertible {
     package var description: String {
         var sink = ByteSink(capacity: 32)
         sink.append(secondsSince1970: time)
-        return "the log begins with \(path) at \(sink.string) UTC, and no longer has the earlier transactions"
+        return "the log begins with \(path) at \(sink.string) UTC, and lacks the earlier transactions"
     }
 }

@@ -16,15 +16,27 @@ extension SchemaStore {
     /// - Parameter order: the place of the event in the log, see ``DefinitionLog``.
     package func foreignKeys(to map: TableMapEvent, at order: UInt64) -> ForeignKeysToTable {
         var found = ForeignKeysToTable()
-        guard !keys.isEmpty else { return found }
+        let keys = keys(to: map, at: order)
+        found.keys = keys.map { ($0.child.shown, $0.key) }
+        found.cascadeTargets = Set(keys.flatMap(targets).map(\.shown))
+        return found
+    }
+
+    /// The same keys, each with the tables whose rows it may change, also indirectly.
+    package func cascades(from map: TableMapEvent, at order: UInt64) -> [(key: ForeignKey, tables: [TableName])] {
+        keys(to: map, at: order).map { ($0.key, targets(of: $0).map { TableName(database: $0.database, table: $0.table) }.sorted()) }
+    }
+
+    private func keys(to map: TableMapEvent, at order: UInt64) -> [(child: Name, key: ForeignKey)] {
+        guard !keys.isEmpty else { return [] }
         let today = history?.locateRows(database: map.database, table: map.table, since: order)
-        let name = Name(database: today?.database ?? map.database, table: today?.table ?? map.table)
-        found.keys = keys(to: name).map { ($0.child.shown, $0.key) }
-        var parents = [name]
-        while let parent = parents.popLast() {
-            for (child, key) in keys(to: parent) where key.onDelete.changesRows || key.onUpdate.changesRows {
-                if found.cascadeTargets.insert(child.shown).inserted { parents.append(child) }
-            }
+        return keys(to: Name(database: today?.database ?? map.database, table: today?.table ?? map.table))
+    }
+
+    private func targets(of first: (child: Name, key: ForeignKey)) -> Set<Name> {
+        var (found, open) = (Set<Name>(), [first])
+        while let (child, key) = open.popLast() {
+            if key.onDelete.changesRows || key.onUpdate.changesRows, found.insert(child).inserted { open += keys(to: child) }
         }
         return found
     }

@@ -6,6 +6,9 @@ extension SchemaStore {
     /// The changes of the tables; nil if they are not known.
     package var history: TableHistory? { monitor.locked { log?.history } }
 
+    /// The statements that were read.
+    package var definitions: DefinitionLog? { monitor.locked { log } }
+
     /// The place of a file in the log.
     package func place(of path: String) -> FilePlace { monitor.locked { log?.place(of: path) ?? .end } }
 

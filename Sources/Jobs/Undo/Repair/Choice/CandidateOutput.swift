@@ -12,12 +12,13 @@ struct CandidateOutput: ReversedOutput, ~Copyable {
 
         init(_ plan: RowPlan, _ choice: ColumnChoice) {
             let map = plan.table
-            let names = map.columns.enumerated().map { $1.name ?? "@\($0 + 1)" }
+            let names = map.columns.enumerated().map { index, column in
+                map.today?.columns.first { $0.origin == index }?.name ?? column.name ?? "@\(index + 1)"
+            }
             (self.plan, self.names) = (plan, names)
             isWanted = map.columns.enumerated().map { index, column in
                 guard !column.isGenerated, !column.isHidden else { return false }
-                return choice.isEmpty
-                    || choice.wants(map.today?.columns.first { $0.origin == index }?.name ?? names[index], of: map.namesToday.table)
+                return choice.isEmpty || choice.wants(names[index], of: map.namesToday.table)
             }
         }
     }

@@ -1,0 +1,56 @@
+import BinlogInput
+import Common
+import MySQLClient
+import MySQLWire
+
+/// The inputs in the order in which they are read, with what is asked about them beforehand.
+struct InputList {
+    private(set) var all: [String]
+    /// The logins of servers. A password that is typed is needed several times.
+    private(set) var logins: [String: Credentials] = [:]
+    /// Where the first input begins; nil if the log begins there, or if the answer does not depend on that.
+    private(set) var beginning: LogBeginning?
+    /// What was executed before later inputs, and after the beginning of the first.
+    private(set) var expected = GTIDSet()
+    /// Whether the same transaction may be in several inputs.
+    let mayOverlap: Bool
+    let hasOnlyFiles: Bool
+
+    init(_ inputs: [String], _ options: InspectOptions) {
+        all = inputs
+        for input in inputs where InputKind(of: input) == .server {
+            // The reading reports errors.
+            logins[input] = try? Credentials(for: try MySQLURL(parsing: input), passwordFile: options.passwordFile)
+        }
+        hasOnlyFiles = inputs.allSatisfy { [.file, .standardInput].contains(InputKind(of: $0)) }
+        let names = hasOnlyFiles && inputs.count > 1 ? inputs.map(NumberedName.init(ofFile:)) : []
+        let isSeries = zip(names, names.dropFirst()).allSatisfy { $0 != nil && $0?.stem == $1?.stem && $0?.number ?? 0 < $1?.number ?? 0 }
+        // Among files, --verify reports a repetition as damage. A position leaves out what a later input may have.
+        let hasPositions = options.startPosition > 0 || options.stopPosition != nil
+        mayOverlap = inputs.count > 1 && !hasPositions && (!hasOnlyFiles || !isSeries && !options.verify)
+        let asksBeginning = options.filter.since != nil || options.print.followsRows
+        guard mayOverlap else {
+            if asksBeginning { beginning = inputs.first.flatMap { self.beginning(of: $0, options) } }
+            return
+        }
+        var found = inputs.map { (input: $0, beginning: self.beginning(of: $0, options)) }
+        // The definitions of tables are found in the order of the log, and those of all files together. --follow means the last input as typed.
+        if !hasOnlyFiles, !options.follows, !inputs.contains("-") {
+            let files = found.filter { InputKind(of: $0.input) == .file }
+            let groups = [files] + found.filter { InputKind(of: $0.input) != .file }.map { [$0] }
+            found = groups.sorted { $0.first?.beginning?.missing.count ?? 0 < $1.first?.beginning?.missing.count ?? 0 }.flatMap(\.self)
+        }
+        all = found.map(\.input)
+        if asksBeginning { beginning = found[0].beginning }
+        expected = found.compactMap(\.beginning).filter { options.filter.wants(committedAt: $0.time * 1_000_000) }.reduce(GTIDSet()) {
+            $0.union($1.missing)
+        }.subtracting(
+            found[0].beginning?.missing ?? GTIDSet())
+    }
+
+    private func beginning(of input: String, _ options: InspectOptions) -> LogBeginning? {
+        if let archive = options.archives[input] { return LogBeginning(of: archive) }
+        guard let login = logins[input] else { return LogBeginning(ofLocal: input) }
+        return LogBeginning(of: BinlogServer(login, tool: InspectOptions.tool), firstFile: login.url.path)
+    }
+}

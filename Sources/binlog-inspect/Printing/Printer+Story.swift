@@ -1,0 +1,212 @@
+import BinlogInput
+import Common
+
+/// What belongs to the story of rows, whatever format it is printed in: their later keys, statements, and the fate of XA transactions.
+extension Printer {
+    /// An entry that is not a row.
+    struct Remark {
+        /// `ddl`, `statement`, `commit` or `rollback`.
+        let type: String
+        let database: String
+        /// In UTF-8.
+        let statement: [UInt8]
+        var invoker: String?
+        /// What it means for the rows.
+        var meaning: String?
+    }
+
+    // MARK: - Rows
+
+    /// The values of some columns before or after a change, as text. An image without a column has its other value.
+    mutating func values(_ columns: [Int], of rows: borrowing RowReader, isAfter: Bool) -> [String] {
+        var texts: [String] = []
+        for column in columns {
+            comparison.removeAll()
+            if isAfter || !rows.event.hasBefore, let place = rows.afterIndex(of: column) {
+                writer.write(rows.after(place), as: .text, into: &comparison)
+            } else if let place = rows.beforeIndex(of: column) {
+                writer.write(rows.before(place), as: .text, into: &comparison)
+            }
+            texts.append(comparison.string)
+        }
+        return texts
+    }
+
+    /// The columns that tell a row from others: its key, or else all that its first image has.
+    func identity(of rows: borrowing RowReader, _ table: TablePrinting) -> [Int] {
+        var columns: [Int] = []
+        for column in table.key.isEmpty ? Array(table.names.indices) : table.key
+        where (rows.event.hasBefore ? rows.beforeIndex(of: column) : rows.afterIndex(of: column)) != nil { columns.append(column) }
+        return columns
+    }
+
+    /// `id=7, site='a'`, before the change.
+    mutating func name(of rows: borrowing RowReader, _ table: TablePrinting) -> String {
+        let columns = identity(of: rows, table)
+        return zip(columns, values(columns, of: rows, isAfter: false)).map { "\(table.names[$0])=\(table.hides($0) ? Redaction.mark : $1)" }
+            .joined(separator: ", ")
+    }
+
+    /// Whether a change is of a row that `--where` selects, or has selected by an earlier key.
+    mutating func follows(_ rows: borrowing RowReader, _ table: TablePrinting, _ condition: TableCondition) -> Bool {
+        let (wasMatch, isMatch) = matcher.matchesImages(rows, condition)
+        let isUpdate = rows.event.hasBefore && rows.event.hasAfter
+        var isSelected = wasMatch || isMatch
+        if table.key.isEmpty, isUpdate, wasMatch != isMatch {
+            options.rows.sightings.take(
+                .otherKey,
+                "in \(transactionName), a row of \(table.name.quoted.onOneLine) \(isMatch ? "begins" : "ceases") to match --where; without a known primary key, "
+                    + "it is not followed")
+        }
+        if condition.comparedColumns.allSatisfy(table.key.contains), isSelected || !trail.isEmpty {
+            let old = rows.event.hasBefore ? RowTrail.Key(table: table.lastName, values: values(table.key, of: rows, isAfter: false)) : nil
+            let new = rows.event.hasAfter ? RowTrail.Key(table: table.lastName, values: values(table.key, of: rows, isAfter: true)) : nil
+            let wasFollowed = wasMatch || old.map(trail.follows) == true
+            if let old, old != new { trail.set(old, isFollowed: false) }
+            // Another row may get the key after a TRUNCATE.
+            if let new, old != new { trail.set(new, isFollowed: wasFollowed && !isMatch) }
+            if isUpdate, isMatch, !wasFollowed {
+                let key = name(of: rows, table)
+                options.rows.sightings.take(
+                    .otherKey, "before \(transactionName), a row had the key \(key); ask for that key to get its earlier history")
+            }
+            isSelected = isSelected || wasFollowed
+        }
+        return isSelected && matcher.matchesChange(rows, condition)
+    }
+
+    private var transactionName: String {
+        transaction.gtid.isEmpty ? "\(path):\(transaction.offset ?? 0)" : String(decoding: transaction.gtid, as: UTF8.self)
+    }
+
+    // MARK: - Statements
+
+    mutating func takeInStory(_ query: borrowing QueryEvent, _ header: EventHeader, _ place: Place) {
+        guard !query.query.spells("BEGIN") else { return }
+        let words = StatementWords(query.query)
+        guard let kind = ChangeKind(words) else { return takeEnd(query, words, header, place) }
+        guard followsRows ? isInHistory(query, kind, words, place) : isWanted(query, kind) else { return }
+        transaction.counts.isIntroduced = true
+        guard options.format != .json else { return printJSON(query, kind, header, place) }
+        let meaning = followsRows && kind == .statement ? "may have changed the rows; the binlog has no row images of it" : nil
+        print(remark(kind.rawValue, query, meaning), header, place)
+    }
+
+    private mutating func remark(_ type: String, _ query: borrowing QueryEvent, _ meaning: String?) -> Remark {
+        var text = ByteSink(capacity: 256)
+        clientText.append(converting: query.query, from: charset, to: &text)
+        return Remark(type: type, database: query.database.string, statement: text.bytes.array, invoker: query.invoker, meaning: meaning)
+    }
+
+    private mutating func print(_ remark: Remark, _ header: EventHeader, _ place: Place) {
+        lines += 1
+        if options.format == .csv { printCSV(remark, header, place) } else { printHistory(remark, header, place) }
+    }
+
+    /// Whether a statement may have changed the rows of the history's table. What the filters then leave out is noted.
+    private func isInHistory(_ query: borrowing QueryEvent, _ kind: ChangeKind, _ words: StatementWords, _ place: Place) -> Bool {
+        let filter = options.rows
+        func isSelected(_ database: String, _ table: String) -> Bool {
+            Self.names(of: TableName(database: database, table: table), at: place.offset, in: file).contains {
+                filter.mayInclude(database: $0.database, table: $0.table)
+            }
+        }
+        guard filter.wants(thread: UInt64(query.threadID)) else { return false }
+        let effects = kind == .ddl ? TableStatement(query, isMariaDB: isMariaDB)?.effects ?? [] : []
+        // A new table has no rows to change.
+        let isAlteration = words.first == "ALTER" && words[1] == "TABLE"
+        guard kind == .statement || isAlteration || !effects.isEmpty && (words.first != "CREATE" || words[1] == "OR") else { return false }
+        var isNamed = false
+        if case .named(let names) = ChangedTables(of: query, options.rewrite) {
+            isNamed = names.contains { isSelected($0.database, $0.table) }
+        } else {
+            let own = query.database.string
+            query.forEachName {
+                isNamed =
+                    isNamed || isSelected($0.database.isEmpty ? own : options.rewrite.newName(of: $0.database) ?? $0.database, $0.table)
+            }
+        }
+        guard isNamed else {
+            if kind == .statement, !filter.sightings.has(.statement) {
+                filter.sightings.take(
+                    .statement,
+                    "statements without row images that name other tables may have changed the rows through triggers, views or functions "
+                        + "(such as: \(filter.shown(query))); to see them, use --type statement without other filters")
+            }
+            return false
+        }
+        if isAlteration { noteDroppedKey(query) }
+        for case .renames in effects where file.survey == nil {
+            filter.sightings.take(
+                .otherName, "a stream cannot be searched for other names of the table; ask for each one (\(query.excerpt))")
+        }
+        guard !filter.wants(kind) else { return true }
+        if kind == .statement { filter.noteStatement(query) }
+        for effect in effects {
+            switch effect {
+            case .drops, .empties: filter.noteRemoval(by: query)
+            case .creates, .renames, .alters: break
+            }
+        }
+        return false
+    }
+
+    /// The schema of today does not show what such a key has done.
+    private func noteDroppedKey(_ query: borrowing QueryEvent) {
+        var (last, drops) = ("", false)
+        query.forEachName { name in
+            let word = name.table.lowercased()
+            drops = drops || exchange(&last, with: word) == "drop" && (word == "foreign" || word == "constraint")
+        }
+        guard drops else { return }
+        options.rows.sightings.take(
+            .cascade,
+            "a foreign key that was dropped since may have changed the rows, and only MySQL 9.6 and newer log cascades (\(query.excerpt))")
+    }
+
+    // MARK: - The ends of transactions
+
+    private mutating func takeEnd(_ query: borrowing QueryEvent, _ words: StatementWords, _ header: EventHeader, _ place: Place) {
+        var decided: (type: String, meaning: String)?
+        switch XAStatement(query.query) {
+        case .commit(let xid)?: decided = trail.decide(xid, isCommitted: true).map { ("commit", "the changes of \($0) count from now on") }
+        case .rollback(let xid)?:
+            decided = trail.decide(xid, isCommitted: false).map { ("rollback", "the changes of \($0) were rolled back") }
+        default:
+            guard words.first == "COMMIT" || words.first == "ROLLBACK" && !words.words.contains("TO") else { return }
+            trail.endTransaction()
+            if options.format == .json { return printEnd(query.query, words, header, place) }
+            if words.first == "ROLLBACK", hasPrintedChanges {
+                decided = ("rollback", "its changes were rolled back, except in tables without transactions")
+            }
+        }
+        guard let decided else { return }
+        if options.format == .json {
+            printEnd(query.query, words, header, place)
+        } else {
+            print(remark(decided.type, query, decided.meaning), header, place)
+        }
+    }
+
+    private var hasPrintedChanges: Bool { transaction.counts.printedRows > 0 || transaction.counts.isIntroduced }
+
+    /// Takes an XID or an XA PREPARE.
+    mutating func endInStory(_ header: EventHeader, _ event: RawSpan, _ checksum: ChecksumAlgorithm) throws(CodecError) {
+        defer { trail.endTransaction() }
+        guard header.type == .xaPrepare else { return }
+        let prepare = try XAPrepareEvent(decoding: event, checksum: checksum)
+        guard !prepare.isOnePhase else { return }
+        var xid = ByteSink(capacity: 64)
+        EventText.appendXID(of: prepare, to: &xid)
+        trail.prepare(xid.bytes.array, as: transactionName, isPrinted: hasPrintedChanges)
+    }
+
+    func noteUndecidedXA() {
+        let names = trail.prepared.values.filter(\.isPrinted).map(\.name)
+        guard let first = names.min() else { return }
+        options.rows.sightings.take(
+            .xa,
+            "XA transactions whose changes are printed, but whose XA COMMIT or XA ROLLBACK was not read: \(names.count) (such as: \(first))"
+        )
+    }
+}

@@ -1,0 +1,106 @@
+import BinlogInput
+import Common
+
+/// Decides what is printed of a table, once for each TABLE_MAP.
+extension Printer {
+    /// All names of the table that has a name just before a byte of the file, from the first one to the last.
+    static func names(of name: TableName, at offset: UInt64, in file: InspectedFile) -> [TableName] {
+        file.survey.flatMap { $0.log.renames?.names(of: name, before: $0.place.order(at: offset)) } ?? [name]
+    }
+
+    /// The name under which the filters select a table; nil if they do not. A history has it under all its names.
+    static func selectedName(of map: TableMapEvent, at offset: UInt64, in file: InspectedFile, _ options: PrintOptions) -> TableName? {
+        let own = TableName(database: map.database, table: map.table)
+        return ([own] + names(of: own, at: offset, in: file)).first { options.rows.wants(database: $0.database, table: $0.table) }
+    }
+
+    func printing(of table: TableMapEvent, at offset: UInt64, counts: TableCounts?) -> TablePrinting {
+        var map = table
+        let name = Self.selectedName(of: table, at: offset, in: file, options)
+        if name != nil, let survey = file.survey, !options.rows.conditions.isEmpty || tellsStory || options.redaction != nil {
+            map.fate = survey.log.history.change(of: table, at: survey.place.order(at: offset))
+        }
+        var selected = map
+        if let name { (selected.database, selected.table) = (name.database, name.table) }
+        let rows = options.rows.take(selected)
+        if case .undecidable = rows, !selectsChanges { reportNameless(table) }
+        if case .exists(let today)? = map.fate { noteReusedNames(of: table, today) }
+        // SQL repeats the change in the table of that time.
+        let printing = TablePrinting(options.format == .sql ? table : map, rows, counts: counts, isForSQL: options.format == .sql)
+        printing.lastName = Self.names(of: printing.name, at: offset, in: file).last ?? printing.name
+        if name != nil, let redaction = options.redaction { printing.hidden = redaction.hiddenColumns(of: map) }
+        if !printing.hidden.isEmpty, table.columns.contains(where: { $0.name == nil }) {
+            options.notices.logLine(
+                about: "hiding \(table.printedName)",
+                "the columns of \(table.printedName) have no names, so --redact may hide all")
+        }
+        if !selectsAll || tellsStory, options.format != .sql { printing.cascades = cascades(from: table, at: offset) }
+        return printing
+    }
+
+    /// A condition means the column that had its name at the time of a change, although another one may have it today.
+    private func noteReusedNames(of table: TableMapEvent, _ today: TableToday) {
+        for name in options.rows.conditions.flatMap(\.columnNames).compactMap({ $0.split(separator: ".").last?.lowercased() }) {
+            guard let origin = today.columns.first(where: { $0.name.lowercased() == name })?.origin,
+                let former = table.columns[origin].name, former.lowercased() != name,
+                table.columns.contains(where: { $0.name?.lowercased() == name })
+            else { continue }
+            options.rows.sightings.take(
+                .otherName,
+                "\(table.printedName) has had another column `\(name)`, and today's was called `\(former.onOneLine)` then; ask for that name, too"
+            )
+        }
+    }
+
+    private func reportNameless(_ table: TableMapEvent) {
+        let name = table.printedName
+        let remedy = options.schema == nil ? "name them with --schema, or by their numbers" : "the schema does not help; use their numbers"
+        let line =
+            "--where finds nothing in \(name): the binlog does not name its columns (binlog_row_metadata was not FULL); \(remedy), as @1"
+        // A table that was not asked for by its name may not have the column.
+        if !followsRows, options.rows.tables.allSatisfy({ $0.text.contains { $0 == "*" || $0 == "?" } }) {
+            options.notices.logLine(about: "the names of \(name)", line)
+        } else {
+            options.rows.sightings.take(.nameless, line)
+        }
+    }
+
+    // MARK: - Foreign keys
+
+    private func cascades(from table: TableMapEvent, at offset: UInt64) -> [TablePrinting.Cascade] {
+        let order = file.place.order(at: offset)
+        guard let schema = options.schema, options.rows.changes.isEmpty || !options.rows.changes.isDisjoint(with: [.update, .delete])
+        else { return [] }
+        return schema.cascades(from: table, at: order).compactMap { key, children in
+            let child = children.first { child in
+                Self.names(of: child, at: offset, in: file).contains { options.rows.mayInclude(database: $0.database, table: $0.table) }
+            }
+            guard let child else { return nil }
+            var named = table
+            _ = schema.match(&named, at: order)
+            let columns = key.parentColumns.compactMap { name in named.columns.firstIndex { $0.name?.lowercased() == name.lowercased() } }
+            return TablePrinting.Cascade(
+                isOnDelete: key.onDelete.changesRows,
+                columns: !key.onUpdate.changesRows ? [] : columns.count < key.parentColumns.count ? Array(table.columns.indices) : columns,
+                note:
+                    "a foreign key may have passed changes of \(table.printedName) on to \(child.quoted.onOneLine), and this server does not log such cascades"
+            )
+        }
+    }
+
+    /// Notes it if the rows of an event may have changed selected ones without row events.
+    func noteCascades(_ bytes: RawSpan, _ event: RowsEvent, _ plan: RowPlan, _ table: TablePrinting) throws(CodecError) {
+        guard event.hasBefore, event.flags.isDisjoint(with: [.noForeignKeyChecks, .showsCascades]) else { return }
+        var found = event.hasAfter ? nil : table.cascades.first(where: \.isOnDelete)
+        if event.hasAfter, table.cascades.contains(where: { !$0.columns.isEmpty }) {
+            var rows = try RowReader(bytes, event: event, plan: plan)
+            while found == nil, try rows.next() {
+                for cascade in table.cascades { for column in cascade.columns where rows.changes(column: column) { found = cascade } }
+            }
+        }
+        guard let found else { return }
+        let first = transaction.gtid.isEmpty ? "" : " (such as: \(String(decoding: transaction.gtid, as: UTF8.self)))"
+        options.rows.sightings.take(.cascade, found.note + first)
+        table.cascades = []
+    }
+}

@@ -1,0 +1,32 @@
+import Common
+
+/// Prints values, unless `--redact` hides them.
+extension Printer {
+    mutating func print(_ value: borrowing RowValue, of table: TablePrinting, as format: ValueFormat) {
+        guard table.hides(value.columnIndex) else { return writer.write(value, as: format, into: &sink) }
+        sink.append(utf8: format == .json ? #"{"redacted":true}"# : Redaction.mark)
+    }
+
+    /// Prints all values of an image, each after its label.
+    @inline(__always)
+    mutating func printImage(of rows: borrowing RowReader, isAfter: Bool, _ table: TablePrinting, as format: ValueFormat) {
+        let labels = format == .json ? table.jsonLabels : table.textLabels
+        if !table.hidden.isEmpty {
+            print(Array(table.names.indices), of: rows, isAfter: isAfter, table, as: format)
+        } else if isAfter {
+            writer.write(after: rows, as: format, labels: labels, into: &sink)
+        } else {
+            writer.write(before: rows, as: format, labels: labels, into: &sink)
+        }
+    }
+
+    /// Prints those of some columns that an image has, each after its label.
+    mutating func print(_ columns: [Int], of rows: borrowing RowReader, isAfter: Bool, _ table: TablePrinting, as format: ValueFormat) {
+        var isFirst = true
+        for column in columns {
+            guard let place = isAfter ? rows.afterIndex(of: column) : rows.beforeIndex(of: column) else { continue }
+            (format == .json ? table.jsonLabels : table.textLabels).append(column, isFirst: exchange(&isFirst, with: false), to: &sink)
+            if isAfter { print(rows.after(place), of: table, as: format) } else { print(rows.before(place), of: table, as: format) }
+        }
+    }
+}
