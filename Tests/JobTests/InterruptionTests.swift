@@ -16,11 +16,16 @@ import Testing
         try #require(pairs.dropLast().map(\.first.changeCount) == Array(pairs.indices.dropLast()))
         for (first, second) in pairs {
             let player = Player(first)
+            // After the COMMITs of its last part and of its end, a repair only looks whether the accident goes on. If that fails, it warns.
+            let rest = pairs.dropLast().dropFirst(max(0, first.changeCount - 2))
+            let isDone = job == "flashback-repair" && rest.allSatisfy { $0.first.unsent?.text == "COMMIT" }
             for requests in 0... {
                 let place: Comment = "after \(first.changeCount) changes and \(requests) more requests"
                 let outcome = await player.play(cutAfter: requests)
                 try #require(outcome.mismatch == nil, "\(place): \(outcome.mismatch ?? "")")
-                if first.unsent != nil { try #require(outcome.error != nil && outcome.isCut, "\(place): \(String(describing: outcome))") }
+                if first.unsent != nil, !isDone {
+                    try #require(outcome.error != nil && outcome.isCut, "\(place): \(String(describing: outcome))")
+                }
                 if !outcome.isCut { try #require(outcome.error == nil && outcome.omitted == nil, place) }
                 if outcome.hasReachedEnd || !outcome.isCut { break }
             }

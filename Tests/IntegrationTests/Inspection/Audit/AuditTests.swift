@@ -88,7 +88,7 @@ private struct Audit: Sendable {
 
     func namesFormerDefinitions() async throws {
         let files = try await write(
-            "UPDATE t SET stock=1; ALTER TABLE t DROP price, RENAME COLUMN stock TO price; ALTER TABLE child DROP FOREIGN KEY f",
+            "UPDATE t SET stock=1; ALTER TABLE t RENAME COLUMN price TO former, RENAME COLUMN stock TO price; ALTER TABLE child DROP FOREIGN KEY f",
             after: "CREATE TABLE child (id INT PRIMARY KEY, t INT, CONSTRAINT f FOREIGN KEY (t) REFERENCES t (id) ON DELETE CASCADE)")
         expect(try await inspect(["--changed", "price"] + files).errors, has: ["today's was called `stock`"])
         expect(try await inspect(["--history", "fb.child"] + files).text, has: ["DROP FOREIGN KEY f"])
