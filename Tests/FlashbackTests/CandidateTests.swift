@@ -89,6 +89,23 @@ import ToolArguments
         #expect(try log.list().map { $0.split(separator: " ")[8] } == ["cancelled", "paid", "sent"])
     }
 
+    @Test("a save with a further column, and a deletion from several tables, come before cron, also if they are as old as the period")
+    func suspects() throws {
+        var log = Log()
+        for index: UInt64 in 0..<400 {
+            log.update(index % 80 == 40 ? "seen" : "logins", rows: index % 80 == 40 ? 300 : 1, thread: index % 11)
+            let last = Int(index)
+            if index % 4 == 1 { log.transactions[last].changes[0].kind.columns.append("name") }
+            log.transactions[last].changes[0].values = log.transactions[last].changes[0].kind.columns.map { _ in nil }
+            guard index % 16 == 3 else { continue }
+            log.transactions[last].changes = ["a", "b"].map {
+                .init(kind: .init(table: TableName(database: "shop", table: $0), statement: "DELETE"), rowCount: 1, values: [])
+            }
+        }
+        let list = try log.list()
+        #expect(list[0].contains("logins, name") && list[1].contains("DELETE shop.a") && list[2].contains("seen"), "\(list)")
+    }
+
     @Test("the list stays short with many shapes and threads, and counts every transaction")
     func bounded() throws {
         var log = Log()

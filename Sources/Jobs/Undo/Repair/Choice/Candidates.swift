@@ -35,6 +35,8 @@ struct Candidates {
         fileprivate(set) var wasRepaired = true
         /// Whether its transactions have begun or become frequent during the selection, or one of them is large and alone of its kind.
         fileprivate(set) var isNew = false
+        /// Whether they empty a column, delete from several tables, or change more columns than otherwise equal ones.
+        fileprivate var isSuspect = false
         fileprivate var occurrences = Occurrences()
     }
 
@@ -159,10 +161,21 @@ struct Candidates {
         for (key, line) in found {
             let isOneOff = line.tally.mostRows >= Self.manyRows && (key.isLarge || censuses[key.shape]?.count == 1)
             found[key]?.isNew = isOneOff || line.occurrences.surprise(among: total.transactionCount) > 0
+            found[key]?.isSuspect =
+                key.trait?.isEmptying == true || key.shape.count { $0.statement == "DELETE" } > 1
+                || line.tally.transactionCount >= Occurrences.minCount && censuses.keys.contains { Self.widens(key.shape, $0) }
         }
         let sorted = found.values.sorted { $0.rank > $1.rank }
         lines = Array(sorted.prefix(Self.maxLines))
         for line in sorted.dropFirst(Self.maxLines) { rest.add(line.tally) }
+    }
+
+    /// Whether a shape is another one with further columns, as if each save also wrote a column that it should not.
+    private static func widens(_ shape: Shape, _ other: Shape) -> Bool {
+        shape != other && shape.count == other.count
+            && zip(shape, other).allSatisfy {
+                $0.table == $1.table && $0.statement == $1.statement && $1.columns.allSatisfy($0.columns.contains)
+            }
     }
 
     /// The line of a transaction that the walk has passed.
@@ -186,11 +199,11 @@ struct Candidates {
 }
 
 extension Candidates.Line {
-    /// Higher ranks come first: new lines, then emptied columns, large transactions, rare ones, lines of one thread, many rows, and late ones.
+    /// Higher ranks come first: new lines, then suspect ones, large transactions, rare ones, lines of one thread, many rows, and late ones.
     fileprivate var rank: (UInt64, UInt64, UInt64, Int, UInt64, Int) {
         let isRare = tally.transactionCount < Occurrences.minCount
         return (
-            isNew ? tally.rowCount : 0, key.trait?.isEmptying == true ? tally.rowCount : 0,
+            isNew ? tally.rowCount : 0, isSuspect ? tally.rowCount : 0,
             tally.mostRows >= Candidates.manyRows ? tally.mostRows : 0, (isRare ? 2 : 0) + (tally.mayHaveSeveralThreads ? 0 : 1),
             tally.rowCount, -first.number
         )
