@@ -1,7 +1,7 @@
 /// How many rows the next part of a repair has. A part should hold its locks only briefly, so its size follows the speed of the last one.
 struct PartSize {
     static let maxRows = 1 << 16
-    /// The time for the rows of a part, in addition to what an empty part costs.
+    /// The time for the rows of a part, in addition to what an empty part costs. With a far server, it is twice that cost.
     private static let wanted = Duration.milliseconds(250)
     private static let firstRows = 500
     /// Smaller parts would hardly end sooner.
@@ -23,7 +23,7 @@ struct PartSize {
     /// - Parameter roundTrip: That of a short statement.
     mutating func take(rows count: Int, in duration: Duration, roundTrip: Duration, commit: Duration) {
         let fixed = roundTrip * Self.roundTrips + commit
-        let fitting = Double(count) * (max(Self.wanted, fixed) / max(.milliseconds(1), duration - fixed))
+        let fitting = Double(count) * (max(Self.wanted, fixed * 2) / max(.milliseconds(1), duration - fixed))
         guard count >= rows || fitting < Double(count) else { return }
         rows = min(max(Self.minRows, Int(min(fitting, Double(2 * rows)))), limit)
     }
