@@ -47,7 +47,7 @@ package struct LogBeginning: CustomStringConvertible {
         guard let start = try? (archive.end.catalog.firstSegment()?.segment ?? archive.end.tails.first?.segment)?.startState,
             !start.executed.isEmpty
         else { return nil }
-        (path, time, missing) = (archive.argument, archive.firstSecond ?? start.segmentBeganAt, start.executed)
+        (path, time, missing) = (archive.argument, min(archive.firstSecond ?? start.segmentBeganAt, CompactTime.latest), start.executed)
     }
 
     /// The time of a binlog file is that of its first event. A segment has the first event of a server's file, which is older.
