@@ -34,7 +34,7 @@ struct InspectOptions {
     var isForTerminal = true
     /// Writes a line to stderr.
     var logLine: (String) -> Void = { _ in }
-    /// The same for a line that is no warning.
+    /// Writes a notice to stderr.
     var logNotice: (String) -> Void = { _ in }
 
     /// Whether the output is an answer to a question, and not all that the inputs have.

@@ -37,7 +37,7 @@ final class RepairLog {
 
     /// Says so if `--since` is before the beginning of the inputs.
     ///
-    /// - Throws: `usage` with `--yes`, because only a part of the accident might be repaired. A file that the user has named is no reason.
+    /// - Throws: `usage` with `--yes`, because only a part of the accident might be repaired. If the first input is a file, it only warns.
     func checkBeginning() throws(ToolError) {
         let engine = job.engine
         guard !engine.namesTransactions else { return }

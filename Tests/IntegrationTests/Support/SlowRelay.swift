@@ -52,6 +52,7 @@ final class SlowRelay: Sendable {
             let count = read(from, &buffer, buffer.count)
             if from == server, hasAsked {
                 turns.value.add(1, ordering: .relaxed)
+                // This is the simulated distance to the server. No test waits for a condition here.
                 usleep(milliseconds * 1000)
             }
             hasAsked = from == client

@@ -4,7 +4,9 @@ import Common
 import LogStore
 
 /// The events of a server's file that a ``ServerCopy`` has kept. They have the offsets that they have at the server.
-final class CopiedFile: ReadOnlyFile, @unchecked Sendable {  // It grows only while no other thread reads it.
+///
+/// It is safe without a lock, because ``ServerCopy/readOn()`` changes it only between examinations, when their threads have ended.
+final class CopiedFile: ReadOnlyFile, @unchecked Sendable {
     /// The temporary file of all files of a copy.
     final class Store {
         let file: SeekableFile

@@ -97,7 +97,7 @@ final class UndoMemory {
     /// Lets ``take(_:of:)`` begin again.
     func beginPass() { pass += 1 }
 
-    /// The ``TransactionNames/digest(_:)`` of each transaction of which a run has undone something.
+    /// The ``TransactionNames/digest(_:)`` of each transaction that was undone, wholly or in part.
     static func undoneTransactions(on target: Target) throws(ToolError) -> Set<UInt64> {
         guard try target.hasOwnTable(RunProgress.memoryTableName), try target.hasOwnTable(RunProgress.tableName) else { return [] }
         var names: Set<UInt64> = []

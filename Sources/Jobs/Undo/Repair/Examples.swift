@@ -45,7 +45,7 @@ struct Examples {
 
     private static func shortened(_ text: String) -> String { text.count > maxCharacters ? text.prefix(maxCharacters - 1) + "…" : text }
 
-    /// Empty if there is no row.
+    /// The table for the plan. It is empty if no row was taken.
     var lines: [String] {
         rows.isEmpty
             ? []

@@ -69,7 +69,7 @@ struct RepairScope {
         return TableName(database: rows?.database ?? name.database, table: rows?.table ?? name.table)
     }
 
-    /// - Parameter usually: The answer for an empty line, and without a terminal; nil if the user must decide, which is no without one.
+    /// - Parameter usually: The default answer; nil if the user must type one. Without a terminal, nil means no.
     private func agrees(to question: String, usually: Bool?) throws(ToolError) -> Bool {
         guard dialogue.canAsk else { return usually == true }
         let answer = dialogue.ask("\(question.onOneLine) [\(usually.map { $0 ? "Y/n" : "y/N" } ?? "y/n")] ", help: "Type y or n.") { text in
