@@ -3,7 +3,6 @@ import BinlogReader
 import Common
 import LogFormat
 import LogStore
-import Terminal
 
 /// The checks of `--verify` that need more than one event: the chain of log entries, and missing or repeated transactions.
 struct InputCheck {
@@ -25,8 +24,6 @@ struct InputCheck {
     /// Checks a data directory after its files were read, in the same way as a node does when it starts. This includes durable entries that
     /// are not printed because they are not committed.
     func endDirectory(_ path: String) throws(ToolError) {
-        // All segments are open at once.
-        OpenFiles.raiseLimit()
         do throws(LogError) { try StoredLog(directory: path).checkStart(after: logState) } catch {
             var error = ToolError(error)
             if error.code == .damaged { error.hint = nil }

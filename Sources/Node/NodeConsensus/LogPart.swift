@@ -6,17 +6,19 @@ import LogStore
 package struct LogPart: Hashable, Sendable {
     package var firstIndex: UInt64
     package var byteCount: UInt64
-    /// All transactions before its first event.
-    package var executedBefore: GTIDSet
+    fileprivate let executed: CompactGTIDSet
     /// ``LogState/segmentBeganAt`` of the segment.
     package var beganAt: UInt64
 
     package init(firstIndex: UInt64, byteCount: UInt64, executedBefore: GTIDSet, beganAt: UInt64 = 0) {
         self.firstIndex = firstIndex
         self.byteCount = byteCount
-        self.executedBefore = executedBefore
+        executed = CompactGTIDSet(executedBefore)
         self.beganAt = beganAt
     }
+
+    /// All transactions before its first event.
+    package var executedBefore: GTIDSet { executed.whole }
 }
 
 /// How many segments each rule allows to purge. Only whole segments at the beginning of the log are purged, and never the last one.
@@ -56,21 +58,27 @@ extension [LogPart] {
     /// - Parameter set: segments are purged if all of their transactions are in this set.
     package func covered(by set: GTIDSet) -> Int {
         zip(self, dropFirst()).prefix { part, next in
-            next.executedBefore.subtracting(part.executedBefore).isSubset(of: set)
+            next.executed.subtracting(part.executed).isSubset(of: set)
         }.count
     }
 }
 
 extension LogPart {
-    package init(_ segment: Segment) { self.init(after: segment.startState, byteCount: segment.byteCount) }
+    package init(_ segment: Segment) {
+        (firstIndex, byteCount, executed) = (segment.firstIndex, segment.byteCount, segment.executedBefore)
+        beganAt = Self.possibleTime(segment.beganAt, formatDescription: segment.formatDescription)
+    }
 
     /// - Parameter state: what the segment's first entry carries.
     package init(after state: LogState, byteCount: UInt64) {
-        // No event can arrive before the upstream has begun its file. An earlier time comes from a wrong clock.
-        let format = try? EventHeader(decoding: state.formatDescription.span.bytes)
-        let isPossible = state.segmentBeganAt >= UInt64(format?.timestamp ?? 0)
         self.init(
             firstIndex: state.index + 1, byteCount: byteCount, executedBefore: state.executed,
-            beganAt: isPossible ? state.segmentBeganAt : 0)
+            beganAt: Self.possibleTime(state.segmentBeganAt, formatDescription: state.formatDescription))
+    }
+
+    /// No event can arrive before the upstream has begun its file. An earlier time comes from a wrong clock, and becomes 0.
+    private static func possibleTime(_ time: UInt64, formatDescription: [UInt8]) -> UInt64 {
+        let format = try? EventHeader(decoding: formatDescription.span.bytes)
+        return time >= UInt64(format?.timestamp ?? 0) ? time : 0
     }
 }

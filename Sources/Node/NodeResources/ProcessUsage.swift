@@ -18,16 +18,11 @@ package struct ProcessUsage: Hashable, Sendable {
 
     /// The number of open files and sockets; nil if it cannot be read.
     package static var openFiles: Int? {
-        // The list contains the descriptor with which it is read.
-        fileCount(in: "/proc/self/fd").map { $0 - 1 }
-    }
-
-    /// Nil if the directory cannot be read.
-    package static func fileCount(in path: String) -> Int? {
-        guard let directory = opendir(path) else { return nil }
+        guard let directory = opendir("/proc/self/fd") else { return nil }
         defer { closedir(directory) }
         var count = 0
         while let entry = readdir(directory) { if entry.pointee.d_name.0 != UInt8(ascii: ".") { count += 1 } }
-        return count
+        // The list contains the descriptor with which it is read.
+        return count - 1
     }
 }

@@ -39,7 +39,7 @@ extension Segment {
                 let magic = span.unsafeLoadUnaligned(fromByteOffset: offset + EventHeader.byteCount, as: UInt32.self)
                 guard UInt32(littleEndian: magic) == EntryHeader.magic,
                     let stored = try? StoredHeader(
-                        decoding: span.extracting(offset..<count), serverID: startState.serverID, checksum: checksum)
+                        decoding: span.extracting(offset..<count), serverID: serverID, checksum: checksum)
                 else { continue }
                 // Only a row with a copy of a segment has further headers. A larger window is cheaper than following each of them.
                 return successor(of: (base + UInt64(offset), stored.header.index), leadingTo: last)

@@ -29,7 +29,7 @@ extension SegmentCatalog {
         var left = gtids
         for _ in 0..<Self.maxSearchedSegments {
             guard let entry = left.entries.last, let last = entry.ranges.last.flatMap({ GTID(tsid: entry.tsid, number: $0.upperBound) }),
-                let number = segments.lastIndex(where: { !$0.startState.executed.contains(last) })
+                let number = segments.lastIndex(where: { !$0.executedBefore.contains(last) })
             else { return nil }
             var best: HeldTransaction?
             try segments[number].searchEnd(through: segments.lastEntry(of: number, limit: limit)) { reader, limit in
@@ -56,7 +56,7 @@ extension SegmentCatalog {
         let segments = segments().filter { $0.firstIndex <= state.visibleIndex }
         var last: HeldTransaction?
         for number in segments.indices.suffix(Self.maxSearchedSegments).reversed() where last == nil {
-            guard segments[number].startState.epoch == state.epoch else { return nil }
+            guard segments[number].epoch == state.epoch else { return nil }
             try segments[number].searchEnd(through: segments.lastEntry(of: number, limit: state.visibleIndex)) { reader, limit in
                 try reader.visitTransactions(through: limit, serverEpoch: state.epoch) { held, _ in
                     if state.executed.contains(held.gtid) { last = held }

@@ -48,13 +48,17 @@ extension Log {
                 try removeIncomingSegment(contents.firstIndex)
                 return false
             }
+            // The old file may be missing.
+            let oldFile = try? old.openFile()
+            defer { withExtendedLifetime(oldFile) {} }
             try incoming.moveIntoPlace()
-            let file = try fileSystem.open(old.path, .readWrite)
+            let file = try files.open(old.path)
+            old.detachFile()
             catalog.replace(
                 old,
                 by: Segment(
                     firstIndex: old.firstIndex, path: old.path, startState: old.startState, firstEntryOffset: old.firstEntryOffset,
-                    byteCount: contents.byteCount, file: file))
+                    byteCount: contents.byteCount, file: file, neighbour: old))
             return true
         }
     }

@@ -17,6 +17,7 @@ package final class Log: Sendable {
     package let catalog: SegmentCatalog
 
     let fileSystem: any FileSystem
+    let files: SegmentFiles
     private let idleMilliseconds: UInt64
     private let queue = AppendQueue()
     private let stall: StallClock
@@ -66,18 +67,21 @@ package final class Log: Sendable {
         if recovered.identity != identity { try recovered.identity.create(place.identity, in: place.path, fileSystem) }
         // This also repairs a slot that a crash left incomplete.
         try hardState.write(recovered.hardState)
-        return Log(place, fileSystem, options, lock: lock, recovered, recovery.segments, hardState)
+        return try Log(place, fileSystem, options, lock: lock, recovered, recovery, hardState)
     }
 
     private init(
         _ place: DataDirectory, _ fileSystem: any FileSystem, _ options: LogOptions, lock: any File, _ recovered: RecoveredLog,
-        _ segments: [Segment], _ hardState: HardStateFile
-    ) {
+        _ recovery: Recovery, _ hardState: HardStateFile
+    ) throws(LogError) {
+        let lastFile = try recovery.segments.last?.openFile()
+        let files = recovery.files
+        self.files = files
         directory = place.path
         self.fileSystem = fileSystem
         self.recovered = recovered
         idleMilliseconds = options.idleMilliseconds
-        let catalog = SegmentCatalog(segments)
+        let catalog = SegmentCatalog(recovery.segments)
         let stall = StallClock()
         self.catalog = catalog
         self.stall = stall
@@ -89,8 +93,8 @@ package final class Log: Sendable {
             State(
                 lock: lock,
                 writer: LogWriter(
-                    directory: place, fileSystem: fileSystem, catalog: catalog, hardState: hardState, lastIndex: lastIndex,
-                    sliceBytes: sliceBytes, stall: stall)))
+                    directory: place, fileSystem: fileSystem, files: files, catalog: catalog, lastFile: lastFile, hardState: hardState,
+                    lastIndex: lastIndex, sliceBytes: sliceBytes, stall: stall)))
     }
 
     /// The directory for events that are too large for memory.

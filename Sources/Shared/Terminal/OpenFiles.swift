@@ -1,11 +1,10 @@
 import Glibc
 
-/// How many files this process may open: a node has one for each segment of its log, and one for each connection.
+/// How many files this process may open: a node and a proxy have one for each connection.
 package enum OpenFiles {
     /// Raises the limit to the highest that the system allows for this process, and returns it.
     ///
-    /// The usual soft limit of 1024 is for programs that use select(). With about 1024 segments in its log, a node could not open the next one. It
-    /// would stop, and could not start again.
+    /// The usual soft limit of 1024 is for programs that use select(). It is too low for a node with a thousand replicas.
     @discardableResult
     package static func raiseLimit() -> UInt64 {
         let resource = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)

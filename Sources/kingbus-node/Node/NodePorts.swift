@@ -1,4 +1,5 @@
 import Common
+import LogStore
 import Logging
 import NIOPosix
 import NodeAdmin
@@ -23,10 +24,10 @@ struct NodePorts: Sendable {
     /// - Throws: ``NodeError`` if one of the ports cannot be opened.
     static func open(_ configuration: NodeConfiguration, _ logger: Logger) async throws -> NodePorts {
         let phase = Reloadable(StartPhase.opening)
-        // The log is opened after the ports, and early clients must leave it a file for each segment.
-        let segments = ProcessUsage.fileCount(in: configuration.dataDirectory + "/segments") ?? 0
+        // The log is opened after the ports, and early clients must leave it its files.
+        let otherFiles = (ProcessUsage.openFiles ?? 0) + SegmentFiles.maxIdleFiles
         let budgets = Budgets(
-            files: OpenFileBudget(limit: Int(clamping: OpenFiles.raiseLimit())), otherFiles: (ProcessUsage.openFiles ?? 0) + segments,
+            files: OpenFileBudget(limit: Int(clamping: OpenFiles.raiseLimit())), otherFiles: otherFiles,
             userConnections: configuration.maxUserConnections, logger: logger)
         let admin = try await AdminPort.open(
             AdminServer(

@@ -102,7 +102,7 @@ struct NewTimeline {
             catalog.recordedSettings(in: state).map { $0.floor <= first && $0.archivedBelow <= end } ?? false
         }
         let committed = host.snapshot.state.index
-        let starts = host.catalog.segments().map(\.startState).filter { (archived.index..<committed).contains($0.index) }
+        let starts = host.catalog.segments().filter { (archived.index..<committed).contains($0.firstIndex - 1) }.lazy.map(\.startState)
         var last = starts.last(where: fits) ?? archived
         var state = last
         let limit = starts.first { $0.index > last.index }?.index ?? committed

@@ -133,7 +133,7 @@ package final class MySQLService: Sendable {
     /// The segments that hold events of an upstream, ascending.
     var segments: [Segment] {
         let visible = committed.visibleIndex
-        return catalog.segments().filter { $0.startState.epoch > 0 && $0.firstIndex <= visible }
+        return catalog.segments().filter { $0.epoch > 0 && $0.firstIndex <= visible }
     }
 
     package func setArchive(_ opener: ArchiveOpener) { self.opener.withLock { $0 = opener } }

@@ -36,11 +36,11 @@ extension ReplicaConnection {
             let isArchived = segments.first.map { !position.asked.isAtOrAfter($0.start) } ?? false
             if !isArchived || service.catalog.earlierArchive(state) == nil {
                 let isSame = try position.check(in: state.epochs(of: segments), snapshot) { _, epoch in
-                    segments.filter { epoch == nil || $0.startState.epoch == epoch }
+                    segments.filter { epoch == nil || $0.epoch == epoch }
                 }
                 if isSame { return false }
             }
-            return position.isBeyondLog(state, from: segments.first { $0.startState.epoch == state.epoch })
+            return position.isBeyondLog(state, from: segments.first { $0.epoch == state.epoch })
         } then: { [self] (isBeyondLog: Bool) in
             var request = request
             request.uncheckedPosition = isBeyondLog ? position : nil

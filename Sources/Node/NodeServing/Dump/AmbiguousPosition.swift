@@ -165,7 +165,7 @@ extension LogState {
     /// This state, and one of each earlier epoch in the segments, the newest first.
     func epochs(of segments: [Segment]) -> [LogState] {
         segments.reversed().reduce(into: [self]) { states, segment in
-            if states.last?.epoch != segment.startState.epoch { states.append(segment.startState) }
+            if states.last?.epoch != segment.epoch { states.append(segment.startState) }
         }
     }
 }

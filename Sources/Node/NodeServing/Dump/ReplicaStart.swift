@@ -36,7 +36,7 @@ struct ReplicaStart {
     /// - Throws: ``DumpFailure`` if the reader needs something that is purged or does not exist; ``Archived``; ``BinlogFiles/Unread`` if
     ///   much of the log has to be read first; ``LogError`` if the log cannot be read.
     init(_ request: ReplicaRequest, in catalog: SegmentCatalog, _ snapshot: CommittedLog.Snapshot, _ files: BinlogFiles) throws {
-        let segments = catalog.segments().filter { $0.startState.epoch > 0 && $0.firstIndex <= snapshot.visibleIndex }
+        let segments = catalog.segments().filter { $0.epoch > 0 && $0.firstIndex <= snapshot.visibleIndex }
         guard let first = segments.first else { throw DumpFailure.empty }
         if request.expandsPayloads, !request.isNonBlocking, case .position = request.start { throw DumpFailure.expandedByPosition }
         if let held = request.held, let end = request.bounds?.end(in: held) { throw DumpFailure.pastEnd(end) }
@@ -64,7 +64,7 @@ struct ReplicaStart {
             guard missing.isEmpty else { throw DumpFailure.purged(missing, held: held) }
             // Segments may have been purged after the snapshot was taken. Beginning with the first one that is left would skip
             // transactions.
-            guard let found = segments.last(where: { $0.startState.executed.isSubset(of: held) }) else {
+            guard let found = segments.last(where: { $0.executedBefore.isSubset(of: held) }) else {
                 if archive != nil { throw Archived() }
                 throw DumpFailure.purged(first.startState.executed.subtracting(held), held: held)
             }
@@ -80,7 +80,7 @@ struct ReplicaStart {
     /// If the end is in the archive, none of the skipped ones count here. The dump fails when it comes to one that the reader lacks.
     private static func purged(before bounds: DumpBounds?, in segments: [Segment], _ snapshot: CommittedLog.Snapshot) -> GTIDSet {
         guard let end = bounds?.end(in: snapshot.state.executed) else { return snapshot.purged }
-        let earlier = segments.last { !$0.startState.executed.contains(end) }?.startState.lost ?? GTIDSet()
+        let earlier = segments.last { !$0.executedBefore.contains(end) }?.startState.lost ?? GTIDSet()
         return snapshot.purged.subtracting(snapshot.state.lost.subtracting(earlier))
     }
 
@@ -102,7 +102,7 @@ struct ReplicaStart {
             guard let first = try recorded.firstSegment() else { throw DumpFailure.gap }
             var (segment, supply) = (first.segment, SegmentSupply(catalog, from: first, of: archive))
             // A cluster's first segments are from before it had an upstream.
-            while segment.startState.epoch == 0, let next = try supply.next(after: segment, through: .max) { (segment, supply) = next }
+            while segment.epoch == 0, let next = try supply.next(after: segment, through: .max) { (segment, supply) = next }
             try self.init(request, in: segment, from: supply)
         }
     }
@@ -124,7 +124,7 @@ struct ReplicaStart {
         }
         return try position.check(in: epochs, snapshot) { place, epoch in
             let near = try Self.segments(near: place, in: recorded, before: segments)
-            return near.filter { epoch == nil || $0.startState.epoch == epoch }
+            return near.filter { epoch == nil || $0.epoch == epoch }
         }
     }
 
@@ -145,7 +145,7 @@ struct ReplicaStart {
     ) throws -> (ArchivedSegment, BinlogFiles.Place, DumpCheckpoint?) {
         var limit = UInt64.max
         while let found = try recorded.lastSegment(whereStart: { $0.index < limit && ($0.epoch == 0 || target.isAtOrAfter($0.start)) }),
-            found.segment.startState.epoch > 0
+            found.segment.epoch > 0
         {
             do {
                 let (place, checkpoint) = try BinlogFiles.find(target, in: found.segment, between: found.checkpoints, before: found.end)

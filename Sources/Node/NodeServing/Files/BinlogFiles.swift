@@ -317,7 +317,7 @@ extension Segment {
     /// - Parameter next: the segment that follows.
     /// - Returns: nil if it is not known, because the names in `next` are those of another server.
     fileprivate func end(before next: Segment) -> UpstreamPosition? {
-        next.startState.epoch == startState.epoch || !ServedNames(next.startState).areUpstreams ? next.startState.binlogEnd : nil
+        next.epoch == epoch || !ServedNames(next.startState).areUpstreams ? next.startState.binlogEnd : nil
     }
 
     /// Whether the segment may have the event at a position, judging by its beginning and end.

@@ -6,12 +6,13 @@ struct Recovery {
 
     let directory: DataDirectory
     let fileSystem: any FileSystem
-    /// How the segment files are opened.
-    private let mode: FileMode
+    let files: SegmentFiles
     private var hardState: StoredHardState
 
     /// Segments to keep. The last one's file may be longer than its entries.
-    private var kept: [SegmentBeginning] = []
+    private(set) var segments: [Segment] = []
+    /// The beginning of the last of them.
+    private var last: SegmentBeginning?
     private var tail: TailScan?
     private var durableMark: UInt64
     /// A last file that a crash left incomplete.
@@ -31,7 +32,7 @@ struct Recovery {
         self.directory = directory
         self.fileSystem = fileSystem
         self.hardState = hardState
-        self.mode = mode
+        files = SegmentFiles(fileSystem, mode: mode)
         durableMark = hardState.durable
         try readBeginnings()
         try checkSequence()
@@ -48,13 +49,14 @@ struct Recovery {
         indexes.sort()
         try leaveOutGivenUp(&indexes)
         // A file is made once all entries before it are durable.
-        if let last = indexes.last { durableMark = max(durableMark, last &- 1) }
+        if let newest = indexes.last { durableMark = max(durableMark, newest &- 1) }
         for (number, index) in indexes.enumerated() {
             let path = directory.segment(index)
             do throws(SegmentFailure) {
-                let beginning = try SegmentBeginning(opening: path, firstIndex: index, fileSystem, mode: mode)
+                let beginning = try SegmentBeginning(opening: path, firstIndex: index, files, neighbour: segments.last)
                 durableMark = max(durableMark, beginning.durableMark)
-                kept.append(beginning)
+                segments.append(beginning.segment)
+                last = beginning
             } catch {
                 try check(error, path, index, isLast: number == indexes.count - 1)
             }
@@ -83,7 +85,7 @@ struct Recovery {
     /// Whether a file has an intact segment entry.
     private func isWhole(_ index: UInt64) throws(LogError) -> Bool {
         do throws(SegmentFailure) {
-            _ = try SegmentBeginning(opening: directory.segment(index), firstIndex: index, fileSystem, mode: mode)
+            _ = try SegmentBeginning(opening: directory.segment(index), firstIndex: index, files)
             return true
         } catch {
             guard error.flaw == .damage else { throw error.error }
@@ -133,7 +135,7 @@ struct Recovery {
     // MARK: - The sequence of files
 
     private func checkSequence() throws(LogError) {
-        guard let first = kept.first else {
+        guard let first = segments.first else {
             if let removed, removed.index > 1 {
                 throw .corruption(file: removed.path, index: removed.index - 1, "the files before this one are gone")
             }
@@ -142,19 +144,19 @@ struct Recovery {
             }
             return
         }
-        for (earlier, later) in zip(kept, kept.dropFirst()) {
-            let extent = later.segment.startState.segment
-            guard extent.firstIndex == earlier.header.index else {
+        for (earlier, later) in zip(segments, segments.dropFirst()) {
+            let extent = later.compactState.segment
+            guard extent.firstIndex == earlier.firstIndex else {
                 throw .corruption(
                     file: directory.segment(extent.firstIndex), index: extent.firstIndex, "the file is gone, but later ones are there")
             }
-            guard extent.byteCount == earlier.fileBytes else {
+            guard extent.byteCount == earlier.byteCount else {
                 throw .corruption(
-                    file: earlier.segment.path, offset: min(extent.byteCount, earlier.fileBytes),
-                    "the file has \(earlier.fileBytes) bytes and was left at \(extent.byteCount)")
+                    file: earlier.path, offset: min(extent.byteCount, earlier.byteCount),
+                    "the file has \(earlier.byteCount) bytes and was left at \(extent.byteCount)")
             }
-            guard later.segment.startState.clusterID == first.segment.startState.clusterID else {
-                throw .corruption(file: later.segment.path, index: later.header.index, "the file belongs to another cluster")
+            guard later.compactState.clusterID == first.compactState.clusterID else {
+                throw .corruption(file: later.path, index: later.firstIndex, "the file belongs to another cluster")
             }
         }
     }
@@ -162,7 +164,7 @@ struct Recovery {
     // MARK: - The tail
 
     private mutating func scanTail(after verified: LogState?) throws(LogError) {
-        guard let last = kept.last else { return }
+        guard let last else { return }
         var tail = try TailScan(last, durableMark: durableMark, after: verified)
         if tail.flaw == .damage {
             let mark = try Self.highestMark(
@@ -179,9 +181,9 @@ struct Recovery {
             throw .corruption(file: last.segment.path, index: tail.state.index, "the entries reach beyond the beginning of the next file")
         }
         if decision == .cutOff { cutOff = tail.error }
-        if let first = kept.first, first.header.index > max(1, tail.state.purgeFloor, hardState.beginning) {
+        if let first = segments.first, first.firstIndex > max(1, tail.state.purgeFloor, hardState.beginning) {
             throw .corruption(
-                file: directory.segments, index: first.header.index - 1, "the files before this entry are gone, but were not purged")
+                file: directory.segments, index: first.firstIndex - 1, "the files before this entry are gone, but were not purged")
         }
         self.tail = tail
     }
@@ -200,8 +202,8 @@ struct Recovery {
     }
 
     private func settleTail() throws(LogError) {
-        guard let last = kept.last, let tail else { return }
-        let file = last.segment.file
+        guard let last, let tail else { return }
+        let file = try last.segment.openFile()
         if tail.endOffset < last.fileBytes { try file.truncate(to: tail.endOffset) }
         if let offset = tail.unmarkedOffset { try rewrite(file, from: offset, to: tail.endOffset) }
         try file.syncWithMetadata()
@@ -221,36 +223,37 @@ struct Recovery {
 
     // MARK: - Results
 
-    var segments: [Segment] { kept.map(\.segment) }
-
     func recovered(_ identity: MemberIdentity) throws(LogError) -> RecoveredLog {
         let lastIndex = tail?.state.index ?? 0
         // Purged entries were committed, even if this node never learnt it.
-        let purged = (kept.first?.header.index ?? 1) - 1
+        let purged = (segments.first?.firstIndex ?? 1) - 1
         let commitIndex = min(max(hardState.commit, tail?.commitIndex ?? 0, purged), lastIndex)
         var hardState = hardState
         hardState.durable = lastIndex
         hardState.commit = commitIndex
         return RecoveredLog(
             identity: identity, hardState: hardState, state: tail?.state, committedState: try committedState(commitIndex),
-            firstIndex: kept.first?.header.index ?? 1, lastIndex: lastIndex, termRuns: termRuns, commitIndex: commitIndex,
+            firstIndex: segments.first?.firstIndex ?? 1, lastIndex: lastIndex, termRuns: termRuns, commitIndex: commitIndex,
             cutOff: (cutOff ?? removed?.error)?.description)
     }
 
     private var termRuns: [TermRun] {
-        guard let first = kept.first?.segment.startState, let tail else { return [] }
+        guard let first = segments.first?.startState, let tail else { return [] }
         var runs = first.termRunsBefore
-        let extents = kept.dropFirst().map(\.segment.startState.segment) + [tail.state.segment]
+        let extents = segments.dropFirst().map(\.compactState.segment) + [tail.state.segment]
         for run in extents.flatMap(\.termRuns) where run.term != runs.last?.term { runs.append(run) }
         return runs
     }
 
     /// See ``RecoveredLog/committedState``.
     private func committedState(_ commitIndex: UInt64) throws(LogError) -> LogState? {
-        guard let tail, let last = kept.last, commitIndex > 0 else { return nil }
+        guard let tail, let last, commitIndex > 0 else { return nil }
         if commitIndex == tail.state.index { return tail.state }
         guard let checkpoint = tail.checkpoints.last(where: { $0.index <= commitIndex }) else {
-            return kept.last { $0.header.index <= commitIndex }?.state
+            guard let segment = segments.last(where: { $0.firstIndex <= commitIndex }) else { return nil }
+            do throws(SegmentFailure) { return try SegmentBeginning(segment.file, firstIndex: segment.firstIndex).state } catch {
+                throw error.error
+            }
         }
         var entries = VerifiedEntries(last.segment.file, SegmentVerifier(resumingAfter: checkpoint))
         do throws(SegmentFailure) {

@@ -31,19 +31,20 @@ package final class DamagedLog: Sendable {
         identity = try MemberIdentity(opening: place.identity, fileSystem)
         let hardState = try HardStateFile(opening: place.hardState, fileSystem, mode: .read).current
         var files = try fileSystem.list(place.segments).compactMap(DataDirectory.segmentIndex(fileName:)).sorted()
-        guard let newest = Self.newestSound(files, place, fileSystem) else { return nil }
+        let opener = SegmentFiles(fileSystem)
+        guard let newest = Self.newestSound(files, place, opener) else { return nil }
         let tail = try TailScan(newest, durableMark: 0)
         commitIndex = max(hardState.commit, tail.commitIndex)
         let beginning = newest.header.index == hardState.nextBeginning ? newest.header.index : hardState.beginning
         // Files of a log that was given up for a new one.
         if files.contains(where: { $0 >= beginning }) { files.removeAll { $0 < beginning } }
-        var sound = [newest]
+        var sound = [newest.segment]
         var damaged: ClosedSegment?
-        while damaged == nil, let next = sound.last, next.header.index > max(1, beginning) {
-            let contents = ClosedSegment(before: next.segment.startState)
-            if let earlier = Self.sound(contents, next, place, fileSystem) {
+        while damaged == nil, let next = sound.last, next.firstIndex > max(1, beginning) {
+            let contents = ClosedSegment(before: next.startState)
+            if let earlier = Self.sound(contents, next, place, opener) {
                 sound.append(earlier)
-            } else if files.first == next.header.index, next.header.index <= tail.state.purgeFloor {
+            } else if files.first == next.firstIndex, next.firstIndex <= tail.state.purgeFloor {
                 break
             } else {
                 damaged = contents
@@ -53,26 +54,27 @@ package final class DamagedLog: Sendable {
         state = newest.state
         settings = tail.state.settings
         for index in files.reversed() where index >= beginning && index < damaged?.firstIndex ?? 0 {
-            if let earlier = try? SegmentBeginning(opening: place.segment(index), firstIndex: index, fileSystem) { sound.append(earlier) }
+            let earlier = try? SegmentBeginning(opening: place.segment(index), firstIndex: index, opener, neighbour: sound.last)
+            if let earlier { sound.append(earlier.segment) }
         }
-        catalog = SegmentCatalog(sound.reversed().map(\.segment))
+        catalog = SegmentCatalog(sound.reversed())
     }
 
     /// The file that `next` follows, unless recovery finds something wrong with it.
     private static func sound(
-        _ contents: ClosedSegment, _ next: SegmentBeginning, _ place: DataDirectory, _ fileSystem: any FileSystem
-    ) -> SegmentBeginning? {
+        _ contents: ClosedSegment, _ next: Segment, _ place: DataDirectory, _ opener: SegmentFiles
+    ) -> Segment? {
         let path = place.segment(contents.firstIndex)
-        guard let found = try? SegmentBeginning(opening: path, firstIndex: contents.firstIndex, fileSystem),
-            found.fileBytes == contents.byteCount, found.state.clusterID == next.state.clusterID
+        guard let found = try? SegmentBeginning(opening: path, firstIndex: contents.firstIndex, opener, neighbour: next),
+            found.fileBytes == contents.byteCount, found.state.clusterID == next.compactState.clusterID
         else { return nil }
-        return found
+        return found.segment
     }
 
     /// The newest segment with a sound beginning. A crash may have left the last file incomplete.
-    private static func newestSound(_ files: [UInt64], _ place: DataDirectory, _ fileSystem: any FileSystem) -> SegmentBeginning? {
+    private static func newestSound(_ files: [UInt64], _ place: DataDirectory, _ opener: SegmentFiles) -> SegmentBeginning? {
         for index in files.reversed() {
-            if let beginning = try? SegmentBeginning(opening: place.segment(index), firstIndex: index, fileSystem) { return beginning }
+            if let beginning = try? SegmentBeginning(opening: place.segment(index), firstIndex: index, opener) { return beginning }
         }
         return nil
     }

@@ -72,7 +72,7 @@ package final class EntryBlock: @unchecked Sendable {  // It changes only while 
 
     /// - Parameter previous: any earlier header, whose file name may be shared.
     private func read(_ segment: Segment, through limit: UInt64, readable: Int, wantedBytes: Int, after previous: EntryHeader?) throws {
-        let (bytes, serverID, checksum) = (bytes, segment.startState.serverID, segment.checksum)
+        let (bytes, serverID, checksum) = (bytes, segment.serverID, segment.checksum)
         var (start, filled, previous) = (0, 0, previous)
         /// Reads the next piece, but little that belongs to the next block.
         func readPiece(needing needed: Int) throws(LogError) -> Bool {

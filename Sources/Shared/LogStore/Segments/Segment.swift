@@ -2,19 +2,25 @@ import Common
 import LogFormat
 import Synchronization
 
-/// One file of the log, open for reading from any thread.
+/// One file of the log, for reading from any thread.
 ///
-/// A reader can continue with a segment after it was purged: the file is deleted when the segment is released.
+/// A reader can continue with a segment after it was purged: the file is deleted when the segment is released. A log may have many thousands of
+/// segments, so one of them has neither an open file (``SegmentFiles``) nor a whole state (``CompactState``) of its own.
 package final class Segment: Sendable {
     /// Index of the segment entry that the file begins with.
     package let firstIndex: UInt64
     package let path: String
-    /// What the segment entry carries: the log's state before it.
-    package let startState: LogState
     /// Where the segment entry begins, after the binlog file's header, in bytes.
     package let firstEntryOffset: UInt64
     package let file: any File
+    /// The checksum at the end of each event in the file.
+    package let checksum: ChecksumAlgorithm
+    /// The server id in the events that hold the entries' headers.
+    package let serverID: UInt32
+    let compactState: CompactState
 
+    /// The same as ``file``; nil if that is always open.
+    private let pooledFile: PooledFile?
     private let size: Atomic<UInt64>
     private let abortedRun = Atomic<UInt64>(0)
     /// What is to be done with a purged segment when it is released.
@@ -28,12 +34,19 @@ package final class Segment: Sendable {
         let successor: Segment
     }
 
-    init(firstIndex: UInt64, path: String, startState: LogState, firstEntryOffset: UInt64, byteCount: UInt64, file: any File) {
+    /// - Parameter neighbour: a segment with a similar state, with which this one shares memory.
+    init(
+        firstIndex: UInt64, path: String, startState: LogState, firstEntryOffset: UInt64, byteCount: UInt64, file: any File,
+        neighbour: Segment?
+    ) {
         self.firstIndex = firstIndex
         self.path = path
-        self.startState = startState
+        compactState = CompactState(startState, after: neighbour?.compactState)
+        checksum = startState.checksum
+        serverID = startState.serverID
         self.firstEntryOffset = firstEntryOffset
         self.file = file
+        pooledFile = file as? PooledFile
         size = Atomic(byteCount)
     }
 
@@ -41,8 +54,22 @@ package final class Segment: Sendable {
         if let purge = purge.withLock({ $0 }) { purge.reaper.remove(path) }
     }
 
-    /// The checksum at the end of each event in the file.
-    package var checksum: ChecksumAlgorithm { startState.checksum }
+    /// What the segment entry carries: the log's state before it.
+    ///
+    /// Each use builds the state again. For each entry, and in a search through all segments, use the following properties instead.
+    package var startState: LogState { compactState.whole }
+
+    /// ``LogState/epoch`` of ``startState``.
+    package var epoch: UInt64 { compactState.epoch }
+
+    /// All transactions before the segment's first event.
+    package var executedBefore: CompactGTIDSet { compactState.executed }
+
+    /// ``LogState/segmentBeganAt`` of ``startState``, in seconds since 1970.
+    package var beganAt: UInt64 { compactState.segmentBeganAt }
+
+    /// ``LogState/formatDescription`` of ``startState``.
+    package var formatDescription: [UInt8] { compactState.formatDescription }
 
     /// Bytes of whole entries in the file; grows while the segment is the last.
     package var byteCount: UInt64 { size.load(ordering: .acquiring) }
@@ -61,9 +88,15 @@ package final class Segment: Sendable {
 
     /// Whether `next` begins where this segment ends. It does not if the log was given up for one that begins with `next`.
     package func isFollowed(by next: Segment) -> Bool {
-        let extent = next.startState.segment
+        let extent = next.compactState.segment
         return extent.firstIndex == firstIndex && extent.byteCount == byteCount
     }
+
+    /// The file, which stays open as long as the caller holds it.
+    func openFile() throws(LogError) -> any File { if let pooledFile { try pooledFile.opened() } else { file } }
+
+    /// Call this if the path gets another file, or none. Readers that have begun can continue.
+    func detachFile() { pooledFile?.detach() }
 
     func setByteCount(_ count: UInt64) { size.store(count, ordering: .releasing) }
     func setAbortedRunIndex(_ index: UInt64) { abortedRun.store(index, ordering: .releasing) }

@@ -10,15 +10,14 @@ struct SegmentBeginning {
     /// Bytes in the file when it was opened, whole entries or not.
     let fileBytes: UInt64
 
-    init(
-        opening path: String, firstIndex: UInt64, _ fileSystem: any FileSystem, mode: FileMode = .readWrite
-    ) throws(SegmentFailure) {
+    /// - Parameter neighbour: a segment with a similar state, with which this one shares memory.
+    init(opening path: String, firstIndex: UInt64, _ files: SegmentFiles, neighbour: Segment? = nil) throws(SegmentFailure) {
         let file: any File
-        do throws(LogError) { file = try fileSystem.open(path, mode) } catch { throw SegmentFailure(error) }
-        try self.init(file, firstIndex: firstIndex)
+        do throws(LogError) { file = try files.open(path) } catch { throw SegmentFailure(error) }
+        try self.init(file, firstIndex: firstIndex, neighbour: neighbour)
     }
 
-    init(_ file: any File, firstIndex: UInt64) throws(SegmentFailure) {
+    init(_ file: any File, firstIndex: UInt64, neighbour: Segment? = nil) throws(SegmentFailure) {
         let path = file.path
         do throws(LogError) { fileBytes = try file.size() } catch { throw SegmentFailure(error) }
         var entries = VerifiedEntries(file)
@@ -36,6 +35,6 @@ struct SegmentBeginning {
         }
         segment = Segment(
             firstIndex: firstIndex, path: path, startState: startState, firstEntryOffset: entries.verifier.entryOffset,
-            byteCount: fileBytes, file: file)
+            byteCount: fileBytes, file: file, neighbour: neighbour)
     }
 }

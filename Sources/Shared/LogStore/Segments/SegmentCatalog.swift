@@ -10,7 +10,7 @@ package final class SegmentCatalog: Sendable {
     let suspects = Mutex<Set<UInt64>>([])
 
     init(_ segments: [Segment] = []) {
-        for (segment, next) in zip(segments, segments.dropFirst()) { segment.setAbortedRunIndex(next.startState.abortedRunIndex) }
+        for (segment, next) in zip(segments, segments.dropFirst()) { segment.setAbortedRunIndex(next.compactState.abortedRunIndex) }
         list = Mutex(segments)
     }
 
@@ -51,7 +51,7 @@ package final class SegmentCatalog: Sendable {
     func append(_ segment: Segment) {
         list.withLock { segments in
             precondition(segments.last.map { $0.firstIndex < segment.firstIndex } ?? true)
-            segments.last?.setAbortedRunIndex(segment.startState.abortedRunIndex)
+            segments.last?.setAbortedRunIndex(segment.compactState.abortedRunIndex)
             segments.append(segment)
         }
     }

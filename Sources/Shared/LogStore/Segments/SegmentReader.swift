@@ -17,6 +17,8 @@ package struct SegmentReader: ~Copyable {
     package static let bufferBytes = 256 << 10
 
     package let segment: Segment
+    /// Held from the first read on, so that the reader can continue if the file is removed or replaced.
+    private var file: (any File)?
     /// Empty before the first read, and after ``releaseBuffer()``.
     private var buffer = UnsafeMutableRawBufferPointer(start: nil, count: 0)
     /// Entries that the reader takes from memory. While there is a block, the buffered bytes are its bytes.
@@ -55,6 +57,13 @@ package struct SegmentReader: ~Copyable {
 
     deinit { buffer.deallocate() }
 
+    private mutating func openFile() throws(LogError) -> any File {
+        if let file { return file }
+        let opened = try segment.openFile()
+        file = opened
+        return opened
+    }
+
     /// Moves to the next entry, and skips the rest of the current one's payload.
     ///
     /// - Parameter limit: the highest index whose bytes are final, such as the commit index. It may not fall.
@@ -75,7 +84,7 @@ package struct SegmentReader: ~Copyable {
         let parsed: StoredHeader
         do {
             parsed = try StoredHeader(
-                decoding: buffered(count), serverID: segment.startState.serverID, checksum: segment.checksum, sharing: header)
+                decoding: buffered(count), serverID: segment.serverID, checksum: segment.checksum, sharing: header)
         } catch { throw damage(error) }
         let header = parsed.header
         if let expectedIndex, header.index != expectedIndex {
@@ -195,7 +204,7 @@ package struct SegmentReader: ~Copyable {
         var filled = 0
         while filled < count {
             let free = UnsafeMutableRawBufferPointer(rebasing: buffer[filled..<count])
-            let read = try segment.file.read(at: offset + verifiedBytes + UInt64(filled), into: free)
+            let read = try openFile().read(at: offset + verifiedBytes + UInt64(filled), into: free)
             guard read > 0 else { throw damage(CodecError(.truncated, at: 0, "the file ends inside the entry")) }
             filled += read
         }
@@ -264,7 +273,7 @@ package struct SegmentReader: ~Copyable {
         let readable = Int(min(UInt64(Self.bufferBytes), bytesLeft))
         while end < wanted, end < readable {
             let free = UnsafeMutableRawBufferPointer(rebasing: buffer[end..<readable])
-            let count = try segment.file.read(at: offset + UInt64(end), into: free)
+            let count = try openFile().read(at: offset + UInt64(end), into: free)
             if count == 0 { break }
             end += count
         }

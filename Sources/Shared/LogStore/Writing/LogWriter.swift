@@ -5,6 +5,7 @@ import LogFormat
 final class LogWriter {
     private let directory: DataDirectory
     private let fileSystem: any FileSystem
+    private let files: SegmentFiles
     private let catalog: SegmentCatalog
     private let stall: StallClock
     private let slices: SliceWriter
@@ -19,12 +20,14 @@ final class LogWriter {
     /// A reused buffer for the event that holds an entry's header.
     private var event: [UInt8] = []
 
+    /// - Parameter lastFile: the open file of the last segment, if there is one.
     init(
-        directory: DataDirectory, fileSystem: any FileSystem, catalog: SegmentCatalog, hardState: HardStateFile, lastIndex: UInt64,
-        sliceBytes: Int, stall: StallClock
+        directory: DataDirectory, fileSystem: any FileSystem, files: SegmentFiles, catalog: SegmentCatalog, lastFile: (any File)?,
+        hardState: HardStateFile, lastIndex: UInt64, sliceBytes: Int, stall: StallClock
     ) {
         self.directory = directory
         self.fileSystem = fileSystem
+        self.files = files
         self.catalog = catalog
         self.hardState = hardState
         self.lastIndex = lastIndex
@@ -32,7 +35,7 @@ final class LogWriter {
         durableIndex = lastIndex
         slices = SliceWriter(sliceBytes: sliceBytes, stall: stall)
         segment = catalog.last
-        if let segment { slices.move(to: segment.file, at: segment.byteCount) }
+        if let segment, let lastFile { slices.move(to: lastFile, at: segment.byteCount) }
     }
 
     /// Makes all writes durable with one sync, and returns their completions in order.
@@ -96,7 +99,7 @@ final class LogWriter {
         precondition(header.index == lastIndex + 1, "entry \(header.index) does not follow entry \(lastIndex)")
         if header.kind == .segment { return try roll(entry) }
         guard let segment else { preconditionFailure("entry \(header.index) has no segment to stand in") }
-        try encode(entry, serverID: segment.startState.serverID, checksum: segment.checksum)
+        try encode(entry, serverID: segment.serverID, checksum: segment.checksum)
         lastIndex = header.index
         needsSync = true
     }
@@ -154,7 +157,8 @@ final class LogWriter {
         lastIndex = index
         durableIndex = index
         let segment = Segment(
-            firstIndex: index, path: path, startState: state, firstEntryOffset: UInt64(prefix.count), byteCount: slices.offset, file: file)
+            firstIndex: index, path: path, startState: state, firstEntryOffset: UInt64(prefix.count), byteCount: slices.offset,
+            file: files.adopt(file), neighbour: catalog.last)
         self.segment = segment
         catalog.append(segment)
         // Under load there may be no idle time to delete purged files. Each new file therefore deletes up to two, so that their number falls.
@@ -188,7 +192,7 @@ final class LogWriter {
         state.nextBeginning = 0
         state.durable = durableIndex
         try write(state)
-        for segment in catalog.removeAllButLast() + hidden.reversed() { try remove(segment.path) }
+        for segment in catalog.removeAllButLast() + hidden.reversed() { try remove(segment) }
     }
 
     /// Makes all entries durable.
@@ -222,20 +226,21 @@ final class LogWriter {
         lastIndex = index
         while let last = catalog.last, last.firstIndex > index {
             catalog.removeLast()
-            try remove(last.path)
+            try remove(last)
         }
         segment = catalog.last
         guard let segment else {
             precondition(index == 0, "entry \(index) is not in the log")
             return
         }
+        let file = try segment.openFile()
         let end = try offset(behind: index, in: segment)
         try stall.measure { () throws(LogError) in
-            try segment.file.truncate(to: end)
-            try segment.file.syncWithMetadata()
+            try file.truncate(to: end)
+            try file.syncWithMetadata()
         }
         segment.setByteCount(end)
-        slices.move(to: segment.file, at: end)
+        slices.move(to: file, at: end)
     }
 
     /// Where entry `index` ends.
@@ -246,6 +251,12 @@ final class LogWriter {
             return reader.entryOffset + header.storedByteCount(checksum: segment.checksum)
         }
         throw .corruption(file: segment.path, offset: reader.offset, index: index, "the entry is not in the file")
+    }
+
+    /// Removes a file that may have readers. A later segment may get its name.
+    private func remove(_ segment: Segment) throws(LogError) {
+        segment.detachFile()
+        try remove(segment.path)
     }
 
     private func remove(_ path: String) throws(LogError) {
