@@ -322,8 +322,8 @@ let package = Package(
         tests(
             "FlashbackTests",
             [
-                "BinlogInput", "BinlogReader", "Common", "Job", "LogFormat", "MySQLClient", "MySQLWire", "Terminal", "TestSupport",
-                "ToolArguments", "Undo", "flashback", argumentParser,
+                "BinlogInput", "BinlogReader", "Common", "Job", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Terminal",
+                "TestSupport", "ToolArguments", "Undo", "flashback", argumentParser,
             ]),
         // Each job, interrupted and repeated, with answers that were recorded from real servers.
         tests(

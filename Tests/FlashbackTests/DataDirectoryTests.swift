@@ -2,6 +2,7 @@ import BinlogInput
 import Common
 import Foundation
 import LogFormat
+import LogStore
 import TestSupport
 import Testing
 
@@ -58,6 +59,27 @@ import Testing
         let verdict = try UndoEngine(output: .binlog).examine(namesSegment ? try killed.segments : [killed.path]).verdict
         #expect(verdict.transactionCount == 0)
         #expect(verdict.warnings.count { $0.contains("the events after entry 1 are left out") } == 1)
+    }
+
+    @Test func `a warning has only the beginning of a long GTID set`() throws {
+        let lost = (UInt64(1)...100).reduce(into: GTIDSet()) { $0.insert(source: SourceID(high: $1, low: 9), range: 1...1000) }
+        let old = try SampleDirectory { log in
+            try log.append(.events, Array(BinlogScript.oneInsert.bytes.dropFirst(BinlogMagic.plain.count)))
+            try log.appendSegment(losing: lost)
+        }
+        try old.write(commit: 3)
+        let warnings = try UndoEngine(output: .binlog).examine([old.path]).verdict.warnings
+        let warning = try #require(warnings.first { $0.contains("none of the inputs") })
+        #expect(warning.contains("… (100000 transactions of 100 servers)") && warning.count < 1000)
+    }
+
+    @Test func `an input that was closed to save open files is opened again, unless it was replaced`() throws {
+        let pool = FilePool(limit: 1)
+        let paths = try directory.segments
+        let files = try paths.map { try pool.openInput($0) }
+        for file in files { #expect(try file.bytes(at: 0, count: BinlogMagic.plain.count) == Array(BinlogMagic.plain)) }
+        try Data(contentsOf: URL(filePath: paths[0])).write(to: URL(filePath: paths[0]), options: .atomic)
+        #expect(throws: LogError.self) { try files[0].size() }
     }
 
     @Test("there is no such warning for an earlier segment")

@@ -31,6 +31,14 @@ package enum Wording {
         return "\(transactions(set.count)) of \(servers); --output json has the set"
     }
 
+    /// A GTID set in a message. A long one is cut, and followed by its size.
+    package static func shortened(_ set: GTIDSet) -> String {
+        let text = set.description
+        guard text.utf8.count > maxWordBytes else { return text }
+        let servers = count(UInt64(Set(set.entries.map(\.source)).count), "server", "servers")
+        return "\(text.prefix(maxWordBytes))… (\(transactions(set.count)) of \(servers))"
+    }
+
     /// A message on one line, and without the ends of the long GTID sets in it.
     package static func brief(_ message: String) -> String {
         message.onOneLine.split(separator: " ", omittingEmptySubsequences: false).map { word in

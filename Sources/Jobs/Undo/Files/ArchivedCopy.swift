@@ -16,19 +16,35 @@ final class ArchivedCopy: ReadOnlyFile {
     private let copy: SeekableFile
     private let reopen: @Sendable () throws(LogError) -> any File
     private let source: Mutex<(any File)?>
+    /// Whether the object stays open after a download.
+    private let keepsSource: Bool
     /// The numbers of the blocks that the copy has.
     private let copied = Mutex<Set<UInt64>>([])
 
     convenience init(of part: ArchivedPart, in folder: String) throws(ToolError) {
-        self.init(part, try SeekableFile(temporaryIn: folder, count: part.segment.byteCount))
+        let (path, byteCount) = (part.segment.path, part.segment.byteCount)
+        self.init(path, byteCount, try SeekableFile(temporaryIn: folder, count: byteCount), source: part.segment.file, reopen: part.reopen)
     }
 
-    private init(_ part: ArchivedPart, _ copy: consuming SeekableFile) {
-        path = part.segment.path
-        byteCount = part.segment.byteCount
+    private init(
+        _ path: String, _ byteCount: UInt64, _ copy: consuming SeekableFile, source: (any File)?,
+        reopen: @escaping @Sendable () throws(LogError) -> any File
+    ) {
+        self.path = path
+        self.byteCount = byteCount
         self.copy = copy
-        reopen = part.reopen
-        source = Mutex(part.segment.file)
+        self.reopen = reopen
+        self.source = Mutex(source)
+        keepsSource = source != nil
+    }
+
+    /// This copy as a file of a pool. If the pool closes it, the blocks that are still needed are downloaded again.
+    func pooled(in pool: FilePool, folder: String) -> PooledFile {
+        PooledFile(self, in: pool) { [path, byteCount, reopen] () throws(LogError) in
+            do throws(ToolError) {
+                return ArchivedCopy(path, byteCount, try SeekableFile(temporaryIn: folder, count: byteCount), source: nil, reopen: reopen)
+            } catch { throw LogError(.io, file: error.file, error.reason, hint: error.hint) }
+        }
     }
 
     func size() -> UInt64 { byteCount }
@@ -50,7 +66,7 @@ final class ArchivedCopy: ReadOnlyFile {
         try source.withLock { source throws(LogError) in
             guard !copied.withLock({ $0.contains(number) }) else { return }
             let file = if let source { source } else { try reopen() }
-            source = file
+            if keepsSource { source = file }
             let bytes = try file.bytes(at: block.lowerBound, count: block.count)
             guard bytes.count == block.count else { throw LogError(.corruption, file: path, "the object has become shorter") }
             do throws(ToolError) { try copy.write(bytes.span.bytes, at: block.lowerBound) } catch {

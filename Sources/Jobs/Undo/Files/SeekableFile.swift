@@ -14,14 +14,7 @@ struct SeekableFile: ~Copyable {
     /// O_TMPFILE of Linux, which Swift does not import: `__O_TMPFILE | O_DIRECTORY`.
     private static let temporaryFlags = O_RDWR | O_CLOEXEC | O_DIRECTORY | 0o20_000_000
 
-    /// Opens an input.
-    init(path: String) throws(ToolError) {
-        self.path = path
-        descriptor = open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { throw Self.systemError("cannot be opened", path) }
-    }
-
-    /// Reads an input that is not a local file.
+    /// Reads an input.
     init(_ remote: any File) {
         path = remote.path
         descriptor = -1

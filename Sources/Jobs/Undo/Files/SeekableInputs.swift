@@ -3,6 +3,7 @@ import BinlogReader
 import Common
 import Glibc
 import LogFormat
+import LogStore
 import Terminal
 
 /// A file of an input that can be read from any offset, and more than once: the file itself, or a copy of it.
@@ -24,8 +25,8 @@ final class SeekableInput {
     private(set) var part: CopiedFile?
 
     /// Opens the file itself.
-    convenience init(_ input: InputFile) throws(ToolError) {
-        self.init(input, try SeekableFile(path: input.path), readPath: input.path)
+    convenience init(_ input: InputFile, in pool: FilePool) throws(ToolError) {
+        self.init(input, SeekableFile(try pool.openInput(input.path)), readPath: input.path)
     }
 
     convenience init(_ input: InputFile, copy: consuming SeekableFile) {
@@ -47,8 +48,8 @@ final class SeekableInput {
         file = SeekableFile(part)
     }
 
-    convenience init(_ input: InputFile, archived: ArchivedCopy) {
-        self.init(input, SeekableFile(archived), readPath: input.path)
+    convenience init(_ input: InputFile, archived: ArchivedCopy, in pool: FilePool, folder: String) {
+        self.init(input, SeekableFile(archived.pooled(in: pool, folder: folder)), readPath: input.path)
         self.archived = archived
     }
 
@@ -85,6 +86,8 @@ final class SeekableInputs {
     private let options: InputOptions
     private let temporaryFolder: String
     private let serverCopy: CopiedLog?
+    /// A plan may need more files than the process can have open. The pool is large, because only an open file outlasts a purge.
+    private let pool = FilePool(limit: max(1, Int(clamping: OpenFiles.raiseLimit() / 2)))
     /// Inputs that were opened.
     private var opened: Set<FileIdentity> = []
     /// The copies of inputs that were made before the inputs are read, by the names of the inputs.
@@ -118,8 +121,10 @@ final class SeekableInputs {
     }
 
     private func open(_ file: InputFile) throws(ToolError) -> SeekableInput {
-        if file.isSeekable { return try SeekableInput(file) }
-        if let part = file.archived { return SeekableInput(file, archived: try ArchivedCopy(of: part, in: temporaryFolder)) }
+        if file.isSeekable { return try SeekableInput(file, in: pool) }
+        if let part = file.archived {
+            return SeekableInput(file, archived: try ArchivedCopy(of: part, in: temporaryFolder), in: pool, folder: temporaryFolder)
+        }
         let copy = try SeekableFile(temporaryIn: temporaryFolder)
         var bytes = try file.open()
         bytes.meter = meter
@@ -145,8 +150,6 @@ final class SeekableInputs {
                 sources.append(DefinitionWalk.Source(input, options.archives))
                 continue
             }
-            // Each copy is open until it is read.
-            OpenFiles.raiseLimit()
             let files = try InputFiles(of: input, options)
             var copied: [SeekableInput] = []
             while let file = try files.next() { copied.append(try open(file)) }
@@ -161,6 +164,21 @@ final class SeekableInputs {
         guard copiedBytes > 0 else { return }
         options.logLine(
             "\(copiedBytes) bytes of the input were copied into \(temporaryFolder), into files that disappear with this process")
+    }
+}
+
+extension FilePool {
+    /// Opens an input for reading. Later reads fail if the pool has closed it, and its path names another file by then.
+    func openInput(_ path: String) throws(ToolError) -> PooledFile {
+        let identity = FileIdentity(path)
+        let file: any File
+        do { file = try RealFileSystem().open(path, .read) } catch { throw ToolError(.failure, file: path, error.reason) }
+        return PooledFile(file, in: self) { () throws(LogError) in
+            guard FileIdentity(path) == identity else {
+                throw LogError(.io, file: path, "the file was removed or replaced after it was checked", hint: "run the command again")
+            }
+            return try RealFileSystem().open(path, .read)
+        }
     }
 }
 

@@ -1,5 +1,6 @@
 import BinlogInput
 import Common
+import Job
 import MySQLClient
 import Terminal
 
@@ -69,7 +70,8 @@ extension UndoEngine {
         // Without GTIDs, only the names of the files show a gap.
         guard !skipped.isEmpty || reach.skipsMariaDB || hasMissingFile && reach.last?.head.name == nil else { return }
         throw ToolError(
-            .failure, file: "the inputs", "files are missing between the inputs" + (skipped.isEmpty ? "" : ", with \(skipped)"),
+            .failure, file: "the inputs",
+            "files are missing between the inputs" + (skipped.isEmpty ? "" : ", with \(Wording.shortened(skipped))"),
             hint: "name those files too, or name the server, a node or the archive as the input")
     }
 

@@ -1,7 +1,6 @@
 import BinlogInput
 import BinlogReader
 import Common
-import Terminal
 
 /// The events of a transaction in one file.
 struct TransactionPart {
@@ -33,7 +32,6 @@ extension Preflight {
     mutating func suspend(_ transaction: FileWalk.SplitTransaction, at end: UInt64, of input: PlannedInput) {
         let parts = parts(upTo: end, of: input)
         if parts.last?.input === input { input.retain() }
-        if split == nil { OpenFiles.raiseLimit() }
         split = SplitState(transaction: transaction, parts: parts)
     }
 

@@ -1,6 +1,7 @@
 import BinlogInput
 import BinlogReader
 import Common
+import Job
 import LogFormat
 import Terminal
 
@@ -340,13 +341,14 @@ struct Preflight: ~Copyable {
             case let lacking = set.subtracting(excluded), !lacking.isEmpty
         {
             planner.verdict.warn(
-                "\(lacking) was executed before \(input.path), and the cluster does not have it: it is in none of the inputs, and is not "
-                    + "undone"
+                "\(Wording.shortened(lacking)) was executed before \(input.path), and the cluster does not have it: it is in none of the "
+                    + "inputs, and is not undone"
             )
         }
         let missing = try order.take(previous: set, isRelayLog: walk.reader.header?.flags.contains(.relayLog) == true)
         guard !missing.isEmpty else { return }
         planner.verdict.warn(
-            "\(missing) was executed before \(input.path), and is in none of the inputs: its changes are not taken into account")
+            "\(Wording.shortened(missing)) was executed before \(input.path), and is in none of the inputs: its changes are not taken into "
+                + "account")
     }
 }
