@@ -3,7 +3,8 @@ import Common
 
 /// Questions about this node's log.
 package protocol LogBackend: Sendable {
-    func segmentsAnswer() async -> [SegmentAnswer]
+    /// - Parameter isBrief: whether the segments after the first have only the differences between their GTID sets.
+    func segmentsAnswer(isBrief: Bool) async -> [SegmentAnswer]
     func entryAnswer(_ index: UInt64) async throws(AdminError) -> EntryAnswer
     /// - Parameter held: see ``AdminClient/locate(_:after:listing:)``.
     func locate(_ target: LocateTarget, after held: GTIDSet?, listing: LocateListing?) async throws(AdminError) -> LocateAnswer
@@ -12,7 +13,7 @@ package protocol LogBackend: Sendable {
 extension AdminRoutes {
     static func log(_ node: any LogBackend) -> [AdminRoute] {
         [
-            .read(API.segments, "The files of this node's log, the oldest first.", node.segmentsAnswer),
+            segments(node),
             locate(node),
             AdminRoute.json(
                 API.entry.template, "A committed entry of this node's log, without its events."
@@ -21,6 +22,16 @@ extension AdminRoutes {
                 return try await node.entryAnswer(index)
             },
         ]
+    }
+
+    private static func segments(_ node: any LogBackend) -> AdminRoute {
+        AdminRoute.json(
+            API.segments, "The files of this node's log, the oldest first.",
+            query: [.init(name: "brief", summary: "With true, a file has only the difference to the GTID set before it.", type: "boolean")]
+        ) { (request) async throws(AdminError) in
+            guard let isBrief = Bool(request.query["brief"] ?? "false") else { throw .badRequest("\"brief\" is not true or false") }
+            return await node.segmentsAnswer(isBrief: isBrief)
+        }
     }
 
     private static func locate(_ node: any LogBackend) -> AdminRoute {

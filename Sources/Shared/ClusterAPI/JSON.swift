@@ -7,9 +7,10 @@ package enum JSON {
         try JSONDecoder().decode(type, from: Data(bytes))
     }
 
-    package static func encode(_ value: some Encodable) throws(ToolError) -> [UInt8] {
+    /// - Parameter escapesSlashes: false to write paths as a node does.
+    package static func encode(_ value: some Encodable, escapesSlashes: Bool = true) throws(ToolError) -> [UInt8] {
         let encoder = JSONEncoder()
-        encoder.outputFormatting = .sortedKeys
+        encoder.outputFormatting = escapesSlashes ? .sortedKeys : [.sortedKeys, .withoutEscapingSlashes]
         do { return Array(try encoder.encode(value)) } catch { throw ToolError(.failure, "the JSON cannot be written: \(error)") }
     }
 }

@@ -105,7 +105,7 @@ struct ConsumersCommand: AsyncParsableCommand {
                     .failure, "there is no consumer '\(name)'",
                     hint: consumers.isEmpty ? nil : "the consumers are \(consumers.map(\.name).joined(separator: ", "))")
             }
-            let last = try await client.call(API.segments).last?.bytes ?? 0
+            let last = try await client.call(API.briefSegments).last?.bytes ?? 0
             if confirmation.dryRun || consumer.behindBytes > last {
                 let change = "Removes the consumer \(name.onOneLine), for which \(Wording.bytes(consumer.behindBytes)) of the log are kept"
                 guard try connection.dialogue(with: confirmation).allows(change) else { return .success }

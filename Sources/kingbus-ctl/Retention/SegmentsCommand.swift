@@ -21,27 +21,58 @@ struct SegmentsCommand: RepeatedCommand {
 
     func view(_ client: AdminClient) async throws(ToolError) -> CommandView {
         // The files are the node's own, so it needs no leader.
-        let answer = try await client.request(API.segments) { _ in true }
-        guard connection.output == .table else { return CommandView(answer: answer.raw) { "" } }
+        let answer = try await client.request(API.briefSegments) { _ in true }
+        guard connection.output == .table else {
+            let body = try JSON.encode(Self.withWholeSets(try answer.decoded()), escapesSlashes: false)
+            return CommandView(answer: AdminClient.Answer(endpoint: answer.endpoint, body: body)) { "" }
+        }
         let status = try await client.request(API.status, from: answer.endpoint).decoded()
         return CommandView(answer: answer.raw) { () throws(ToolError) in
             Self.table(try answer.decoded(), executed: status.executedGTIDSet)
         }
     }
 
+    /// The answer that a node gives without `brief`. It can be larger than any answer that a client accepts.
+    static func withWholeSets(_ segments: [SegmentAnswer]) -> [SegmentAnswer] {
+        var before: GTIDSet?
+        return segments.map { segment in
+            var segment = segment
+            segment.advance(&before)
+            (segment.gtidSetBefore, segment.gtidSetAdded) = (before?.description, nil)
+            return segment
+        }
+    }
+
     /// - Parameter executed: all transactions of the node.
     static func table(_ segments: [SegmentAnswer], executed: String) -> String {
         var table = Table(["FIRST ENTRY", "SIZE", "FILE", "BEGAN", "TRANSACTIONS"])
-        // The transactions before each file, and after the last one.
-        let sets = (segments.map(\.gtidSetBefore) + [executed]).map { try? GTIDSet(parsing: $0) }
-        for (number, segment) in segments.enumerated() {
-            let own =
-                if let before = sets[number], let after = sets[number + 1] { Wording.set("\(after.subtracting(before))") } else {
-                    Wording.absent
-                }
-            table.add(["\(segment.firstIndex)", Wording.bytes(segment.bytes), segment.path, segment.beganAt ?? Wording.absent, own])
+        var before: GTIDSet?
+        let added = segments.map { $0.advance(&before) }
+        let last = before.flatMap { (try? GTIDSet(parsing: executed))?.subtracting($0).description }
+        for (segment, own) in zip(segments, added.dropFirst() + [last]) {
+            let transactions = own.map(Wording.set) ?? Wording.absent
+            table.add([
+                "\(segment.firstIndex)", Wording.bytes(segment.bytes), segment.path, segment.beganAt ?? Wording.absent, transactions,
+            ])
         }
         table.add(["", Wording.bytes(segments.reduce(0) { $0 + $1.bytes }), "in total"])
         return table.text
+    }
+}
+
+extension SegmentAnswer {
+    /// Changes the transactions before the previous file into those before this one. They are nil if they are not known.
+    ///
+    /// - Returns: the transactions that were added; nil if they are not known.
+    @discardableResult
+    fileprivate func advance(_ before: inout GTIDSet?) -> String? {
+        if let gtidSetAdded, let added = try? GTIDSet(parsing: gtidSetAdded) {
+            before?.formUnion(added)
+            return gtidSetAdded
+        }
+        let earlier = before
+        before = gtidSetBefore.flatMap { try? GTIDSet(parsing: $0) }
+        guard let earlier else { return nil }
+        return before?.subtracting(earlier).description
     }
 }

@@ -62,7 +62,7 @@ final class AdminFixture: LeaderBackend, StatusBackend, LogBackend, MembersBacke
     func statusAnswer() -> StatusAnswer { AdminSamples.status }
     func replicasAnswer() -> ReplicasAnswer { ReplicasAnswer(replicas: AdminSamples.status.replicas) }
     func samplesAnswer(after time: UInt64) -> SamplesAnswer { SamplesAnswer(now: 9, samples: [LoadSample(time: time &+ 1)]) }
-    func segmentsAnswer() -> [SegmentAnswer] { AdminSamples.segments }
+    func segmentsAnswer(isBrief: Bool) -> [SegmentAnswer] { isBrief ? [] : AdminSamples.segments }
 
     func entryAnswer(_ index: UInt64) throws(AdminError) -> EntryAnswer {
         guard index <= AdminSamples.entry.index else {

@@ -57,6 +57,12 @@ import Testing
                 """)
     }
 
+    @Test func `the brief list of segments is asked for with true`() async throws {
+        let fixture = AdminFixture()
+        #expect(try await fixture.ask(.get, API.briefSegments.path).text == "[]\n")
+        #expect(try await fixture.ask(.get, "/v1/segments?brief=maybe").status == 400)
+    }
+
     @Test func `samples are asked for after a time, which must be a number`() async throws {
         let fixture = AdminFixture()
         #expect(try await fixture.ask(.get, "/v1/samples?after=7").decoded(as: SamplesAnswer.self).samples.map(\.time) == [8])

@@ -106,7 +106,7 @@ struct ApplyPlan {
             warnings.append("the new limits purge \(purge.summary) on all nodes now")
         }
         if let limit = wanted.retainBytes?.amount?.count, limit != present.retainBytes {
-            let stored = try await client.call(API.segments).reduce(0) { $0 + $1.bytes }
+            let stored = try await client.call(API.briefSegments).reduce(0) { $0 + $1.bytes }
             let small = status.members.filter { $0.diskFreeBytes.map { $0 + stored < limit } == true }.map(\.name)
             if !small.isEmpty {
                 warnings.append(

@@ -58,7 +58,7 @@ async function poll() {
 /** Asks for what changes slowly, and may be long. */
 async function followSlowly() {
   for (;;) {
-    const answers = await Promise.all(["v1/segments", "v1/retention"].map(ask)).catch(() => null);
+    const answers = await Promise.all(["v1/segments?brief=true", "v1/retention"].map(ask)).catch(() => null);
     if (answers) [seen.segments, seen.retention] = answers;
     await new Promise(resolve => setTimeout(resolve, (seen.segments ? 30 : 1) * SECOND));
   }

@@ -19,14 +19,7 @@ struct LogAPI: LogBackend {
 
     private var committed: CommittedLog { consensus.committed }
 
-    func segmentsAnswer() -> [SegmentAnswer] {
-        log.catalog.segments().map { segment in
-            let beganAt = LogPart(segment).beganAt
-            return SegmentAnswer(
-                firstIndex: segment.firstIndex, path: segment.path, bytes: segment.byteCount,
-                gtidSetBefore: "\(segment.startState.executed)", beganAt: beganAt > 0 ? UnixTime.text(beganAt) : nil)
-        }
-    }
+    func segmentsAnswer(isBrief: Bool) -> [SegmentAnswer] { log.catalog.segmentsAnswer(isBrief: isBrief) }
 
     /// A committed entry of this node's log.
     func entryAnswer(_ index: UInt64) async throws(AdminError) -> EntryAnswer {
@@ -42,6 +35,21 @@ struct LogAPI: LogBackend {
 }
 
 extension SegmentCatalog {
+    /// - Parameter isBrief: see ``LogBackend/segmentsAnswer(isBrief:)``.
+    func segmentsAnswer(isBrief: Bool) -> [SegmentAnswer] {
+        let all = segments()
+        return all.enumerated().map { number, segment in
+            let beganAt = LogPart(segment).beganAt
+            let earlier = isBrief && number > 0 ? all[number - 1] : nil
+            var answer = SegmentAnswer(
+                firstIndex: segment.firstIndex, path: segment.path, bytes: segment.byteCount,
+                gtidSetBefore: earlier == nil ? "\(segment.executedBefore.whole)" : nil, beganAt: beganAt > 0 ? UnixTime.text(beganAt) : nil
+            )
+            answer.gtidSetAdded = earlier.map { "\(segment.executedBefore.subtracting($0.executedBefore))" }
+            return answer
+        }
+    }
+
     /// Reads an entry's header. This starts at the beginning of the entry's segment, and blocks.
     ///
     /// - Parameter applied: the last entry that this node has applied.

@@ -76,6 +76,8 @@ package struct PurgeAnswer: APIObject {
     package var heldBy: [PurgeHold]
     @Field("Readers that lose what they need, because they are behind by more than is kept for them.")
     package var exceeded: [PurgeHold]
+    @Field("True if the time for checking the archive was over. The same request then purges more.", .occasional)
+    package var unfinished: Bool?
 
     package init() {}
 
@@ -136,15 +138,18 @@ package struct SegmentAnswer: APIObject {
     package var path: String
     @Field("The size of the file.")
     package var bytes: UInt64
-    @Field("All transactions before the file's first event.")
-    package var gtidSetBefore: String
+    @Field("All transactions before the file's first event. With \"brief\", only the first file has it.", .occasional)
+    package var gtidSetBefore: String?
+    @Field(
+        "Only with \"brief\", and not for the first file: what its gtid_set_before has more than that of the file before it.", .occasional)
+    package var gtidSetAdded: String?
     /// Nil if it is not known, as for segments of release 0.1.0.
     @Field("When the file was begun: RFC 3339, UTC. Null if it is not known.")
     package var beganAt: String?
 
     package init() {}
 
-    package init(firstIndex: UInt64, path: String, bytes: UInt64, gtidSetBefore: String, beganAt: String? = nil) {
+    package init(firstIndex: UInt64, path: String, bytes: UInt64, gtidSetBefore: String?, beganAt: String? = nil) {
         self.firstIndex = firstIndex
         self.path = path
         self.bytes = bytes
