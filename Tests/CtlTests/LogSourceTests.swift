@@ -52,6 +52,7 @@ private func cut(after number: Int, isEnd: Bool = false) -> LocateAnswer {
         arguments: [
             "locate", "locate --table coupons", "locate --around 0", "locate --table a.b --around 1", "locate --table a.b --key-file k",
             "locate --table a.b --from /mnt/archive", "locate --time 14:05 --time-zone BST", "locate --table a.b --time-zone UTC",
+            "locate --time -1h --all",
         ])
     func `wrong options of locate are refused`(line: String) {
         #expect(throws: (any Error).self) { try TypedCommand(line.split(separator: " ").map(String.init)).parsed() }
@@ -60,14 +61,19 @@ private func cut(after number: Int, isEnd: Bool = false) -> LocateAnswer {
 
 @Suite struct TableSearchTests {
     /// Each answer has searched ten transactions, and the log begins with a hole.
-    private static func search(_ changes: [LocatedTransaction], timeout: Duration) async -> TableSearch {
+    ///
+    /// - Parameter segments: how many each answer has searched; nil for a node that does not report it.
+    private static func search(_ changes: [LocatedTransaction], timeout: Duration, segments: UInt64? = nil, isWhole: Bool = false) async
+        -> TableSearch
+    {
         func page(before number: Int) -> LocateAnswer {
             var page = cut(after: number - 1)
             page.earlier = changes.filter { change in (number - 10..<number).contains { change.gtid == transaction($0).gtid } }
             page.searchedFrom = transaction(number - 10)
+            page.searchedSegments = segments
             return page
         }
-        return await TableSearch(after: page(before: 50), timeout: timeout) { gtid async throws(ToolError) in
+        return await TableSearch(after: page(before: 50), isWhole: isWhole, timeout: timeout) { gtid async throws(ToolError) in
             guard gtid.number > 10 else { throw ToolError(.damaged, "a hole") }
             return page(before: Int(gtid.number))
         }
@@ -81,8 +87,23 @@ private func cut(after number: Int, isEnd: Bool = false) -> LocateAnswer {
         #expect(search.text(of: "shop.t").hasSuffix("back to T20. To go on, use --gtid \(source):20\n"))
     }
 
-    @Test func `its timeout ends it only after it has found something`() async {
-        #expect(await Self.search([transaction(12), transaction(25)], timeout: .zero).answer.earlier == [transaction(25)])
+    @Test func `its timeout ends it, and it is undecided only if it has found nothing`() async {
+        let found = await Self.search([transaction(12), transaction(45)], timeout: .zero)
+        #expect(found.answer.earlier == [transaction(45)] && !found.isUndecided)
+        #expect(await Self.search([transaction(12)], timeout: .zero).isUndecided)
+    }
+
+    @Test func `without a change in some segments it ends, and says how far it has come and how to go on`() async {
+        let search = await Self.search([transaction(12)], timeout: .seconds(3600), segments: LocateListing.maxSegments / 2)
+        #expect(search.isUndecided && search.failure == nil && search.answer.searchedSegments == LocateListing.maxSegments)
+        let text = search.text(of: "shop.t")
+        #expect(text.contains("back to T30. The older log was not searched") && text.contains("--all") && text.hasSuffix(":30\n"))
+    }
+
+    @Test func `a search of the whole log has no limit`() async {
+        let drop = transaction(12, "DROP TABLE shop.t")
+        let search = await Self.search([drop], timeout: .zero, segments: LocateListing.maxSegments, isWhole: true)
+        #expect(search.answer.earlier == [drop] && !search.isUndecided)
     }
 
     @Test func `what it has found before an error is kept`() async {

@@ -23,6 +23,8 @@ enum CtlOutcome: Int32 {
 
     /// A dry run has shown that the request would be refused.
     static let refused = CtlOutcome.different
+    /// A search has found nothing, but has not read the whole log.
+    static let undecided = CtlOutcome.degraded
 }
 
 extension CtlCommand {

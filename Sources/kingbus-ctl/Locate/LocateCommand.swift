@@ -14,7 +14,8 @@ struct LocateCommand: LogCommand {
             in order: the cut at a time is before the first transaction of the log with this time or a later one. Times are shown in UTC.
 
             With --table, it searches backwards from the cut, or from the end of the log. It lists the last statements that change the \
-            table, such as DROP, TRUNCATE, RENAME and ALTER, and the last transactions that change its rows.
+            table, such as DROP, TRUNCATE, RENAME and ALTER, and the last transactions that change its rows. If it finds nothing \
+            in \(LocateListing.maxSegments) files of the log or in 30 seconds, it prints how far it has come, and ends with exit code 2.
 
             EXAMPLES
               kingbus-ctl locate --time 14:05 --time-zone Europe/Berlin
@@ -46,6 +47,9 @@ struct LocateCommand: LogCommand {
     @Option(help: ArgumentHelp("List the last changes of this table before the cut: shop.coupons, or 'shop.*'.", valueName: "name"))
     var table: String?
 
+    @Flag(help: "With --table: search back to the last DROP or TRUNCATE, or to the log's beginning, however long that takes.")
+    var all = false
+
     @Option(help: ArgumentHelp("Show so many transactions on each side of the cut, at most 200.", valueName: "n"))
     var around: Int?
 
@@ -70,6 +74,7 @@ struct LocateCommand: LogCommand {
 
     private func listing() throws(ValidationError) -> LocateListing? {
         guard table == nil || around == nil else { throw ValidationError("give either --table or --around") }
+        guard table != nil || !all else { throw ValidationError("--all needs --table") }
         if let table {
             guard let listing = LocateListing(table: table) else { throw ValidationError("--table needs the database, as in shop.coupons") }
             return listing
@@ -95,14 +100,14 @@ struct LocateCommand: LogCommand {
             try print(answer) { Self.text(cut, isAtTime: time != nil) }
             return .success
         }
-        let search = await TableSearch(after: cut) { gtid async throws(ToolError) in
+        let search = await TableSearch(after: cut, isWhole: all) { gtid async throws(ToolError) in
             try await log.client.locate(.gtid(gtid), listing: listing).decoded()
         }
         // What was found before an error helps, too.
         try print(result: search.answer) { search.text(of: table) }
         if let failure = search.failure { throw failure }
         try log.checkIsNotAtHole(cut)
-        return .success
+        return search.isUndecided ? .undecided : .success
     }
 
     static func text(_ cut: LocateAnswer, isAtTime: Bool) -> String {
@@ -113,6 +118,6 @@ struct LocateCommand: LogCommand {
         for transaction in after { table.add(["after"] + transaction.cells) }
         var text = before.isEmpty && after.isEmpty ? "" : table.text + "\n"
         if after.isEmpty, isAtTime { text += "No transaction was committed at this time or later, so the cut is at the end of the log.\n" }
-        return text + "GTIDs before the cut: \(cut.gtidSetBefore.isEmpty ? "none" : cut.gtidSetBefore.onOneLine)\n"
+        return text + "GTIDs before the cut: \(cut.gtidSetBefore.isEmpty ? "none" : Wording.briefSet(cut.gtidSetBefore))\n"
     }
 }

@@ -6,30 +6,38 @@ import Terminal
 
 /// The search of `locate --table`. A node searches for some seconds, so a long log takes several requests.
 ///
-/// An archive may have the log of years. So the search ends with the answer that has a DROP or a TRUNCATE, and after some time if it has
-/// found anything.
+/// An archive may have the log of years. So the search ends with the answer that has a DROP or a TRUNCATE, and after some time. If it
+/// has found nothing, the name may be misspelt: it then also ends after a few segments, and asks the user.
 struct TableSearch {
+    /// No further request is sent after so long.
+    static let searchTimeout = Duration.seconds(30)
+
     /// The node's first answer, with the changes of all answers.
     private(set) var answer: LocateAnswer
     /// Why the search could not go on.
     private(set) var failure: ToolError?
 
     /// - Parameters:
-    ///   - timeout: does not end a search that has found nothing.
+    ///   - isWhole: whether neither the time nor the number of segments ends the search.
     ///   - searchBefore: asks for the changes before a transaction.
     init(
-        after first: LocateAnswer, timeout: Duration = .seconds(30), searchBefore: (GTID) async throws(ToolError) -> LocateAnswer
+        after first: LocateAnswer, isWhole: Bool = false, timeout: Duration = searchTimeout,
+        searchBefore: (GTID) async throws(ToolError) -> LocateAnswer
     ) async {
         let deadline = ContinuousClock.now + timeout
         var (changes, page) = (TableChanges<LocatedTransaction>(), first)
         defer { TerminalLine.clear() }
         answer = first
+        var segments: UInt64 = 0
         while true {
             for change in (page.earlier ?? []).reversed() { changes.add(change, effect: change.listedEffect) }
             (answer.earlier, answer.searchedFrom) = (changes.found.reversed(), page.searchedFrom)
+            segments += min(page.searchedSegments ?? 0, .max - segments)
+            answer.searchedSegments = page.searchedSegments == nil ? nil : segments
+            let isOver = .now >= deadline || changes.found.isEmpty && segments >= LocateListing.maxSegments
             let hasAccident = changes.found.contains { $0.listedEffect == .removal }
             guard let oldest = page.searchedFrom, let gtid = try? GTID(parsing: oldest.gtid), !changes.isFull, !hasAccident,
-                changes.found.isEmpty || .now < deadline
+                isWhole || !isOver
             else { return }
             if isatty(STDERR_FILENO) == 1 { TerminalLine.show("searching before \(oldest.time)") }
             do { page = try await searchBefore(gtid) } catch {
@@ -39,8 +47,15 @@ struct TableSearch {
         }
     }
 
+    /// Whether nothing was found, but an older part of the log may have changes.
+    var isUndecided: Bool { answer.earlier?.isEmpty != false && answer.searchedFrom != nil }
+
     /// - Parameter name: of the table.
     func text(of name: String) -> String {
+        if isUndecided, let oldest = answer.searchedFrom {
+            return "No change of \(name) was found back to \(oldest.time). The older log was not searched.\n"
+                + "Check the name. To search the whole log, add --all. To go on from here, use --gtid \(oldest.gtid)\n"
+        }
         let changes = answer.earlier ?? []
         var table = Table(LocatedTransaction.headings)
         for change in changes { table.add(change.cells) }
@@ -51,7 +66,7 @@ struct TableSearch {
         if let oldest = answer.searchedFrom {
             return text + "The log was searched back to \(oldest.time). To go on, use --gtid \(oldest.gtid)\n"
         }
-        let purged = answer.purgedGTIDSet.isEmpty ? "" : " It does not have \(answer.purgedGTIDSet.onOneLine)"
+        let purged = answer.purgedGTIDSet.isEmpty ? "" : " It does not have \(Wording.briefSet(answer.purgedGTIDSet))"
         return text + "The log was searched back to its beginning.\(purged)\n"
     }
 }

@@ -75,6 +75,27 @@ import Testing
         #expect(#expect(throws: ArchiveError.self) { try opened.locate(.gtid(oldest), listing: listing) }?.code == .missing)
     }
 
+    @Test func `a search for a table reads only some segments, and the next one goes on from there`() throws {
+        let disk = SimulatedFileSystem()
+        let fixture = try LogFixture(fileSystem: disk)
+        let envelope = EventEnvelope.sample
+        for number in UInt64(1)...12 {
+            let events = envelope.gtid(number) + envelope.query(number == 2 ? "DROP TABLE shop.coupons" : "DROP TABLE shop.other")
+            try fixture.append([SourceEvent(bytes: events, file: Array("b.1".utf8), position: 4)])
+            try fixture.roll()
+        }
+        let indexes = SegmentIndexCache(files: nil, catalog: fixture.log.catalog)
+        let search = CutSearch(fixture.log.catalog, fixture.committed.snapshot, indexes)
+        let listing = LocateListing.table(database: "shop", table: "coupons")
+        disk.resetReadBytes()
+        let first = try LocateAnswer(.end, after: nil, listing: listing, search)
+        #expect(first.earlier == [] && first.searchedSegments == LocateListing.maxSegments)
+        #expect(fixture.log.catalog.segments().prefix(3).allSatisfy { disk.readBytes(of: $0.path) == 0 })
+        let oldest = try GTID(parsing: try #require(first.searchedFrom).gtid)
+        let second = try LocateAnswer(.gtid(oldest), after: nil, listing: listing, search)
+        #expect(oldest.number == 5 && second.earlier?.map(\.summary) == ["DROP TABLE shop.coupons"] && second.searchedFrom == nil)
+    }
+
     @Test func `later rows do not hide a statement, and a statement is found by each of its tables and by its database`() throws {
         let fixture = try LogFixture()
         let envelope = EventEnvelope(timestamp: 1, serverID: 1, checksum: .crc32)

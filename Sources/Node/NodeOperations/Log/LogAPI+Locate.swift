@@ -76,12 +76,14 @@ extension LocateAnswer {
             later = try search.transactions(count, after: cut).map { try LocatedTransaction($0) }
         case .table(let database, let table):
             var changes = TableChanges<(FoundTransaction, WantedTable.Change)>()
-            let oldest = try search.forEachChange(of: WantedTable(database: database, table: table), before: cut) { found, change in
+            let wanted = WantedTable(database: database, table: table)
+            let searched = try search.forEachChange(of: wanted, before: cut, maxSegments: LocateListing.maxSegments) { found, change in
                 changes.add((found, change), effect: change.effect)
                 return !changes.isFull
             }
             earlier = try changes.found.reversed().map { try LocatedTransaction($0, change: $1) }
-            searchedFrom = try oldest.map { try LocatedTransaction($0) }
+            searchedFrom = try searched.map { try LocatedTransaction($0.oldest) }
+            searchedSegments = searched?.segments
         case nil: break
         }
     }

@@ -68,7 +68,7 @@ package struct CutSearch: Sendable {
     ///   - held: the search begins in the segment in which a dump for this set would begin; nil for the first segment.
     /// - Throws: ``LogError`` or ``ArchiveError`` if a segment cannot be read or is damaged; ``Interruption``.
     package func cut(at time: UInt64, after held: GTIDSet? = nil) throws -> Cut {
-        let first = held.flatMap { held in segments.lastIndex { $0.startState.executed.isSubset(of: held) } }
+        let first = held.flatMap { held in segments.lastIndex { $0.executedBefore.isSubset(of: held) } }
         if first == nil, let catalog = try archiveCatalog() {
             var from = try held.flatMap { held in try catalog.lastSegment { $0.executed.isSubset(of: held) } }?.name.firstIndex ?? 0
             while let archived = try catalog.firstSegment(reaching: time, from: from) {
@@ -85,7 +85,7 @@ package struct CutSearch: Sendable {
     /// - Throws: as ``cut(at:after:)``.
     package func cut(before gtid: GTID) throws -> Cut? {
         guard snapshot.state.executed.contains(gtid), !purged.contains(gtid) else { return nil }
-        let local = try segments.last { !$0.startState.executed.contains(gtid) }.map(open)
+        let local = try segments.last { !$0.executedBefore.contains(gtid) }.map(open)
         guard let segment = try local ?? archiveCatalog()?.lastSegment(whereStart: { !$0.executed.contains(gtid) }).map(open) else {
             return nil
         }
@@ -99,7 +99,7 @@ package struct CutSearch: Sendable {
     ///
     /// - Throws: ``LogError`` if a segment cannot be read or is damaged; ``Interruption``.
     package func time(ofFirstOf gtids: GTIDSet) throws -> UInt64? {
-        let first = segments.lastIndex { $0.startState.executed.intersection(gtids).isEmpty }
+        let first = segments.lastIndex { $0.executedBefore.whole.intersection(gtids).isEmpty }
         for segment in segments.dropFirst(first ?? 0) {
             let indexed = try open(segment)
             for (number, mark) in indexed.index.marks.enumerated() where first == nil || !mark.gtids.intersection(gtids).isEmpty {
@@ -152,15 +152,23 @@ package struct CutSearch: Sendable {
     ///
     /// The search also ends when its time is over, and before a part that cannot be read. The next search then reports that error.
     ///
-    /// - Parameter body: returns false to end the search.
-    /// - Returns: the oldest transaction that was searched; nil if the search has reached the beginning of the log.
+    /// - Parameters:
+    ///   - maxSegments: the search ends after it has read so many segments back to their beginnings.
+    ///   - body: returns false to end the search.
+    /// - Returns: the oldest transaction that was searched, and the number of such segments; nil if the search has reached the beginning of
+    ///   the log.
     /// - Throws: as ``cut(at:after:)``, if it has not searched any transaction.
     package func forEachChange(
-        of table: WantedTable, before cut: Cut, _ body: (FoundTransaction, WantedTable.Change) -> Bool
-    ) throws -> FoundTransaction? {
+        of table: WantedTable, before cut: Cut, maxSegments: UInt64, _ body: (FoundTransaction, WantedTable.Change) -> Bool
+    ) throws -> (oldest: FoundTransaction, segments: UInt64)? {
         var oldest: FoundTransaction?
+        var passedSegments: UInt64 = 0
+        var current: UInt64?
         do {
             let isComplete = try forEachMark(before: cut) { segment, mark in
+                if let current, current != segment.segment.firstIndex { passedSegments += 1 }
+                current = segment.segment.firstIndex
+                guard passedSegments < maxSegments || oldest == nil else { return false }
                 let byGTID = try segment.changes(of: table, inMark: mark)
                 var (first, changes): (FoundTransaction?, [(FoundTransaction, WantedTable.Change)]) = (nil, [])
                 try segment.forEachTransaction(ofMark: mark) { transaction in
@@ -175,7 +183,7 @@ package struct CutSearch: Sendable {
             }
             if isComplete { return nil }
         } catch { if oldest == nil { throw error } }
-        return oldest
+        return oldest.map { ($0, passedSegments) }
     }
 
     /// Passes on the marks with transactions, from that of a cut backwards, until `body` returns false.

@@ -16,6 +16,8 @@ package struct LocateAnswer: APIObject {
     package var later: [LocatedTransaction]?
     @Field("Only if the search for a table has not reached the log's beginning: the oldest transaction that it has read.", .occasional)
     package var searchedFrom: LocatedTransaction?
+    @Field("Only with \"searched_from\": the number of files of the log that the search has read back to their beginnings.", .occasional)
+    package var searchedSegments: UInt64?
 
     package init() {}
 
@@ -96,6 +98,8 @@ package enum LocateListing: Hashable, Sendable {
     case table(database: String, table: String)
 
     package static let aroundCounts: ClosedRange<Int> = 1...200
+    /// A search for a table pauses after so many segments, so that the client can decide whether it goes on.
+    package static let maxSegments: UInt64 = 8
 
     /// Reads `shop.coupons` or `shop.*`, also with backticks; nil if a part is missing.
     package init?(table text: String) {
