@@ -1,4 +1,5 @@
 import ArgumentParser
+import BinlogInput
 import ClusterAPI
 import Common
 
@@ -9,6 +10,20 @@ extension GTIDSet {
     init(typed text: String) throws {
         do throws(CodecError) { self = try GTIDSet(parsing: text.asTypedGTIDSet) } catch {
             throw ValidationError("'\(text)' is not a GTID set: \(error); one looks like 3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5")
+        }
+    }
+
+    /// Reads a set as ``init(typed:)`` does, or from the file of `@FILE`. A long set does not fit into an argument.
+    ///
+    /// - Throws: an error for the parser of the command line.
+    init(typedOrInFile text: String) throws {
+        guard text.hasPrefix("@") else {
+            try self.init(typed: text)
+            return
+        }
+        let content = try GTIDFile.text(at: String(text.dropFirst()))
+        do throws(CodecError) { self = try GTIDSet(parsing: content) } catch {
+            throw ValidationError("\(text) does not have a GTID set of MySQL: \(error)")
         }
     }
 }

@@ -27,7 +27,9 @@ struct WaitCommand: CtlCommand {
 
     @OptionGroup var connection: ConnectionOptions
 
-    @Option(help: ArgumentHelp("The transactions to wait for.", valueName: "set"), transform: GTIDSet.init(typed:))
+    @Option(
+        help: ArgumentHelp("The transactions to wait for. @FILE reads them from a file.", valueName: "set"),
+        transform: GTIDSet.init(typedOrInFile:))
     var gtid: GTIDSet
 
     @Option(name: .customLong("for"), help: "What to wait for.")

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import Job
 
 /// The condition that `wait` waits for.
 struct WaitCondition {
@@ -35,7 +36,7 @@ struct WaitCondition {
     mutating func obstacle(in status: StatusAnswer) throws(CodecError) -> String? {
         let executed = try GTIDSet(parsing: status.executedGTIDSet)
         let missing = wanted.subtracting(executed)
-        guard missing.isEmpty else { return "\(status.node) lacks \(missing)" }
+        guard missing.isEmpty else { return "\(status.node) lacks \(Wording.shortened(missing))" }
         if goal == .archive {
             // After a reset of the primary, its new transactions have the GTIDs of archived ones.
             guard status.upstream.state != .blocked else { return "the upstream is blocked: \(status.upstream.reason ?? "see the status")" }
@@ -71,7 +72,7 @@ struct WaitCondition {
             (holes + [lost]).allSatisfy { missing.intersection($0).isEmpty }
             ? Self.waitingHint
             : "the archive has a hole or a gap there, which new uploads do not fill; kingbus-ctl archive verify repairs what it can"
-        return missing.isEmpty ? nil : "the archive lacks \(missing)\(reason)"
+        return missing.isEmpty ? nil : "the archive lacks \(Wording.shortened(missing))\(reason)"
     }
 
     /// The gaps that the wanted set has left behind: it has all their transactions, and all earlier ones. A backup with it does not need them.

@@ -3,7 +3,7 @@ import Common
 import Synchronization
 
 /// The file of `--gtid @FILE`: GTIDs or sets of them, on lines of their own or separated by commas.
-enum GTIDFile {
+package enum GTIDFile {
     private static let maxBytes = 16 << 20
     /// The options are evaluated several times, but a pipe can be read only once.
     private static let texts = Mutex<[String: String]>([:])
@@ -11,7 +11,7 @@ enum GTIDFile {
     /// The GTIDs of a file, separated by commas.
     ///
     /// - Throws: `ValidationError` if the file cannot be read, has no GTID, or has a line that is not a GTID set.
-    static func text(at path: String) throws -> String {
+    package static func text(at path: String) throws -> String {
         if let known = texts.withLock({ $0[path] }) { return known }
         let bytes: [UInt8]
         do { bytes = try ShortFile.read(path, upTo: maxBytes + 1) } catch { throw ValidationError("@\(path): \(error.reason)") }
