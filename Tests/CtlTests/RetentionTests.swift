@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterAPI
+import Common
 import Testing
 
 @testable import kingbus_ctl
@@ -97,6 +98,30 @@ import Testing
     @Test("all commands that remove something take --yes", arguments: ["users", "consumers", "members", "servers"])
     func yes(group: String) throws {
         _ = try KingbusCtl.parseAsRoot([group, "remove", "name", "--yes"])
+    }
+
+    @Test func `a purge is repeated until the node has checked the archive, and reports the sums`() async throws {
+        func answer(segments: UInt64, firstIndex: UInt64?, unfinished: Bool?) -> PurgeAnswer {
+            var answer = PurgeAnswer(
+                dryRun: false, segments: segments, bytes: 10 * segments, firstIndex: firstIndex, purgedGTIDSet: "", heldBy: [], exceeded: []
+            )
+            answer.unfinished = unfinished
+            return answer
+        }
+        var later = [answer(segments: 60, firstIndex: 200, unfinished: true), answer(segments: 0, firstIndex: nil, unfinished: nil)]
+        let total = try await answer(segments: 63, firstIndex: 100, unfinished: true).finished { later.removeFirst() }
+        #expect(later.isEmpty && total == answer(segments: 123, firstIndex: 200, unfinished: nil))
+    }
+
+    @Test func `the differences between segments give the same table and JSON as the whole sets of an older node`() {
+        let source = SampleStatus.source
+        let whole = ["1-2", "1-5", "1-5", "1-6"].map { SegmentAnswer(firstIndex: 1, path: "a", bytes: 1, gtidSetBefore: "\(source):\($0)") }
+        var brief = whole
+        for (number, added) in [(1, "\(source):3-5"), (2, ""), (3, "\(source):6")] {
+            (brief[number].gtidSetBefore, brief[number].gtidSetAdded) = (nil, added)
+        }
+        #expect(SegmentsCommand.withWholeSets(brief) == whole && SegmentsCommand.withWholeSets(whole) == whole)
+        #expect(SegmentsCommand.table(brief, executed: "\(source):1-9") == SegmentsCommand.table(whole, executed: "\(source):1-9"))
     }
 
     @Test("the list of segments shows when each began, its transactions, and the total size")

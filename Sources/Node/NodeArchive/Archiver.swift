@@ -115,17 +115,17 @@ package final class Archiver: @unchecked Sendable {  // The monitor protects the
     /// - Parameter indexes: ``ArchiveReport/damagedIndex`` of the other members.
     package func setReportedSuspects(_ indexes: [UInt64]) { monitor.locked { session?.setReportedSuspects(indexes) } }
 
-    /// The first segment that the nodes must keep for the archive. Without `floor`, the store is not asked, and the call does not block.
+    /// Which segments the nodes must keep for the archive. Without `floor`, the store is not asked, and the call does not block.
     ///
     /// - Parameters:
     ///   - floor: the first segment that a purge would leave. The store is asked for the segments before it, which may take some seconds.
     ///   - trustsRecord: whether the recorded segments may be purged if the store does not answer.
-    package func neededIndex(checkingBelow floor: UInt64?, trustsRecord: Bool) -> UInt64 {
-        guard let session = presentSession(), let settings = session.settings else { return 0 }
-        guard let floor else { return session.neededIndex(settings) }
-        do { return try session.provenIndex(below: floor, settings) } catch {
+    package func proof(checkingBelow floor: UInt64?, trustsRecord: Bool) -> ArchiveProof {
+        guard let session = presentSession(), let settings = session.settings else { return ArchiveProof(neededIndex: 0) }
+        guard let floor else { return ArchiveProof(neededIndex: session.neededIndex(settings)) }
+        do { return try session.proof(below: floor, settings) } catch {
             logger.debug("the archive cannot show that it has the segments that are to be purged: \(error)")
-            return trustsRecord && !error.isDamage ? session.neededIndex(settings) : 0
+            return ArchiveProof(neededIndex: trustsRecord && !error.isDamage ? session.neededIndex(settings) : 0)
         }
     }
 

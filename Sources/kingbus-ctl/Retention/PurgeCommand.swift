@@ -65,13 +65,31 @@ struct PurgeCommand: CtlCommand {
                     + (plan.exceeded.contains { $0.kind == .archive } ? ", and the archive has a gap" : "") + plan.lossOfBackup)
         else { return .success }
         request.dryRun = false
-        let done = try await client.request(API.purge, request)
-        try print(done) { () throws(ToolError) in try done.decoded().text }
+        let first = try await client.request(API.purge, request)
+        let done = try await first.decoded().finished { () async throws(ToolError) in try await client.call(API.purge, request) }
+        if connection.output == .json { try print(result: done) { "" } } else { try print(first) { done.text } }
         return .success
     }
 }
 
 extension PurgeAnswer {
+    /// Repeats the purge until it is finished. A node checks the archive only for some seconds in one request.
+    ///
+    /// - Returns: the last answer, with the sums of all.
+    func finished(_ purgeMore: () async throws(ToolError) -> PurgeAnswer) async throws(ToolError) -> PurgeAnswer {
+        var total = self
+        while total.unfinished == true {
+            var next = try await purgeMore()
+            next.segments += total.segments
+            next.bytes += total.bytes
+            next.firstIndex = next.firstIndex ?? total.firstIndex
+            let named = next.exceeded
+            next.exceeded += total.exceeded.filter { hold in !named.contains { $0.kind == hold.kind && $0.name == hold.name } }
+            total = next
+        }
+        return total
+    }
+
     /// The end of a question; empty if the proved backup keeps what it needs.
     var lossOfBackup: String { exceeded.contains { $0.kind == .backup } ? ", and the proved backup can no longer be rolled forward" : "" }
 

@@ -45,7 +45,7 @@ import Testing
         /// Purges the node's log as far as the archive allows, and returns its first segment.
         @discardableResult
         func purgeLog() throws -> UInt64 {
-            try leader.consensus.purge(below: try session.provenIndex(below: try settings.archivedBelow, try settings)) { _ in }
+            try leader.consensus.purge(below: try session.proof(below: try settings.archivedBelow, try settings).neededIndex) { _ in }
             try cluster.settle()
             return try archiver.firstLocalIndex
         }
@@ -86,6 +86,20 @@ import Testing
             try story.pass(30, afterDays: 1)
             #expect(try story.isReadable && story.settings.holes.isEmpty && story.archiver.keeper?.failure == nil)
             #expect(story.world.totals["repairs"] == 1)
+        }
+    }
+
+    @Test func `with a slow store, each purge takes the segments that it has checked, and reports that there are more`() throws {
+        try story { story in
+            let end = try story.settings.archivedBelow
+            story.world.requestMilliseconds = 3000
+            for next in story.segments.dropFirst().prefix(2) {
+                let proof = try story.session.proof(below: end, try story.settings)
+                #expect(proof == ArchiveProof(neededIndex: next.firstIndex, expectedIndex: end))
+                #expect(try story.purgeLog() == next.firstIndex)
+            }
+            story.world.requestMilliseconds = 0
+            #expect(try story.session.proof(below: end, try story.settings) == ArchiveProof(neededIndex: end))
         }
     }
 

@@ -91,7 +91,7 @@ extension ArchiveSimulation {
         guard leader.state.settings.archive != nil, sabotage != .purgesHoles else { return wanted }
         guard let archiver = leader.archiver, let session = archiver.session, let settings = session.settings else { return 0 }
         let (first, lost) = (archiver.firstLocalIndex, plainlyLost(settings, of: cluster))
-        let floor = sabotage == .purgesWithoutAsking ? wanted : min(wanted, (try? session.provenIndex(below: wanted, settings)) ?? 0)
+        let floor = sabotage == .purgesWithoutAsking ? wanted : min(wanted, (try? session.proof(below: wanted, settings).neededIndex) ?? 0)
         let purged = lost.intersection(plainlyLost(settings, of: cluster)).filter { $0 >= first && $0 < floor && settings.isUnnoted($0) }
         if let index = purged.min() { throw Violation("9: \(cluster.name) purges the last copy of segment \(index)") }
         return floor

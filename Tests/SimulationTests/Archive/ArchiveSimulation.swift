@@ -40,6 +40,8 @@ final class ArchiveSimulation: @unchecked Sendable {  // It has one thread.
 
     private(set) var round = 0
     var uptime: UInt64 = 0
+    /// The uptime that each request to the store takes.
+    var requestMilliseconds: UInt64 = 0
     /// Seconds since 1970.
     var time: UInt64 { 1_700_000_000 + uptime / 1000 }
     var clusters: [ArchiveCluster] = []

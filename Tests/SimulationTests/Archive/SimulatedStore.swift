@@ -30,6 +30,7 @@ final class SimulatedStore: ObjectStore, @unchecked Sendable {  // The simulatio
         let (cancelled, unreachable) = (StoreError(.cancelled, "the process is dead"), StoreError(.unreachable, "no answer"))
         guard isOpen else { throw cancelled }
         world.beginRequest()
+        world.uptime += world.requestMilliseconds
         guard !world.isStoreDown, !world.fails(2) else { throw unreachable }
         if changes, world.fails(4) {
             world.later { _ = body() }

@@ -21,6 +21,19 @@ extension ArchiveFindings.Hole {
     }
 }
 
+/// How far the nodes may purge their log, as far as the archive is concerned.
+package struct ArchiveProof: Hashable, Sendable {
+    /// The first segment that the nodes must keep.
+    package let neededIndex: UInt64
+    /// What that would be if the segments are sound for which the check had no time left. Otherwise, it is the same.
+    package let expectedIndex: UInt64
+
+    package init(neededIndex: UInt64, expectedIndex: UInt64? = nil) {
+        self.neededIndex = neededIndex
+        self.expectedIndex = expectedIndex ?? neededIndex
+    }
+}
+
 extension ArchiveSession {
     /// A purge waits for the store only so long, and gets the segments that were checked by then.
     private static let proofMilliseconds: UInt64 = 2000
@@ -51,22 +64,20 @@ extension ArchiveSession {
     /// Asks the store whether it still has the segments that the nodes are about to purge. It reads their trailers, and blocks for a few seconds.
     ///
     /// - Parameter floor: the first segment that would be left.
-    /// - Returns: the first segment that the nodes must keep.
     /// - Throws: ``ArchiveError`` if the store does not answer, or is empty.
-    func provenIndex(below floor: UInt64, _ settings: ArchiveSettings) throws(ArchiveError) -> UInt64 {
+    func proof(below floor: UInt64, _ settings: ArchiveSettings) throws(ArchiveError) -> ArchiveProof {
         let needed = neededIndex(settings)
         let limit = min(floor, needed)
         let first = max(host.firstLocalIndex, settings.floor)
         let wanted = host.catalog.segments().map(\.firstIndex).filter { $0 >= first && $0 < limit && settings.isUnnoted($0) }
-        guard !wanted.isEmpty else { return needed }
+        guard !wanted.isEmpty else { return ArchiveProof(neededIndex: needed) }
         let catalog = try ArchiveCatalog(try opener.open(settings, limits: Self.proofLimits), settings, in: host.catalog)
         defer { catalog.archive.store.cancel() }
         let deadline = host.uptime + Self.proofMilliseconds
         let listed = try catalog.list(first..<limit).map(\.name)
         for index in wanted {
-            guard let contents = host.catalog.closedSegment(at: index)?.contents, host.uptime < deadline || index == wanted[0] else {
-                return index
-            }
+            guard let contents = host.catalog.closedSegment(at: index)?.contents else { return ArchiveProof(neededIndex: index) }
+            guard host.uptime < deadline || index == wanted[0] else { return ArchiveProof(neededIndex: index, expectedIndex: needed) }
             let chain = ShortChain(contents.end.chain)
             do throws(ArchiveError) {
                 let names = listed.filter { $0.firstIndex == index && $0.chain == chain }
@@ -79,9 +90,9 @@ extension ArchiveSession {
                 guard error.isDamage else { throw error }
                 try catalog.checkTimeline()
                 opener.damage.note(error)
-                return index
+                return ArchiveProof(neededIndex: index)
             }
         }
-        return needed
+        return ArchiveProof(neededIndex: needed)
     }
 }

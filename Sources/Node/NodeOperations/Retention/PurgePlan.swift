@@ -25,6 +25,8 @@ struct PurgePlan: Hashable, Sendable {
     private(set) var holding: [Hold] = []
     /// The holders that exceed their limits. Segments that they need are purged.
     private(set) var exceeded: [Hold] = []
+    /// Whether segments are kept only because the time for checking the archive was over.
+    var isUnfinished = false
 
     /// - Parameters:
     ///   - parts: the whole log.

@@ -156,7 +156,7 @@ package struct Purger: Sendable {
         let isDryRun = request.dryRun ?? false
         await hearMembers()
         let isForced = request.force ?? false
-        let plan = try await purgePlan(acceptsGap: isForced, passesBackup: isForced) { parts in
+        let plan = try await purgePlan(acceptsGap: isForced, passesBackup: isForced, isDryRun: isDryRun) { parts in
             switch goal {
             case .gtidSet(let set): parts.covered(by: set)
             case .bytes(let count): parts.surplus(beyondBytes: count)
@@ -214,9 +214,11 @@ package struct Purger: Sendable {
     ///   - acceptsGap: whether segments may be purged that are not archived.
     ///   - passesBackup: whether segments may be purged that the proved backup needs; nil if `wanted` decides that.
     ///   - passesConsumers: whether segments may be purged that consumers need within their limits.
+    ///   - isDryRun: whether archived segments count as sound if there is no time to check them. The plan must not be carried out then.
     ///   - wanted: returns how many segments may be purged; may block.
     private func purgePlan(
-        acceptsGap: Bool = false, passesBackup: Bool? = nil, passesConsumers: Bool = false, _ wanted: @escaping @Sendable ([LogPart]) -> Int
+        acceptsGap: Bool = false, passesBackup: Bool? = nil, passesConsumers: Bool = false, isDryRun: Bool = false,
+        _ wanted: @escaping @Sendable ([LogPart]) -> Int
     ) async throws(AdminError) -> PurgePlan {
         let state = consensus.committed.snapshot.state
         let view = observer.clusterView()
@@ -229,14 +231,19 @@ package struct Purger: Sendable {
         }
         // A store that is down must not fill a disk with segments that were read back from it.
         let trustsRecord = view.lackingBytes > 0
-        let plan = try? await NIOThreadPool.singleton.runIfActive { [holders, archiver = observer.archiver.value] in
+        let plan = try? await NIOThreadPool.singleton.runIfActive { [holders, archiver = observer.archiver.value] () -> PurgePlan in
             let count = wanted(parts)
             let plan = PurgePlan(of: parts, purging: count, holders: holders)
             guard let archive = state.settings.archive else { return plan }
             // The nodes may have the last copy of a segment, so the store is asked before it is purged.
-            let needed =
-                archiver?.neededIndex(checkingBelow: acceptsGap ? nil : plan.floor, trustsRecord: trustsRecord) ?? archive.archivedBelow
-            return PurgePlan(of: parts, purging: count, holders: holders + [LogHolder(archiveNeeding: needed, acceptsGap: acceptsGap)])
+            let proof =
+                archiver?.proof(checkingBelow: acceptsGap ? nil : plan.floor, trustsRecord: trustsRecord)
+                ?? ArchiveProof(neededIndex: archive.archivedBelow)
+            let needed = isDryRun ? proof.expectedIndex : proof.neededIndex
+            var checked = PurgePlan(
+                of: parts, purging: count, holders: holders + [LogHolder(archiveNeeding: needed, acceptsGap: acceptsGap)])
+            checked.isUnfinished = needed < proof.expectedIndex && checked.floor != nil
+            return checked
         }
         guard var plan else { throw .internalError }
         if let floor = plan.floor { plan.spareConsumers(from: state.settings.firstReadable(withLogFrom: floor)) }
@@ -312,6 +319,7 @@ extension PurgeAnswer {
         self.init(
             dryRun: isDryRun, segments: UInt64(plan.count), bytes: plan.byteCount, firstIndex: plan.floor, purgedGTIDSet: "\(purged)",
             heldBy: holds(plan.holding), exceeded: holds(plan.exceeded))
+        unfinished = plan.isUnfinished ? true : nil
     }
 }
 
