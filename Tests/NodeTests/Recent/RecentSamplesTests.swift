@@ -1,4 +1,6 @@
 import ClusterAPI
+import Common
+import TestSupport
 import Testing
 
 @testable import NodeStatus
@@ -19,6 +21,15 @@ import Testing
         #expect(recent.all(after: 0).map(\.transactionsPerSecond) == [nil, 12.5, 0])
         #expect(recent.all(after: 0).map(\.commitSeconds) == [nil, 0.0015, nil])
         #expect(recent.all(after: 102).map(\.time) == [103] && recent.all(after: .max).isEmpty)
+    }
+
+    @Test func `what the primary had purged before the first contact is not load`() throws {
+        let fixture = try LogFixture(fileSystem: SimulatedFileSystem())
+        try fixture.skip(try GTIDSet(parsing: "\(SourceID.sample):1-600000000"))
+        #expect(fixture.state.storedTransactions == 0)
+        let events = EventEnvelope.sample.gtid(600_000_001) + EventEnvelope.sample.query("DO 1")
+        try fixture.append([SourceEvent(bytes: events, file: Array("b.1".utf8), position: 4)])
+        #expect(fixture.state.storedTransactions == 1)
     }
 
     @Test func `only the last hour is kept, in order, also if the clock jumps`() {

@@ -1,4 +1,6 @@
 import ClusterAPI
+import Common
+import LogFormat
 import LogStore
 
 /// The load and the lags of the last hour. It is only in memory, and has no clock.
@@ -50,6 +52,12 @@ struct RecentSamples {
 
     /// The samples with a later time, the oldest first.
     func all(after time: UInt64) -> [LoadSample] { Array(samples[(samples.lastIndex { $0.time <= time }.map { $0 + 1 } ?? 0)...]) }
+}
+
+extension LogState {
+    /// The number of transactions that came through the log. At the first contact, ``executed`` gets all that the primary has ever purged, and
+    /// that is not load.
+    var storedTransactions: UInt64 { executed.subtracting(lost).count }
 }
 
 extension RecentSamples.Durations {

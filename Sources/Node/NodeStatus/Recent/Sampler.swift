@@ -44,7 +44,7 @@ package final class Sampler: Sendable {
             sample.slowestReplica = slowest.seconds > 0 ? slowest.name : nil
         }
         let totals = RecentSamples.Totals(
-            transactions: state.executed.count, commits: .init(upstream.commitTimes), syncs: .init(log.syncTimes))
+            transactions: state.storedTransactions, commits: .init(upstream.commitTimes), syncs: .init(log.syncTimes))
         recentSamples.withLock { $0.add(sample, totals: totals, at: .now) }
     }
 
