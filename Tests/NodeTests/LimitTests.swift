@@ -66,6 +66,10 @@ import Testing
             "connections to a node's peer port": ["Node/NodePeers/Peers maxConnections", "Node/NodePeers/Peers maxStrangers"],
             "time for TLS and the greeting there": ["Node/NodePeers/InboundPeer handshakeTimeout"],
             "open files of a node": [],
+            "segments that a node keeps open without a reader": ["Shared/LogStore/Segments/SegmentFiles maxIdleFiles"],
+            "search of `locate --table` that finds nothing": [
+                "Shared/ClusterAPI/Bodies/Locate maxSegments", "kingbus-ctl/Locate/TableSearch searchTimeout",
+            ],
             "path and headers of an HTTP request": ["\(http) maxHeadBytes", "\(http) maxHeaders"],
             "path of a change": ["\(http) maxPathBytes"],
             "body of an HTTP request, such as one with a GTID set": ["\(http) maxBodyBytes"],
@@ -96,6 +100,7 @@ import Testing
             "transaction": [],
             "levels of a JSON value": ["Common/Rows/JSONB maxDepth"],
             "levels of parentheses in `--where`": ["\(sql) maxNesting"],
+            "file of `--gtid @FILE`": ["Shared/BinlogInput/Options/GTIDFile maxBytes"],
             "file of `--schema`": ["Shared/BinlogInput/Schema/SchemaStore maxFileBytes"],
             "`~/.config/kingbus/ctl.yaml`": ["Jobs/ClusterSetup/Apply/ConfigurationFile maxBytes"],
             "other options, and lists of them": [],
