@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import LogFormat
 import LogStore
 import TestSupport
 import Testing
