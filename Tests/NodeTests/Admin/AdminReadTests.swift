@@ -52,7 +52,7 @@ import Testing
                 """)
         #expect(
             try await fixture.ask(.get, "/v1/segments").text == """
-                [{"began_at":"2026-01-31T10:20:30Z","bytes":4096,"first_index":1,"gtid_set_before":"","path":"segments/00000000000000000001.binlog"}]
+                [{"began_at":"2026-01-31T10:20:30Z","bytes":4096,"first_index":1,"gtid_set_added":"","gtid_set_before":"","path":"segments/00000000000000000001.binlog"}]
 
                 """)
     }

@@ -8,10 +8,12 @@ enum AdminSamples {
     static let upstream = UpstreamAnswer(
         urls: ["mysql://repl@db1:3306"], version: 3, started: true, hasPassword: true, state: .running, reason: nil)
 
-    static let segments = [
-        SegmentAnswer(
+    static let segments = {
+        var segment = SegmentAnswer(
             firstIndex: 1, path: "segments/00000000000000000001.binlog", bytes: 4096, gtidSetBefore: "", beganAt: "2026-01-31T10:20:30Z")
-    ]
+        segment.gtidSetAdded = ""
+        return [segment]
+    }()
 
     static let purge = PurgeAnswer(
         dryRun: true, segments: 2, bytes: 8192, firstIndex: 21, purgedGTIDSet: "u:1-3",
@@ -84,6 +86,7 @@ enum AdminSamples {
         var cut = LocateAnswer(
             transaction: located, previous: located, gtidSetBefore: "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-23", purgedGTIDSet: "")
         (cut.earlier, cut.later, cut.searchedFrom) = ([located], [located], located)
+        cut.searchedSegments = 8
         return cut
     }()
 
