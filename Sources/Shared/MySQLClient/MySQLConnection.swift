@@ -35,6 +35,9 @@ package final class MySQLConnection {
         package var stopper: Stopper?
         /// If it is set, the connection goes to this Unix socket, and not to the URL's host.
         package var socketPath: String?
+        /// The size of the kernel's buffer for received bytes. By default it grows to many megabytes, which a server fills before it
+        /// notices that a dump is not read any more.
+        package var receiveBufferBytes: Int?
 
         package init() {}
     }

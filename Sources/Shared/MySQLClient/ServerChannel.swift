@@ -47,6 +47,9 @@ struct ServerChannel: Sendable {
         }
         do {
             return try connector.connect(to: host, on: Self.group.next()) { channel -> any Channel in
+                if let bytes = options.receiveBufferBytes {
+                    try channel.syncOptions?.setOption(.socketOption(.so_rcvbuf), value: .init(bytes))
+                }
                 try channel.pipeline.syncOperations.addHandler(inbox)
                 return channel
             }.wait()

@@ -31,6 +31,8 @@ package struct BinlogServer {
     /// A replica logs the commit times of its source, whose clock may be ahead.
     private static let clockMarginSeconds: UInt64 = 60
 
+    private static let briefBufferBytes = 128 << 10
+
     private let credentials: Credentials
     private let tool: String
 
@@ -40,9 +42,10 @@ package struct BinlogServer {
     /// `mysql://host:port`. Messages name a file after it.
     package var address: String { "mysql://\(HostPort(host: credentials.url.host, port: credentials.url.port))" }
 
-    private func connect() throws(ToolError) -> MySQLSession {
+    private func connect(isBrief: Bool = false) throws(ToolError) -> MySQLSession {
         var options = MySQLConnection.Options()
         options.programName = tool
+        if isBrief { options.receiveBufferBytes = Self.briefBufferBytes }
         return try MySQLSession(to: credentials.url, password: credentials.password, profile: .serverDefaults, options: options)
     }
 
@@ -54,12 +57,14 @@ package struct BinlogServer {
 
     /// Reads events up to the end of the binlog. This needs the privilege REPLICATION SLAVE.
     ///
-    /// - Parameter take: gets each event with the name of its file. It must finish the event, and returns whether to go on.
+    /// - Parameters:
+    ///   - isBrief: whether only the first events are wanted.
+    ///   - take: gets each event with the name of its file. It must finish the event, and returns whether to go on.
     package func read(
-        from start: DumpRequest.Start, _ take: (EventHeader, inout FileWalk, _ file: String) throws -> Bool
+        from start: DumpRequest.Start, isBrief: Bool = false, _ take: (EventHeader, inout FileWalk, _ file: String) throws -> Bool
     ) throws(ToolError) {
         do {
-            let stream = try DumpStream(DumpRequest(start, follows: false), on: try connect().connection)
+            let stream = try DumpStream(DumpRequest(start, follows: false), on: try connect(isBrief: isBrief).connection)
             while let file = try stream.nextFile()?.file {
                 let input = ByteInput(path: "\(address)/\(file)", source: Source(stream), hasGaps: true)
                 var walk = FileWalk(reader: try EventReader(input), bounds: nil)
@@ -76,7 +81,7 @@ package struct BinlogServer {
     /// Reads the first events of a file; of the oldest one if the name is empty.
     package func head(of file: String) throws(ToolError) -> Head {
         var head = Head()
-        try read(from: .beginning(of: file)) { header, walk, name in
+        try read(from: .beginning(of: file), isBrief: true) { header, walk, name in
             let checksum = walk.reader.checksum
             head.name = name
             switch header.type {
