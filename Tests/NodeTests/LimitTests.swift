@@ -85,7 +85,11 @@ import Testing
                 "Library/LogFormat/ClusterState/FailoverPolicy maxSeconds", "Library/LogFormat/ClusterState/FailoverPolicy maxReasonBytes",
             ],
             "history": ["Library/LogFormat/ClusterState/History maxEvents", "Library/LogFormat/ClusterState/History maxBytes"],
-            "report of a drill": ["\(drill) maxNameBytes", "\(drill) maxReasonBytes", "\(drill) maxGTIDBytes"],
+            "report of a drill": ["\(drill) maxNameBytes", "\(drill) maxReasonBytes", "\(drill) maxSelections", "\(drill) maxBytes"],
+            "window of a binlog file in zstd": [],
+            "recoveries that hold the log": [
+                "Library/LogFormat/ClusterState/RecoveryHold maxCount", "Library/LogFormat/ClusterState/RecoveryHold lifeSeconds",
+            ],
             "time for which retention exceeds its limits for the proved backup": ["\(drill) maxHoldSeconds"],
             "servers of `upstream set`": ["Node/NodeOperations/Upstream/UpstreamReplacement maxServers"],
             "URL of a MySQL server": ["Node/NodeOperations/Upstream/UpstreamReplacement maxStoredBytes"],
@@ -120,7 +124,7 @@ import Testing
         var number = try #require(numbers.first)
         if numbers.count == 2 { number = value.contains("<<") ? number << numbers[1] : number * numbers[1] }
         if parts[1].hasSuffix("Timeout") { return "\(number) seconds" }
-        if parts[1].hasSuffix("Seconds") { return "\(number / 86_400) days" }
+        if parts[1].hasSuffix("Seconds") { return number < 3600 ? "\(number / 60) minutes" : "\(number / 86_400) days" }
         guard parts[1].hasSuffix("Bytes") || parts[1].hasSuffix("Size") else { return "\(number)" }
         for (shift, unit) in [(30, "GiB"), (20, "MiB"), (10, "KiB")] where number.isMultiple(of: 1 << shift) {
             return "\(number >> shift) \(unit)"

@@ -181,12 +181,14 @@ extension Simulation {
         var settings = consensus.factory.state.settings
         let gtids = consensus.committed.snapshot.state.executed
         settings.drill.note(.init(time: now, backup: "b", backupGTIDs: gtids, backupTime: nil, seconds: 1, isCompared: true))
+        if settings.featureLevel >= .seven { settings.recoveryHolds = [RecoveryHold(name: "restore", neededIndex: 1, until: now)] }
         if sabotage == .recordsDrillEarly {
             consensus.append(settings, completion: nil)
             return consensus.pump()
         }
         do {
-            try consensus.changeSettings({ [drill = settings.drill] in $0.drill = drill }, completion: { _ in })
+            try consensus.changeSettings(
+                { [settings] in ($0.drill, $0.recoveryHolds) = (settings.drill, settings.recoveryHolds) }, completion: { _ in })
         } catch is ClusterSettings.LevelError where settings.featureLevel < .six {
             // Settings of lower levels may still be possible.
         }

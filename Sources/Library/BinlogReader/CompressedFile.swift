@@ -56,7 +56,7 @@ package final class CompressedFile {
             if start == end { try fill(meter) }
             let step: (used: Int, made: Int)
             do { step = try decompressor.expand(UnsafeRawBufferPointer(rebasing: buffer[start..<end]), into: space) } catch {
-                throw damage(error.reason)
+                throw hasLargeWindow ? largeWindow : damage(error.reason)
             }
             let isStuck = step.used == 0 && step.made == 0
             start += step.used
@@ -79,6 +79,20 @@ package final class CompressedFile {
             meter?.add(count)
             return
         }
+    }
+
+    /// Whether the first frame of zstd may need more memory than ``Decompressor`` allows, as after `zstd --long=30`; see RFC 8878, 3.1.1.1.
+    private var hasLargeWindow: Bool {
+        var head = [UInt8](repeating: 0, count: 13)
+        guard format == .zstd, pread(descriptor, &head, head.count, 0) == head.count else { return false }
+        guard head[4] & 0x20 != 0 else { return head[5] > (27 - 10) << 3 }
+        // A frame with a single segment has no window of its own. It needs memory for its whole content.
+        let size = head[5...].prefix(1 << Int(head[4] >> 6)).reversed().reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+        return size > 1 << 27
+    }
+
+    private var largeWindow: ToolError {
+        ToolError(.failure, file: path, "zstd has packed it with a window of more than 128 MiB", hint: "unpack it with zstd -d --long=31")
     }
 
     private func damage(_ reason: String) -> ToolError {

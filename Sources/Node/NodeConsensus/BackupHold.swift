@@ -1,7 +1,7 @@
 import Common
 import LogFormat
 
-/// How far automatic retention may go, so that it does not pass the proved backup without an alert beforehand.
+/// How far automatic retention may go, so that it does not pass a proved backup without an alert beforehand.
 ///
 /// If the limits demand a segment that the backup needs, the record gets the time, which raises the alert. The segment stays until a newer backup
 /// is proved, ``DrillRecord/maxHoldSeconds`` have passed, or a disk is nearly full.
@@ -17,19 +17,21 @@ package struct BackupHold: Hashable, Sendable {
     ///   - now: seconds since 1970.
     package init(_ drill: DrillRecord, of parts: [LogPart], purging wanted: Int, at now: UInt64, isDiskFull: Bool) {
         (count, record) = (wanted, drill)
-        guard let needed = parts.firstNeeded(by: drill), needed < wanted else {
+        record.forgetBackups(notNeededAt: now)
+        guard let needed = parts.firstNeeded(by: record)?.place, needed < wanted else {
             record.heldSince = nil
             return
         }
-        record.heldSince = drill.heldSince ?? now
-        if !isDiskFull, now < drill.heldUntil ?? .max { count = needed }
+        if !isDiskFull, now < record.heldUntil ?? .max { count = needed }
+        record.heldSince = record.heldSince ?? now
     }
 }
 
 extension [LogPart] {
-    /// The place of the first segment that the proved backup needs. Nil if there is no such backup, or if it needs earlier segments, too.
-    package func firstNeeded(by drill: DrillRecord) -> Int? {
-        guard let backup = drill.passed?.backupGTIDs else { return nil }
-        return prefix { $0.executedBefore.isSubset(of: backup) }.indices.last
+    /// The first segment that a proved backup needs, and that backup's name. Backups that also need earlier segments do not count.
+    package func firstNeeded(by drill: DrillRecord) -> (place: Int, backup: String)? {
+        drill.backups.compactMap { backup in
+            prefix { $0.executedBefore.isSubset(of: backup.gtids) }.indices.last.map { (place: $0, backup: backup.name) }
+        }.min { $0.place < $1.place }
     }
 }

@@ -39,7 +39,7 @@ extension AdminRoutes {
             users: UsersAPI(sealer: sealer, committed: committed, definitions: mysql.definitions, observer: observer, proposer: proposer),
             archive: ArchiveAPI(
                 log: log, consensus: consensus, archiver: archiver, observer: observer, proposer: proposer, purger: purger, logger: logger),
-            drill: DrillAPI(committed: committed, observer: observer, proposer: proposer),
+            drill: DrillAPI(log: log, committed: committed, observer: observer, proposer: proposer),
             controls: ControlsAPI(committed: committed, failover: failover, proposer: proposer, node: identity.name),
             metrics: metrics,
             probes: probes, cluster: NameAPI(committed: committed, proposer: proposer), handover: servers,

@@ -108,6 +108,9 @@ package enum API {
     package static let drill: Route<NoParameters, DrillAnswer> = .init(.get, "/v1/drill")
     package static let recordDrill: Route<DrillReport, DrillAnswer> = .init(.put, "/v1/drill")
     package static let forgetDrills: Route<NoParameters, DrillAnswer> = .init(.delete, "/v1/drill")
+    package static let forgetSelection: ItemRoute<NoParameters, DrillAnswer> = .init(.delete, "/v1/drill/{name}")
+    package static let holdLog: Route<HoldRequest, HoldAnswer> = .init(.put, "/v1/holds")
+    package static let endHold: ItemRoute<NoParameters, HoldAnswer> = .init(.delete, "/v1/holds/{name}")
 
     // MARK: Routes with a query
 

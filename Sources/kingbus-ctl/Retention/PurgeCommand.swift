@@ -100,6 +100,10 @@ extension PurgeAnswer {
         for hold in heldBy { lines.append("held back by \(hold.owner): \(Wording.bytes(hold.bytes))") }
         if heldBy.contains(where: { $0.kind == .backup }) { lines.append("prove a newer backup first, or give this one up with --force") }
         for hold in exceeded {
+            if hold.kind == .recovery {
+                lines.append("\(hold.owner) \(dryRun ? "would lose" : "lost") what it needs")
+                continue
+            }
             if hold.kind == .backup {
                 lines.append("\(hold.owner) \(dryRun ? "could" : "can") no longer be rolled forward")
                 continue
@@ -121,6 +125,7 @@ extension PurgeHold {
         case .member: "the node \(name), which is behind"
         case .archive: "the archive, which is not yet known to have these segments"
         case .backup: "the proved backup \(name.onOneLine)"
+        case .recovery: "the running command \(name.onOneLine)"
         default: "the \(kind) \(name.onOneLine)"
         }
     }

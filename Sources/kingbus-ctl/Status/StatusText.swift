@@ -13,6 +13,9 @@ struct StatusText {
     /// The most replicas, proxies, refused readers, and alerts with one code that are shown.
     static let (maxReplicas, maxProxies, maxRefused, maxAlertsPerCode) = (20, 20, 5, 5)
 
+    /// The most selections of drills that are shown. The worst come first.
+    private static let maxBackups = 5
+
     var text: String {
         var parts = [summary, MemberTable.text(status.members)]
         let table = ServerTable(servers: servers, alerts: status.alerts)
@@ -39,7 +42,13 @@ struct StatusText {
         table.add(["purged", Wording.briefSet(status.purgedGTIDSet)])
         for (name, value) in Self.upstreamRows(status) { table.add([name, value]) }
         if let archive = status.archive { table.add(["archive", archive.line]) }
-        if let drill = status.drill { table.add(["backup", Wording.brief(drill.summary)]) }
+        if let drill = status.drill {
+            let lines = drill.selections?.map(\.summary) ?? [drill.summary]
+            for (index, line) in lines.prefix(Self.maxBackups).enumerated() {
+                table.add([index == 0 ? "backup" : "", Wording.brief(line)])
+            }
+            if lines.count > Self.maxBackups { table.add(["", "… and \(lines.count - Self.maxBackups) more; --output json lists all"]) }
+        }
         return table.text
     }
 

@@ -21,6 +21,7 @@ import Testing
         (.post, "/v1/archive/purge", #"{"keep_bytes":1}"#), (.post, "/v1/archive/verify", "{}"),
         (.post, "/v1/archive/accept", #"{"first_index":7}"#),
         (.put, "/v1/drill", #"{"passed":false,"backup":"b","reason":"r"}"#), (.delete, "/v1/drill", "{}"),
+        (.delete, "/v1/drill/shop", "{}"), (.put, "/v1/holds", #"{"name":"r","gtid_set":""}"#), (.delete, "/v1/holds/r", "{}"),
     ]
 
     @Test(.enabled(if: runsAllTests))

@@ -20,7 +20,8 @@ import Testing
                 "when_full":"wait"},"cluster_id":"c1","cluster_name":"shop","commit_index":42,\
                 "drill":{"every_seconds":null,"failed":{"backup":"b","reason":"r","time":"t"},"held_until":null,\
                 "passed":{"backup":"b","backup_gtid_set":"u:1","backup_time":null,"compared":true,"seconds":1,"time":"t"},\
-                "refusal":null,"state":"failed","summary":"s"},\
+                "refusal":null,"selections":[{"recoverable_from":null,"selection":"*","state":"failed","summary":"s",\
+                "window_seconds":null}],"state":"failed","summary":"s"},\
                 "executed_gtid_set":"u:1-5","feature_level":1,"gone_replicas":[{"address":"127.0.0.1","last_seen":"2026-01-31T10:20:30Z",\
                 "name":"repl@127.0.0.1","node":"n1","server_id":2,"server_uuid":"u2","user":"repl"}],\
                 "leader":null,"maintenance":[],"members":[{"admin":"127.0.0.1:8707","applied_index":null,\

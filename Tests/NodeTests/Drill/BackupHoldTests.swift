@@ -46,9 +46,35 @@ import Testing
         #expect(rest.count == 1 && rest.record == drill)
         for (backup, since) in [("1-25", 1000), ("1-26", nil)] as [(String, UInt64?)] {
             var next = held
-            next.note(try #require(try SampleDrill.record(backup: backup).passed))
+            next.note(try #require(try SampleDrill.record(backup: backup)[""].passed))
             #expect(next.heldSince == since)
         }
+    }
+
+    @Test func `the log is kept for the oldest backup of all selections, and of a window`() throws {
+        var record = DrillRecord()
+        func prove(_ ranges: String, at time: UInt64, of selection: String) throws {
+            let drill = DrillRecord.Passed(
+                time: time, backup: ranges, backupGTIDs: try SampleDrill.set(ranges), backupTime: time, seconds: 1, isCompared: true)
+            record.note(drill, of: selection)
+        }
+        record["shop.*"].windowSeconds = 700
+        try prove("1-35", at: 900, of: "crm.*")
+        for (ranges, time) in [("1-5", 100), ("1-15", 200), ("1-25", 400), ("1-45", 950)] as [(String, UInt64)] {
+            try prove(ranges, at: time, of: "shop.*")
+        }
+        #expect(record["shop.*"].backups.map(\.name) == ["1-15", "1-25", "1-45"])
+        #expect([1000, 1100, 1650].map { hold(record, purging: 4, at: $0).count } == [1, 2, 3])
+        for time in 951...2000 as ClosedRange<UInt64> { try prove("1-\(time)", at: time, of: "shop.*") }
+        #expect(record["shop.*"].backups.count < 20 && record["shop.*"].backups.first?.time ?? .max <= 1300)
+    }
+
+    @Test func `a recovery holds the log until its time, unless it is given up`() {
+        let holds = [RecoveryHold(name: "restore", neededIndex: 101, until: 1000)]
+        let counts = [(999, false), (1000, false), (999, true)].map { (now: UInt64, isForced) in
+            PurgePlan(of: parts, purging: 4, holders: LogHolder.recoveries(holds, at: now, isForced: isForced)).count
+        }
+        #expect(counts == [1, 4, 4])
     }
 
     @Test func `the nodes keep the log for the backup unless the archive begins early enough`() throws {

@@ -51,8 +51,8 @@ import Testing
 
     @Test func `a proved backup is recoverable to now, and the line says what was not proved`() throws {
         #expect(try seen() == Self.good)
-        #expect(try seen { $0.settings.drill.passed?.isCompared = false } == Self.good + ", without comparing rows")
-        #expect(try seen { $0.settings.drill.passed?.backupTime = nil }.contains("from the backup sunday.sql to now"))
+        #expect(try seen { $0.settings.drill[""].passed?.isCompared = false } == Self.good + ", without comparing rows")
+        #expect(try seen { $0.settings.drill[""].passed?.backupTime = nil }.contains("from the backup sunday.sql to now"))
         #expect(try seen { $0.now += 7 * Self.day }.hasSuffix("from 2026-11-15 02:00 UTC to now; proved 7 days ago, in 41 minutes"))
     }
 
@@ -94,24 +94,47 @@ import Testing
 
     @Test func `a failed drill is an alert, and takes the promise back`() throws {
         var test = self
-        test.settings.drill.failed = .init(time: now - 300, backup: "monday.sql", reason: "a row differs")
+        test.settings.drill[""].failed = .init(time: now - 300, backup: "monday.sql", reason: "a row differs")
         let failure = "failed drill_failed: the last drill failed 5 minutes ago"
         #expect(try test.seen() == failure + "; the last one that passed was 3 hours ago, from Sunday 02:00 UTC")
-        #expect(try test.seen { $0.settings.drill.passed = nil } == failure + ", and none has passed")
+        #expect(try test.seen { $0.settings.drill[""].passed = nil } == failure + ", and none has passed")
         let alert = try #require(try test.overview().alerts.first)
         #expect(alert.code == "drill_failed" && alert.message.hasSuffix("monday.sql failed at 2026-11-15T06:55:00Z: a row differs"))
     }
 
     @Test func `a drill is overdue after its interval, a tenth of it and the time of the last restore`() throws {
         var test = self
-        test.settings.drill.everySeconds = 10 * Self.day
-        test.now = try #require(settings.drill.passed).time + 11 * Self.day + 2460
+        test.settings.drill[""].everySeconds = 10 * Self.day
+        test.now = try #require(settings.drill[""].passed).time + 11 * Self.day + 2460
         #expect(try test.overview().alerts == [])
         test.now += 1
         #expect(try test.overview().alerts.map(\.code) == ["drill_overdue"])
         #expect(try test.seen().hasSuffix("; the next drill is overdue"))
-        #expect(try test.seen { $0.settings.drill.everySeconds = .max }.hasPrefix("recoverable: "))
+        #expect(try test.seen { $0.settings.drill[""].everySeconds = .max }.hasPrefix("recoverable: "))
         #expect(try test.seen { $0.now = 0 }.hasPrefix("recoverable: "))
+    }
+
+    @Test func `the worst selection speaks for the cluster, and its hint forgets only that one`() throws {
+        var test = self
+        test.settings.drill["crm.*, hr.*"].failed = .init(time: now - 300, backup: "crm.sql", reason: "it is cut off")
+        #expect(try test.seen() == "failed drill_failed: crm.*, hr.*: the last drill failed 5 minutes ago, and none has passed")
+        #expect(try test.overview().answer.selections?.map(\.state) == [.failed, .recoverable])
+        #expect(try test.overview().alerts.first?.hint.hasSuffix("--forget 'crm.*' 'hr.*'") == true)
+    }
+
+    @Test func `a backup that is no longer made is an alert, and a window shows its oldest backup`() throws {
+        var (test, passed) = (self, try #require(settings.drill[""].passed))
+        test.settings.drill = DrillRecord()
+        (test.settings.drill["*"].everySeconds, test.settings.drill["*"].windowSeconds) = (Self.day, 30 * Self.day)
+        test.settings.drill.note(passed, of: "*")
+        (passed.time, passed.backupTime) = (passed.time + 10 * Self.day, SampleDrill.backupTime + Self.day)
+        passed.backupGTIDs = try SampleDrill.set("1-30")
+        test.settings.drill.note(passed, of: "*")
+        test.now = passed.time
+        #expect(try test.seen().hasPrefix("recoverable drill_backup_old: recoverable from 2026-11-15 02:00 UTC to now;"))
+        #expect(try test.overview().alerts.map(\.code) == ["drill_backup_old"])
+        test.settings.drill["*"].maxAgeSeconds = 10 * Self.day
+        #expect(try test.seen { $0.before = "1-28" }.hasPrefix("recoverable: recoverable from 2026-11-16 02:00 UTC to now;"))
     }
 
     @Test func `a hold is an alert with its end, and names the limits that it exceeds`() throws {

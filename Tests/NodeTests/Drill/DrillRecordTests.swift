@@ -32,12 +32,30 @@ extension AdminFixture: DrillBackend {
         var answer = DrillAnswer(state: .failed, summary: "s")
         answer.passed = PassedDrill(time: "t", backup: "b", backupGTIDSet: "u:1", backupTime: nil, seconds: 1, compared: true)
         answer.failed = FailedDrill(time: "t", backup: "b", reason: "r")
+        var selection = SelectionDrills()
+        (selection.selection, selection.state, selection.summary) = ("*", .failed, "s")
+        answer.selections = [selection]
         return answer
     }
 
     func recordDrill(_ report: DrillReport) -> DrillAnswer {
         note("drill of \(report.backup) \(report.passed ? "passed" : "failed"), every \(report.everySeconds?.seconds ?? 0) s")
         return drillAnswer()
+    }
+
+    func forgetSelection(_ name: String) -> DrillAnswer {
+        note("forget drills of \(name)")
+        return drillAnswer()
+    }
+
+    func holdLog(_ request: HoldRequest) -> HoldAnswer {
+        note("hold for \(request.name)")
+        return HoldAnswer()
+    }
+
+    func endHold(_ name: String) -> HoldAnswer {
+        note("end the hold for \(name)")
+        return HoldAnswer()
     }
 
     func forgetDrills() -> DrillAnswer {
@@ -63,15 +81,29 @@ extension AdminFixture: DrillBackend {
 
     @Test func `a failed drill keeps the proved backup, and a passed one ends the failure`() throws {
         let failure = DrillReport(failed: "monday.sql", reason: "a row differs")
-        let failed = try record(Self.passed(), failure)
+        let failed = try record(Self.passed(), failure)[""]
         #expect(failed.passed?.backup == "sunday.sql" && failed.failed == .init(time: 1000, backup: "monday.sql", reason: "a row differs"))
         #expect(try record(failure, Self.passed()) == record(Self.passed()))
     }
 
+    @Test func `each selection has a record of its own, and the first one takes over that of an older release`() throws {
+        var (shop, crm) = (Self.passed(), DrillReport(failed: "crm.sql", reason: "it is cut off"))
+        (shop.selection, shop.excluded, shop.windowSeconds, crm.selection) = ("shop.*", "shop.sessions", AgeAmount(seconds: 70), "crm.*")
+        var settings = ClusterSettings(segmentSize: 1 << 20)
+        settings.drill = try record(Self.passed(backup: "1-9", every: 9), shop, crm, shop)
+        #expect(settings.drill.selections.map(\.name) == ["crm.*", "shop.*"])
+        #expect(settings.drill["crm.*"].failed != nil && settings.drill["shop.*"].everySeconds == 9)
+        settings.featureLevel = .six
+        #expect(#expect(throws: ClusterSettings.LevelError.self) { try settings.checkLevel() }?.level == .seven)
+        settings.recoveryHolds = [RecoveryHold(name: "restore", neededIndex: 7, until: 8)]
+        let bytes = settings.encoded()
+        #expect(try ClusterSettings(decoding: bytes.span.bytes) == settings)
+    }
+
     @Test func `the interval stays until a report names another one`() throws {
-        #expect(try record(Self.passed(every: 9), Self.passed()).everySeconds == 9)
-        #expect(try record(Self.passed(every: 9), DrillReport(failed: "b", reason: "r", everySeconds: 5)).everySeconds == 5)
-        #expect(try record(Self.passed(every: 9), Self.passed(every: 0)).everySeconds == nil)
+        #expect(try record(Self.passed(every: 9), Self.passed())[""].everySeconds == 9)
+        #expect(try record(Self.passed(every: 9), DrillReport(failed: "b", reason: "r", everySeconds: 5))[""].everySeconds == 5)
+        #expect(try record(Self.passed(every: 9), Self.passed(every: 0))[""].everySeconds == nil)
     }
 
     @Test func `a report about other transactions is refused, and so is one that proves nothing`() throws {
@@ -94,20 +126,20 @@ extension AdminFixture: DrillBackend {
 
     @Test func `the record is bounded, and has no control characters and no backup of the future`() throws {
         let long = String(repeating: "€\n", count: 5000)
-        let failed = try #require(try record(DrillReport(failed: long, reason: long)).failed)
+        let failed = try #require(try record(DrillReport(failed: long, reason: long))[""].failed)
         #expect(failed.backup == String(repeating: "€?", count: DrillRecord.maxNameBytes / 4))
         #expect(failed.reason.utf8.count == DrillRecord.maxReasonBytes)
 
         var report = Self.passed()
         report.backupTime = WholeNumber(.max)
-        #expect(try record(report).passed?.backupTime == nil)
+        #expect(try record(report)[""].passed?.backupTime == nil)
 
-        let gaps = (0..<DrillRecord.maxGTIDBytes / 16).map { "\(2 * $0 + 1)" }.joined(separator: ":")
+        let gaps = (0..<DrillRecord.maxBytes / 16).map { "\(2 * $0 + 1)" }.joined(separator: ":")
         var record = DrillRecord()
         let error = #expect(throws: AdminError.self) {
-            try record.note(Self.passed(backup: gaps, restored: "1-99999"), executed: try SampleDrill.set("1-99999"), at: 1000)
+            try record.note(Self.passed(backup: gaps, restored: "1-999999"), executed: try SampleDrill.set("1-999999"), at: 1000)
         }
-        #expect(error?.message.contains("\(DrillRecord.maxGTIDBytes) bytes") == true)
+        #expect(error?.message.contains("\(DrillRecord.maxBytes) bytes") == true)
     }
 
     @Test func `the record is written only if there is one, needs level 6, and is audited`() throws {

@@ -21,7 +21,13 @@ extension ArchiveSimulation {
         let drill = DrillRecord.Passed(
             time: time, backup: "b", backupGTIDs: leader.state.executed, backupTime: nil, seconds: 1, isCompared: true)
         count("drills", cluster.name)
-        try leader.consensus.changeSettings({ $0.drill.note(drill) }, completion: { _ in })
+        // Two jobs prove different tables, and one of them has a window.
+        let selection = leader.state.settings.featureLevel < .seven ? "" : perThousand(500) ? "shop.*" : "crm.*"
+        try leader.consensus.changeSettings(
+            { settings in
+                if selection == "shop.*" { settings.drill[selection].windowSeconds = 3600 }
+                settings.drill.note(drill, of: selection)
+            }, completion: { _ in })
         try cluster.settle()
     }
 

@@ -56,7 +56,10 @@ struct RecoveredSettings {
         (settings.upstream.urls, settings.upstream.sealedPassword, settings.upstream.isStarted) = ([], [], false)
         settings.upstream.version += 1
         // A copy gets no drills and purges no archive, so these would be alerts that never end.
-        (settings.drill.everySeconds, settings.drill.heldSince) = (nil, nil)
+        for name in settings.drill.selections.map(\.name) {
+            (settings.drill[name].everySeconds, settings.drill[name].maxAgeSeconds) = (nil, nil)
+        }
+        settings.drill.heldSince = nil
     }
 
     /// Maintenance of the cluster does not stop a change of the primary that has begun. Maintenance of each server does.

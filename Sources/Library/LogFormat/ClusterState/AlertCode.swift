@@ -41,6 +41,7 @@ package enum AlertCode: String, CaseIterable, Sendable {
 
     case drillFailed = "drill_failed"
     case drillOverdue = "drill_overdue"
+    case drillBackupOld = "drill_backup_old"
     case drillHoldsLog = "drill_holds_log"
     case drillLogLost = "drill_log_lost"
 

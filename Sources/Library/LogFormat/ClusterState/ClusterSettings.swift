@@ -17,6 +17,7 @@ public struct ClusterSettings: Hashable, Sendable {
     /// Nil if the log is not archived.
     package var archive: ArchiveSettings?
     package var drill: DrillRecord = DrillRecord()
+    package var recoveryHolds: [RecoveryHold] = []
     /// What people call the cluster; empty if it has no name. See ``isName(_:)``.
     package var name: String = ""
     /// The password with which registered servers log in at the nodes as ``serverUser``, sealed; empty until one is needed.

@@ -33,7 +33,8 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     /// listens, the login of registered servers, and their former settings (fields 25 to 29). ``RegisteredServer``: whether it leaves (field 10).
     case six = 6
     /// ``RegisteredServer``: the time of its last answer as the primary, and why it is held (fields 11 and 12). ``ClusterSettings``:
-    /// bypasses, the epoch of the last primary while no server is registered, TLS, and former passwords (fields 30 to 33).
+    /// bypasses, the epoch of the last primary while no server is registered, TLS, former passwords, and holds for
+    /// recoveries (fields 30 to 34). ``DrillRecord``: selections, windows and ages (fields 5 to 9).
     /// ``FailoverPolicy``: the time for refusals (field 6). ``PrimaryStep``: whether the primary had crashed (field 8).
     /// ``ClusterSettings/User``: its generation (field 6).
     case seven = 7
@@ -142,6 +143,8 @@ extension ClusterSettings {
         Addition("a setting for TLS", .seven) { $0.tls != TLSSettings() },
         Addition("the record of former passwords", .seven) { !$0.sealedFormerPasswords.isEmpty },
         Addition("ending a user's connections", .seven) { $0.users.contains { $0.generation > 0 } },
+        Addition("a drill's selection, window or age", .seven) { $0.drill.selections.contains(where: \.needsLevelSeven) },
+        Addition("keeping the log for a recovery", .seven) { !$0.recoveryHolds.isEmpty },
     ]
 
     /// Something is set that some members cannot read.

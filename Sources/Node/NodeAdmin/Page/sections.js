@@ -177,6 +177,7 @@ function drillSection({ drill }) {
   const { state, summary, passed, every_seconds: every } = drill;
   const level = { recoverable: null, untried: "soft", unknown: "warn" }[state];
   const rows = [["State", h("span", { class: level === undefined ? "bad" : level }, sentence(brief(summary)))]];
+  for (const other of (drill.selections ?? []).slice(1, MOST_ROWS)) rows.push(["Also", brief(other.summary)]);
   if (passed) rows.push(["Proved one", passed.backup]);
   if (every) rows.push(["Drill", `every ${time(every)}`]);
   return [h("h2", {}, "Backup"), h("dl", {}, rows.map(([name, value]) => h("div", {}, h("dt", {}, name), h("dd", {}, value))))];

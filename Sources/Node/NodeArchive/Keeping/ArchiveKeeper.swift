@@ -94,7 +94,9 @@ struct ArchiveKeeper {
             let cluster = session.host.snapshot.state.settings
             let heldSince = cluster.isBackupInArchive ? cluster.drill.heldSince : nil
             guard writes, leads, isTooLarge || settings.retainAge != nil || heldSince != nil else { return nil }
-            let hold = [heldSince, cluster.drill.passed?.time, heldSince != nil && rules.isDiskFull() ? 1 : nil]
+            let hold = [
+                heldSince, cluster.drill.selections.compactMap(\.passed?.time).max(), heldSince != nil && rules.isDiskFull() ? 1 : nil,
+            ]
             return [settings.retainAge, settings.retainBytes, isTooLarge ? settings.archivedBelow : nil] + hold
         case .deleteSegments: return writes && leads ? [settings.floor] : nil
         case .repair: return leads && repair.next(settings) != nil ? [] : nil

@@ -80,9 +80,15 @@ extension ClusterSettings {
             fields["server \(server.name) password"] = .secret(server.sealedPassword)
             if server.isLeaving { fields["server \(server.name) leaving"] = .text("true") }
         }
-        if let passed = drill.passed { fields["drill_passed"] = .text("\(UnixTime.text(passed.time)) \(passed.backup)") }
-        if let failed = drill.failed { fields["drill_failed"] = .text("\(UnixTime.text(failed.time)) \(failed.backup)") }
-        if let seconds = drill.everySeconds { fields["drill_every"] = .text("\(seconds)") }
+        for selection in drill.selections {
+            let of = selection.name.isEmpty ? "" : "[\(selection.name)]"
+            if let passed = selection.passed { fields["drill_passed\(of)"] = .text("\(UnixTime.text(passed.time)) \(passed.backup)") }
+            if let failed = selection.failed { fields["drill_failed\(of)"] = .text("\(UnixTime.text(failed.time)) \(failed.backup)") }
+            if let seconds = selection.everySeconds { fields["drill_every\(of)"] = .text("\(seconds)") }
+            if let seconds = selection.windowSeconds { fields["drill_window\(of)"] = .text("\(seconds)") }
+            if let seconds = selection.maxAgeSeconds { fields["drill_max_age\(of)"] = .text("\(seconds)") }
+        }
+        for hold in recoveryHolds { fields["hold[\(hold.name)]"] = .text("from entry \(hold.neededIndex)") }
         if let archive {
             fields["archive"] = .text(archive.url)
             fields["archive_timeline"] = .text(archive.timeline.id)

@@ -106,7 +106,7 @@ package struct Purger: Sendable {
     private func rememberHold() async {
         let state = consensus.committed.snapshot.state
         let seen = state.settings.drill
-        guard seen.passed != nil, !state.settings.isBackupInArchive else { return }
+        guard seen.selections.contains(where: { $0.passed != nil }), !state.settings.isBackupInArchive else { return }
         let hold = try? await NIOThreadPool.singleton.runIfActive { backupHold(of: parts(upTo: state), state.settings) }
         guard let record = hold?.record, record != seen else { return }
         // This fails if the node no longer leads. The new leader then stores it.
@@ -187,6 +187,7 @@ package struct Purger: Sendable {
         let settings = consensus.committed.snapshot.state.settings
         var holders = try observer.clusterView().archiveHolders(connected: Set(peers.reachable), settings.consumers)
         if let passesBackup, let backup = LogHolder(backupOf: settings.drill, in: parts, isForced: passesBackup) { holders.append(backup) }
+        holders += LogHolder.recoveries(settings.recoveryHolds, at: observer.reports.medianClock, isForced: passesBackup == true)
         var plan = PurgePlan(of: parts, purging: wanted, holders: holders)
         plan.spareConsumers(from: log.catalog.segments().first?.firstIndex ?? .max)
         return plan
@@ -229,6 +230,10 @@ package struct Purger: Sendable {
         {
             holders.append(backup)
         }
+        // A recovery gets from the archive what the nodes purge.
+        let recoveries = state.settings.recoveryHolds.filter { $0.neededIndex < state.settings.archive?.floor ?? .max }
+        holders += LogHolder.recoveries(
+            recoveries, at: observer.reports.medianClock, isForced: passesBackup == true || view.lackingBytes > 0)
         // A store that is down must not fill a disk with segments that were read back from it.
         let trustsRecord = view.lackingBytes > 0
         let plan = try? await NIOThreadPool.singleton.runIfActive { [holders, archiver = observer.archiver.value] () -> PurgePlan in

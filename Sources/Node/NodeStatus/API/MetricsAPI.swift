@@ -136,7 +136,8 @@ package struct MetricsAPI: MetricsBackend {
         metrics.gauge(
             "kingbus_drill_recoverable", "1 if the last drill has passed, and all of the log since its backup is there.",
             state == .recoverable ? 1 : 0)
-        guard let passed = drill.passed else { return }
+        // The selection whose proof is the oldest stands for all.
+        guard let passed = drill.selections.compactMap(\.passed).min(by: { $0.time < $1.time }) else { return }
         metrics.gauge("kingbus_drill_passed_timestamp_seconds", "When a drill has last passed.", passed.time)
         metrics.gauge("kingbus_drill_restore_seconds", "How long the restore of that drill took.", passed.seconds)
         if let time = passed.backupTime {

@@ -16,8 +16,10 @@ package struct LogHolder: Hashable, Sendable {
         case member
         /// The archive, which does not have the rest of the log yet, or has lost a segment of it.
         case archive
-        /// The backup that the last drill has proved.
+        /// A backup that a drill has proved.
         case backup
+        /// A running `restore` or `pitr`.
+        case recovery
     }
 
     package var kind: Kind
@@ -40,11 +42,22 @@ extension LogHolder {
         self.init(kind: .archive, name: "archive", neededIndex: index, maxBytes: acceptsGap ? 0 : .max)
     }
 
-    /// The proved backup, for a purge that a person asks for. Nil if there is none, or if it needs more than `parts` have.
+    /// The oldest proved backup, for a purge that a person asks for. Nil if there is none, or if it needs more than `parts` have.
     ///
     /// - Parameter isForced: whether the person gives the backup up.
     package init?(backupOf drill: DrillRecord, in parts: [LogPart], isForced: Bool) {
-        guard let name = drill.passed?.backup, let needed = parts.firstNeeded(by: drill) else { return nil }
-        self.init(kind: .backup, name: name, neededIndex: parts[needed].firstIndex, maxBytes: isForced ? 0 : .max)
+        guard let needed = parts.firstNeeded(by: drill) else { return nil }
+        self.init(kind: .backup, name: needed.backup, neededIndex: parts[needed.place].firstIndex, maxBytes: isForced ? 0 : .max)
+    }
+
+    /// The recoveries that run.
+    ///
+    /// - Parameters:
+    ///   - now: seconds since 1970.
+    ///   - isForced: whether a person gives them up, or a disk is nearly full.
+    package static func recoveries(_ holds: [RecoveryHold], at now: UInt64, isForced: Bool) -> [LogHolder] {
+        holds.filter { $0.until > now }.map {
+            LogHolder(kind: .recovery, name: $0.name, neededIndex: $0.neededIndex, maxBytes: isForced ? 0 : .max)
+        }
     }
 }

@@ -18,6 +18,15 @@ package struct DrillReport: RequestParameters {
     package var compared: Bool?
     @Field("The next drill is due after this time: seconds, or a text like 7d. With 0 it is never due. Without the key, the time stays.")
     package var everySeconds: AgeAmount?
+    /// Releases before 0.7.0 refuse this key and the next three.
+    @Field("The tables of the drill, such as shop.*, or * for all. Each selection has its own record.")
+    package var selection: String?
+    @Field("The tables that were left out on purpose.")
+    package var excluded: String?
+    @Field("The log is kept for the proved backups that reach so far back: seconds, or a text like 7d. With 0, only for the last one.")
+    package var windowSeconds: AgeAmount?
+    @Field("An alert is raised if the last proved backup is older: seconds, or a text like 26h. With 0, the default applies.")
+    package var maxAgeSeconds: AgeAmount?
     @Field("Whether the report is only checked, and nothing is recorded.")
     package var dryRun: Bool?
 
@@ -51,7 +60,8 @@ package struct DrillReport: RequestParameters {
     }
 }
 
-/// `GET /v1/drill`, and the answer to a change of it: what drills have proved, and whether that still holds.
+/// `GET /v1/drill`, and the answer to a change of it: what drills have proved, and whether that still holds. With several selections of
+/// tables, the fields are those of the one in the worst state.
 package struct DrillAnswer: APIObject {
     package struct State: Word {
         package let rawValue: String
@@ -84,6 +94,8 @@ package struct DrillAnswer: APIObject {
     package var heldUntil: String?
     @Field("Why the cluster cannot record a drill yet. Null if it can.")
     package var refusal: String?
+    @Field("Only if a drill has named its selection: each selection of tables, the one in the worst state first.", .occasional)
+    package var selections: [SelectionDrills]?
 
     package init() {}
 
@@ -91,6 +103,22 @@ package struct DrillAnswer: APIObject {
         self.state = state
         self.summary = summary
     }
+}
+
+/// What the drills of one selection of tables have proved.
+package struct SelectionDrills: APIObject {
+    @Field("The tables, or * for all.")
+    package var selection: String
+    @Field("Only recoverable means that the last drill has passed, and that all of the log since its backup is there.")
+    package var state: DrillAnswer.State
+    @Field("The same for people, in one line.")
+    package var summary: String
+    @Field("When the oldest proved backup was made that can be rolled forward to now: RFC 3339, UTC. Null if none is known.")
+    package var recoverableFrom: String?
+    @Field("How many seconds back the log is kept for proved backups. Null if it is kept only for the last one.")
+    package var windowSeconds: UInt64?
+
+    package init() {}
 }
 
 /// A drill that has passed.
@@ -136,4 +164,27 @@ package struct FailedDrill: APIObject {
         self.backup = backup
         self.reason = reason
     }
+}
+
+/// The body of `PUT /v1/holds`: keeps the log for a recovery that runs. A second request with the same name renews the hold.
+package struct HoldRequest: RequestParameters {
+    @Field("A name that no other recovery has.")
+    package var name: String
+    @Field("The transactions that the recovery's backup has. All later ones are kept.")
+    package var gtidSet: String
+
+    package init() {}
+
+    package init(name: String, gtidSet: String) {
+        self.name = name
+        self.gtidSet = gtidSet
+    }
+}
+
+/// The answer to a change of a hold.
+package struct HoldAnswer: APIObject {
+    @Field("When the hold ends unless it is renewed: RFC 3339, UTC. Null if it has ended.")
+    package var until: String?
+
+    package init() {}
 }

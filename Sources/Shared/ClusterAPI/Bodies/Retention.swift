@@ -109,9 +109,11 @@ package struct PurgeHold: APIObject {
         package static let member = Kind(rawValue: "member")
         /// The archive, which does not have these segments yet.
         package static let archive: Kind = Kind(rawValue: "archive")
-        /// The backup that the last drill has proved.
+        /// A backup that a drill has proved.
         package static let backup: Kind = Kind(rawValue: "backup")
-        package static let allCases = [reader, consumer, member, archive, backup]
+        /// A running `restore` or `pitr`.
+        package static let recovery: Kind = Kind(rawValue: "recovery")
+        package static let allCases = [reader, consumer, member, archive, backup, recovery]
     }
 
     @Field("What needs the files.")

@@ -1,0 +1,199 @@
+import ClusterAPI
+import Common
+import LogFormat
+import NodeBase
+import NodeConsensus
+
+/// What the drills of one selection of tables have proved, whether that still holds, and the alerts about it.
+struct SelectionOverview {
+    /// Whether the log since the proved backup is there.
+    private enum Reach: Equatable {
+        case whole
+        /// With a phrase that says what is gone.
+        case broken(String)
+        /// With a phrase that says what cannot be seen.
+        case unknown(String)
+    }
+
+    /// If the log is further behind the primary, it does not reach "to now".
+    private static let behindSeconds: Double = 60
+    /// The longest part of a GTID set in a phrase.
+    private static let maxSetBytes = 200
+
+    /// Without `--max-age`, a backup may be this old, or twice the time between two drills. That allows weekly backups.
+    private static let defaultMaxAgeSeconds: UInt64 = 8 * 86_400
+
+    let drill: DrillRecord.Selection
+    private let view: ClusterView
+    private let now: UInt64
+    /// Of the last proved backup; nil if no drill has passed.
+    private let reach: Reach?
+    /// The oldest proved backup that can be rolled forward to now.
+    private let oldest: DrillRecord.ProvedBackup?
+
+    /// See ``DrillOverview/init(_:first:lost:_:at:)``.
+    init(_ drill: DrillRecord.Selection, _ settings: ClusterSettings, first: LogPart, lost: GTIDSet, _ view: ClusterView, at now: UInt64) {
+        (self.drill, self.view, self.now) = (drill, view, now)
+        reach = drill.passed.map { Self.reach(from: $0.backupGTIDs, settings, first: first, lost: lost, view) }
+        oldest = drill.backups.first { Self.reach(from: $0.gtids, settings, first: first, lost: lost, view) == .whole }
+    }
+
+    // MARK: - The log since the backup
+
+    private static func reach(from backup: GTIDSet, _ settings: ClusterSettings, first: LogPart, lost: GTIDSet, _ view: ClusterView)
+        -> Reach
+    {
+        func text(_ set: GTIDSet) -> String { set.text(upTo: maxSetBytes) }
+        let skipped = lost.subtracting(backup)
+        guard skipped.isEmpty else { return .broken("the log has skipped \(text(skipped))") }
+        let earlier = first.executedBefore.subtracting(backup)
+        if !earlier.isEmpty {
+            guard let archive = settings.archive, settings.firstReadable(withLogFrom: first.firstIndex) < first.firstIndex else {
+                return .broken("the log was purged of \(text(earlier))")
+            }
+            let purged = archive.purged.subtracting(backup)
+            guard purged.isEmpty else { return .broken("the archive was purged of \(text(purged))") }
+            let holes = archive.holes.filter { $0.indexes.lowerBound < first.firstIndex }
+            let lacking = holes.compactMap(\.gtids).reduce(GTIDSet()) { $0.union($1) }.intersection(earlier)
+            guard lacking.isEmpty else { return .broken("the archive lacks \(text(lacking))") }
+            guard holes.allSatisfy({ $0.gtids != nil }) else { return .unknown("the archive has a hole whose transactions are not known") }
+            let reports = view.freshReports.compactMap(\.archive).filter { $0.timeline == archive.timeline.id }
+            guard reports.contains(where: { $0.reachesStore == true }) else { return .unknown("no node reaches the archive") }
+            guard !reports.contains(where: { $0.damagedIndex ?? .max < first.firstIndex }) else {
+                return .unknown("a node cannot read a part of the archive")
+            }
+        }
+        let isSound = view.freshReports.contains { report in !report.alerts.contains { $0.has(.segmentDamaged) } }
+        return isSound ? .whole : .unknown("each node that answers has a damaged segment")
+    }
+
+    // MARK: - State
+
+    var state: DrillAnswer.State {
+        guard drill.failed == nil else { return .failed }
+        switch reach {
+        case nil: return .untried
+        case .whole: return .recoverable
+        case .broken: return .broken
+        case .unknown: return .unknown
+        }
+    }
+
+    var answer: SelectionDrills {
+        var answer = SelectionDrills()
+        (answer.selection, answer.state, answer.summary) = (drill.name.isEmpty ? "*" : drill.name, state, summary)
+        (answer.recoverableFrom, answer.windowSeconds) = (oldest?.time.map(UnixTime.text), drill.windowSeconds)
+        return answer
+    }
+
+    var summary: String {
+        (isOfAllTables ? "" : "\(drill.name): ") + proofText + (isOverdue ? "; the next drill is overdue" : "")
+            + (excessiveAge == nil ? "" : "; the backup is too old")
+    }
+
+    private var isOfAllTables: Bool { drill.name.isEmpty || drill.name == "*" }
+
+    private var proofText: String {
+        let failure = drill.failed.map { "the last drill failed \(ago($0.time))" }
+        guard let passed = drill.passed, let reach else {
+            return failure.map { "\($0), and none has passed" } ?? "not proved; kingbus-ctl restore --drill proves one"
+        }
+        let start = passed.backupTime.map(day) ?? "the backup \(passed.backup)"
+        if let failure { return "\(failure); the last one that passed was \(ago(passed.time)), from \(start)" }
+        let proof =
+            "proved \(ago(passed.time)), in \(Self.text(passed.seconds))" + (passed.isCompared ? "" : ", without comparing rows")
+            + (passed.excluded.isEmpty ? "" : "; left out: \(passed.excluded)")
+        switch reach {
+        case .whole: return "recoverable from \(oldest?.time.map(day) ?? start) to \(end); \(proof)"
+        case .broken(let reason): return "no longer recoverable from \(start) to now: \(reason)"
+        case .unknown(let reason): return "not known to be recoverable from \(start): \(reason); \(proof)"
+        }
+    }
+
+    /// How far the log reaches.
+    private var end: String {
+        let upstream = view.upstream
+        guard upstream.state == .running else { return "the end of the log, which gets nothing from the primary now" }
+        let lag = upstream.lagSeconds ?? 0
+        return lag < Self.behindSeconds ? "now" : "\(ArchiveOverview.text(seconds: lag)) ago"
+    }
+
+    /// The seconds since the last drill, whether it has passed or not.
+    private var age: UInt64? { (drill.failed?.time ?? drill.passed?.time).map { now - min(now, $0) } }
+
+    /// A drill is reported when it ends, and one may take longer than the other. So it gets a tenth of the interval, and the last one's time.
+    private var isOverdue: Bool {
+        guard let every = drill.everySeconds, let age, age > every else { return false }
+        return age - every > every / 10 + min(drill.passed?.seconds ?? 0, every)
+    }
+
+    /// The age that the last proved backup had at its drill, in seconds, if that was too much. So a drill that is seldom raises no alert.
+    private var excessiveAge: UInt64? {
+        let usual = drill.name.isEmpty ? nil : drill.everySeconds.map { max(Self.defaultMaxAgeSeconds, min($0, .max / 2) * 2) }
+        guard let limit = drill.maxAgeSeconds ?? usual, let passed = drill.passed, let made = passed.backupTime else { return nil }
+        let began = passed.time - min(passed.time, passed.seconds)
+        return began - min(began, made) > limit ? now - min(now, made) : nil
+    }
+
+    // MARK: - Alerts
+
+    var alerts: [AlertAnswer] { [lossAlert, failureAlert, overdueAlert, ageAlert].compactMap(\.self) }
+
+    static let advice: String = "Make a new backup, and prove it with kingbus-ctl restore --drill."
+
+    /// The words after "drill" or "backup" that name the tables.
+    private var ofTables: String { isOfAllTables ? "" : " of \(drill.name)" }
+
+    /// The command that removes this record. That for all tables also removes the others.
+    private var forgetting: String {
+        let names = isOfAllTables ? [] : drill.name.split(separator: ", ").map { " " + ShellText.word(String($0)) }
+        return "kingbus-ctl restore --drill --forget" + names.joined()
+    }
+
+    private var lossAlert: AlertAnswer? {
+        guard case .broken(let reason)? = reach, let passed = drill.passed else { return nil }
+        return AlertAnswer(
+            code: .drillLogLost, subject: AlertSubject.drill,
+            message: "the proved backup \(passed.backup)\(ofTables) can no longer be rolled forward to now: \(reason)", hint: Self.advice)
+    }
+
+    private var failureAlert: AlertAnswer? {
+        drill.failed.map {
+            AlertAnswer(
+                code: .drillFailed, subject: AlertSubject.drill,
+                message: "the drill of the backup \($0.backup)\(ofTables) failed at \(UnixTime.text($0.time)): \($0.reason)",
+                hint: "Remove the cause or make a new backup, and run the same drill again. If it was a mistake, run: \(forgetting)")
+        }
+    }
+
+    private var overdueAlert: AlertAnswer? {
+        guard isOverdue, let every = drill.everySeconds, let age else { return nil }
+        return AlertAnswer(
+            code: .drillOverdue, subject: AlertSubject.drill,
+            message: "the last drill\(ofTables) was \(Self.text(age)) ago, and one is due every \(Self.text(every))",
+            hint: "Check the job that runs the drill. If there are no more drills, run: \(forgetting)")
+    }
+
+    private var ageAlert: AlertAnswer? {
+        guard let age = excessiveAge, let passed = drill.passed else { return nil }
+        return AlertAnswer(
+            code: .drillBackupOld, subject: AlertSubject.drill,
+            message: "the newest proved backup\(ofTables) is \(Self.text(age)) old: \(passed.backup)",
+            hint: "Check the job that makes the backups, and run the drill again. If this age is right, give the drill a higher --max-age.")
+    }
+
+    // MARK: - Words
+
+    private static func text(_ seconds: UInt64) -> String { ArchiveOverview.text(seconds: Double(seconds)) }
+
+    private func ago(_ time: UInt64) -> String { "\(Self.text(now - min(now, time))) ago" }
+
+    /// `Sunday 02:00 UTC`; with the date if the day's name could also mean another week.
+    private func day(_ time: UInt64) -> String {
+        // 1 January 1970 was a Thursday.
+        let names = ["Thursday", "Friday", "Saturday", "Sunday", "Monday", "Tuesday", "Wednesday"]
+        let (day, today, parts) = (time / 86_400, now / 86_400, UnixTime.text(time).split(separator: "T"))
+        let date = day <= today && today - day < 7 ? names[Int(day % 7)] : String(parts.first ?? "")
+        return "\(date) \((parts.last ?? "").prefix(5)) UTC"
+    }
+}
