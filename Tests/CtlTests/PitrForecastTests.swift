@@ -174,13 +174,15 @@ import Testing
         #expect(try !ApplierFailure(gtid: GTID(parsing: "\(Self.source):11"), number: 1397, message: "").maySkip)
     }
 
-    @Test("events that have run are refused only without a binlog")
+    @Test("events that have run are refused only without a whole binlog")
     func events() throws {
         var server = try plan().server
         let events = ScheduledEvents(executed: ["shop.fee"])
         server.replica.facts.variables["log_bin"] = "ON"
         try events.check(on: server)
-        server.replica.facts.variables["log_bin"] = "OFF"
+        server.replica.facts.binlogFilters = ["binlog_do_db": "crm"]
+        #expect(refusal { try events.check(on: server) }.contains("shop.fee"))
+        (server.replica.facts.binlogFilters, server.replica.facts.variables["log_bin"]) = ([:], "OFF")
         #expect(refusal { try events.check(on: server) }.contains("shop.fee"))
     }
 

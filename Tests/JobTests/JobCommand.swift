@@ -70,8 +70,7 @@ struct JobCommand: Codable {
         case "restore":
             let logins = try arguments.map { try Credentials(for: MySQLURL(parsing: $0), passwordFile: passwordFile) }
             let unused = PrivateServerSettings(
-                mysqld: "", options: [], timeZone: nil, tempDir: "", workers: 1, databases: [], trustsBackup: false,
-                acceptedErrant: GTIDSet())
+                mysqld: "", options: [], timeZone: nil, tempDir: "", workers: 1, databases: [])
             let request = RestoreRequest(
                 tables: [TableName(database: "shop", table: "")], backup: nil, dump: nil, keep: false, before: nil, time: nil, zone: .utc,
                 server: unused, dialogue: dialogue

@@ -23,14 +23,6 @@ struct PrivateServerOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Load and replay this database, too. May be repeated.", valueName: "name"))
     var database: [String] = []
 
-    @Flag(help: "Use a backup of which the command cannot know that it fits its GTIDs.")
-    var trustBackup = false
-
-    @Option(
-        help: ArgumentHelp("The backup may have these transactions, although the cluster does not have them.", valueName: "gtid-set"),
-        transform: GTIDSet.init(typed:))
-    var acceptErrant: GTIDSet?
-
     func validate() throws {
         guard (1...1024).contains(workers) else { throw ValidationError("--workers must be from 1 to 1024") }
         // The C library would take an unknown name for UTC.
@@ -41,7 +33,6 @@ struct PrivateServerOptions: ParsableArguments {
 
     func settings(tempDir: String) -> PrivateServerSettings {
         PrivateServerSettings(
-            mysqld: mysqld, options: mysqldOption, timeZone: serverTimeZone, tempDir: tempDir, workers: workers, databases: database,
-            trustsBackup: trustBackup, acceptedErrant: acceptErrant ?? GTIDSet())
+            mysqld: mysqld, options: mysqldOption, timeZone: serverTimeZone, tempDir: tempDir, workers: workers, databases: database)
     }
 }

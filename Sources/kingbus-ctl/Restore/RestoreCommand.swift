@@ -12,12 +12,13 @@ struct RestoreCommand: LogCommand {
         commandName: "restore",
         abstract: "Brings back dropped or truncated tables from a backup, or proves a backup.",
         discussion: """
-            It finds the last DROP or TRUNCATE of the tables, loads the backup into a private MySQL server on this machine, and applies the \
-            log up to the moment before. Then it copies the tables into a new database, NAME_restored, and prints the statements that put \
-            them back. It never changes a table that exists, or the backup. After an interruption, run the same command again.
+            It finds the last accident of the tables: a DROP or TRUNCATE, a series of them, a dropped column, or a swap by RENAME. It loads \
+            what these tables need from the backup into a private MySQL server on this machine, and applies the log up to the moment before. \
+            Then it copies the tables into a new database, NAME_restored, and prints one script that puts them back. It never changes a \
+            table that exists, or the backup. After an interruption, run the same command again.
 
-            The backup is a file of mysqldump (plain, gzip, zstd, or - for stdin), a folder of mydumper, or a data directory. This machine \
-            needs a mysqld of the primary's release, and space in --temp-dir for the tables' databases.
+            The backup is a file of mysqldump (plain, packed, or - for stdin), a folder of mydumper or MySQL Shell, a data directory, or \
+            a folder with several of these. This machine needs a mysqld of the primary's release, and space in --temp-dir for the tables.
 
             With --drill, it restores the whole backup, rolls it forward to now, and records the result in the cluster.
 
@@ -27,7 +28,7 @@ struct RestoreCommand: LogCommand {
             EXAMPLES
               kingbus-ctl restore shop.coupons --backup /backups/sunday.sql.zst --into mysql://admin@db1
               kingbus-ctl restore 'shop.*' --backup /backups/clone --until '14:05 CET' --dump shop.sql
-              kingbus-ctl restore --drill --backup /backups/last --compare mysql://kingbus@db3 --every 7d
+              kingbus-ctl restore --drill --backup /backups --compare mysql://kingbus@db3 --every 1d --window 7d
 
             EXIT CODES
               0 success, 1 the backup is refused or a drill has failed, 64 wrong usage, 65 the archive is damaged, 69 a server or the \
@@ -38,7 +39,10 @@ struct RestoreCommand: LogCommand {
     @Argument(help: ArgumentHelp("The tables: shop.coupons, or 'shop.*' for a database.", valueName: "table"), transform: Self.table)
     var tables: [TableName] = []
 
-    @Option(help: ArgumentHelp("A backup from before the accident.", valueName: "path"), completion: .file())
+    @Option(help: ArgumentHelp("Leave out this table, or this 'database.*'. May be repeated.", valueName: "table"), transform: Self.table)
+    var exclude: [TableName] = []
+
+    @Option(help: ArgumentHelp("A backup from before the accident, or a folder of backups.", valueName: "path"), completion: .file())
     var backup: String?
 
     @Option(help: ArgumentHelp("Create the tables on this server: mysql://user@host:port.", valueName: "url"), transform: Self.url)
@@ -67,6 +71,7 @@ struct RestoreCommand: LogCommand {
 
     @OptionGroup var confirmation: Confirmation
     @OptionGroup(title: "Drill") var drill: DrillOptions
+    @OptionGroup(title: "What the backup does not say") var claims: BackupOptions
     @OptionGroup(title: "Private server") var server: PrivateServerOptions
 
     @Option(
@@ -103,6 +108,9 @@ struct RestoreCommand: LogCommand {
     func validate() throws {
         func require(_ condition: Bool, _ message: String) throws { guard condition else { throw ValidationError(message) } }
         _ = try TypedTime(cut: until ?? "-1s", option: "--until", timeZone: timeZone)
+        let isContradicted = exclude.contains { left in tables.contains { $0 == left || left.table.isEmpty && $0.database == left.database }
+        }
+        try require(!isContradicted, "--exclude must not name one of the tables, or its database")
         let hasOutput = into != nil || dump != nil
         if drill.drill {
             try require(
@@ -120,11 +128,12 @@ struct RestoreCommand: LogCommand {
     func run(_ log: LogSource) async throws(ToolError) -> CtlOutcome {
         time?.report(connection)
         let request = RestoreRequest(
-            tables: tables, backup: backup, dump: dump, keep: keep, before: before, time: time, zone: zone,
+            tables: tables, excluded: exclude, backup: backup, claims: claims.claims, dump: dump, keep: keep, before: before, time: time,
+            zone: zone,
             server: server.settings(tempDir: source.tempDir), dialogue: connection.dialogue(with: confirmation)
         ) { () throws(ToolError) in try login.account(at: connection) }
         if drill.drill {
-            try await request.runDrill(log, everySeconds: drill.every?.seconds) { () throws(ToolError) in
+            try await request.runDrill(log, drill.schedule) { () throws(ToolError) in
                 try credentials(drill.compare, passwordFile)
             }
         } else {

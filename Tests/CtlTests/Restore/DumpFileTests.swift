@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import MySQLClient
 import TestSupport
 import Testing
 
@@ -36,12 +37,18 @@ import Testing
         """
     }
 
-    private func open(_ text: String) throws -> DumpFile { try DumpFile(try folder.write(Array(text.utf8)), ignoresLetterCase: false) }
+    private func open(_ text: String, database: String? = nil) throws -> DumpFile {
+        try DumpFile(try folder.write(Array(text.utf8)), database: database, ignoresLetterCase: false)
+    }
+
+    private func survey(_ text: String, database: String? = nil) throws -> BackupContents {
+        try open(text, database: database).survey(keeping: nil, in: try ScratchFolder(in: folder.path))
+    }
 
     private func statements(_ text: String) throws -> [String] {
-        let reader = try DumpReader(try folder.write(Array(text.utf8)))
+        let reader = try DumpReader(try PackedFile.open(try folder.write(Array(text.utf8))), ignoresLetterCase: false)
         var found: [String] = []
-        while let piece = try reader.next() { if piece == .statement { found.append(reader.head(.max)) } }
+        while let piece = try reader.next() { if case .statement = piece { found.append(reader.head(.max)) } }
         return found
     }
 
@@ -50,28 +57,113 @@ import Testing
         arguments: [
             dump(), "\u{FEFF}" + dump(), dump().replacing("\n", with: "\r\n"),
             "mysqldump: [Warning] Using a password on the command line interface can be insecure.\nWarning: A partial dump\n" + dump(),
+            "WARNING: --master-data is deprecated and will be removed in a future version.\n" + dump(),
+            "/*M!999999\\- enable the sandbox mode */ \n" + dump().replacing("MySQL dump", with: "MariaDB dump"),
+            dump(head: "\(purged)\nCREATE USER `app`@`%` IDENTIFIED WITH 'x';\nGRANT USAGE ON *.* TO `app`@`%`;\n\(position)"),
             dump(head: "/* SET @@GLOBAL.GTID_PURGED='+\(source):1-5,\n\(other):1'; */\n\(position)"),
             dump(head: "SET @@GLOBAL.GTID_PURGED='\(source):1-5,\(other):1';\n\(position.dropFirst(3))"),
         ])
     func gtids(text: String) throws {
         let dump = try open(text)
-        #expect(dump.gtids == (try GTIDSet(parsing: "\(Self.source):1-5,\(Self.other):1")))
-        #expect(dump.inconsistency == nil && dump.undefinedDatabase == "shop")
+        #expect(dump.place.gtids == (try GTIDSet(parsing: "\(Self.source):1-5,\(Self.other):1")))
+        #expect(try dump.place.inconsistency == nil && dump.place.position?.offset == 157 && survey(text).undefinedDatabase == "shop")
     }
 
     @Test("a dump without a binlog position may not fit its GTIDs")
     func withoutPosition() throws {
-        #expect(try open(Self.dump(head: Self.purged)).inconsistency?.reason.contains("--source-data") == true)
+        #expect(try open(Self.dump(head: Self.purged)).place.inconsistency?.reason.contains("--source-data") == true)
     }
 
     @Test(
-        "a file that is not a whole dump with GTIDs is refused before anything is loaded",
+        "a file that is not a whole dump is refused before anything is loaded",
         arguments: [
             ("", "is empty"), ("CREATE TABLE t (a INT);\n", "does not begin as"), (dump(end: "INSERT INTO `t` VALUES ('a"), "is cut off"),
-            (dump(head: position), "has no GTIDs"), (dump(head: "SET @@GLOBAL.GTID_PURGED='x';"), "cannot be read"),
+            (dump(end: "DO 1;"), "is cut off"),
+            (dump(head: position) + dump(head: position.replacing("157", with: "900")), "another place"),
+            ("XBSTCK01", "stream of XtraBackup"),
+            (dump(end: "mysqldump: Error 2013: Lost connection"), "Error 2013"),
+            (dump(head: "SET @@GLOBAL.GTID_PURGED='x';"), "cannot be read"),
         ])
     func refusals(text: String, reason: String) {
-        #expect(#expect(throws: ToolError.self) { try open(text) }?.message.contains(reason) == true)
+        #expect(#expect(throws: ToolError.self) { try survey(text) }?.message.contains(reason) == true)
+    }
+
+    @Test(.enabled(if: runsAllTests), arguments: ["gzip", "zstd --long=30", "xz", "bzip2", "lz4", "tar -cO -T /dev/null dump.sql | gzip"])
+    func `a packed dump is read, and a part of one is refused`(packer: String) throws {
+        _ = try folder.write(Self.dump(), to: "dump.sql")
+        let script = "cd \(folder.path); cat dump.sql | \(packer) >whole; head -c -9 whole >part"
+        let process = try BoundProcess("/bin/sh", ["-c", script], environment: ["PATH": "/usr/bin:/bin"], output: folder.path("log"))
+        try #require(process.wait {} == 0)
+        func tables(_ name: String) throws -> [String] {
+            let dump = try DumpFile(folder.path(name), database: nil, ignoresLetterCase: false)
+            return try dump.survey(keeping: nil, in: try ScratchFolder(in: folder.path)).tables.keys.map(\.plain)
+        }
+        #expect(try tables("whole") == ["shop.t"])
+        #expect(#expect(throws: ToolError.self) { try tables("part") }?.message.contains("is cut off or damaged") == true)
+    }
+
+    @Test func `a survey finds the parents, the zone and the tables that lack rows`() throws {
+        let rest = """
+            -- Dumping data for table `t`
+            CREATE TABLE `child` (
+              `at` timestamp NULL COMMENT 'ENGINE=MEMORY',
+              CONSTRAINT `a` FOREIGN KEY (`i`) REFERENCES `t` (`i`) ON DELETE RESTRICT ON UPDATE SET NULL,
+              CONSTRAINT `b` FOREIGN KEY (`i`, `j`) REFERENCES `crm`.`people` (`i`, `j`)
+            ) ENGINE=MyISAM /*!80016 ENCRYPTION='Y' */;
+            -- Dumping data for table `child`
+            -- WHERE:  id > 5
+            INSERT INTO `child` VALUES (1);
+            /*!50001 CREATE TABLE `v` (`a` tinyint) ENGINE=MyISAM */;
+            /*!50001 CREATE ALGORITHM=UNDEFINED */
+            /*!50013 DEFINER=`app`@`%` SQL SECURITY DEFINER */
+            /*!50001 VIEW `v` AS select 1 */;
+            -- Dumping routines for database 'shop'
+            -- Dump completed on 1970-01-02  2:00:00
+            """
+        let contents = try survey(Self.dump(end: rest))
+        let child = try #require(contents.tables[TableName(database: "shop", table: "child")])
+        #expect(contents.tables.filter(\.value.hasAllRows).keys.map(\.plain) == ["shop.t"] && contents.views.map(\.plain) == ["shop.v"])
+        #expect(child.parents.map { "\($0.key.plain) \($0.value)" }.sorted() == ["crm.people false", "shop.t true"])
+        #expect(child.engine == "MyISAM" && child.hasTimestamp && child.isEncrypted && contents.tables.count == 2)
+        #expect(!contents.hasZone && contents.omitted == [.event] && contents.localEndTime == 93_600)
+    }
+
+    @Test func `a dump without comments needs its last statement, and the name of its database`() throws {
+        let text =
+            "/*!40101 SET @OLD_CHARACTER_SET_CLIENT=@@CHARACTER_SET_CLIENT */;\nCREATE TABLE `t` (`a` text);\nLOCK TABLES `t` WRITE;\n"
+        let end = "/*!40111 SET SQL_NOTES=@OLD_SQL_NOTES */;\n"
+        #expect(try survey(text + end, database: "shop").tables.mapValues(\.hasAllRows) == [TableName(database: "shop", table: "t"): true])
+        #expect(#expect(throws: ToolError.self) { try survey(text, database: "shop") }?.message.contains("is cut off") == true)
+        #expect(#expect(throws: ToolError.self) { try survey(text + end) }?.hint?.contains("--backup-database") == true)
+    }
+
+    @Test func `of a folder, the dumps of the database count, and the one with the most transactions comes first`() throws {
+        for (name, database, last) in [("a.sql", "shop", 9), ("b.sql", "shop", 5), ("c.sql", "crm", 12)] {
+            _ = try folder.write(Self.dump().replacing(":1-5,", with: ":1-\(last),").replacing("shop", with: database), to: name)
+        }
+        _ = try folder.write("done", to: "backup.log")
+        let found = try BackupFolder.backups(in: folder.path, with: ["shop"], BackupClaims(), ignoresLetterCase: false)
+        #expect(found.map(\.path) == ["a.sql", "b.sql"].map { folder.path($0) })
+    }
+
+    @Test func `the files of mydumper get the names that their definitions have`() throws {
+        let files = [
+            "metadata": "Finished dump at: 2026-11-15", "mydumper_0-schema-create.sql": "CREATE DATABASE `my.shop`;\n",
+            "mydumper_0.mydumper_1-schema.sql": "CREATE TABLE `a.b` (`i` int);\n",
+            "mydumper_0.empty-schema.sql": "CREATE TABLE `empty` (`i` int);\n",
+            "mydumper_0.empty.00000.sql": "", "mydumper_0.mydumper_1.00000.00001.sql": "INSERT INTO `a.b` VALUES\n(1),\n(2",
+        ]
+        for (name, text) in files { _ = try folder.write(text, to: name) }
+        _ = try folder.write(
+            "/*!40103 SET TIME_ZONE='+00:00' */;\nINSERT INTO `a.b` VALUES (0);\n", to: "mydumper_0.mydumper_1.00000.00000.sql")
+        let dump = try DumperFolder(folder.path, ignoresLetterCase: false)
+        let contents = try dump.survey(keeping: nil, in: try ScratchFolder(in: folder.path))
+        let tables = contents.tables.keys.sorted()
+        #expect(
+            tables.map(\.quoted) == ["`my.shop`.`a.b`", "`my.shop`.`empty`"] && contents.omitted.contains(.trigger) && contents.hasZone)
+        try dump.check(BackupPart(tables: [tables[1]], wholeDatabases: []))
+        let error = #expect(throws: ToolError.self) { try dump.check(BackupPart(tables: [tables[0]], wholeDatabases: [])) }
+        #expect(error?.message.contains("is cut off") == true)
     }
 
     @Test("a statement ends only with its delimiter at the end of a line")

@@ -6,40 +6,113 @@ import Testing
 
 @Suite struct LogAnalysisTests {
     /// Gives a visitor statements as the transactions 1, 2, and so on. `rows shop.t` stands for row events.
+    ///
+    /// Each has its own connection, and comes an hour after the one before. After `+`, it comes from the same connection. After `~`, it comes
+    /// from another one at once.
     private func visit<Visitor: LogVisitor>(_ visitor: Visitor, _ statements: [String]) throws -> Visitor {
         var visitor = visitor
-        for (index, statement) in statements.enumerated() {
+        var (thread, time) = (UInt32(0), UInt64(0))
+        for (index, marked) in statements.enumerated() {
+            let statement = marked.trimmingPrefix(/[+~]/)
+            if !statement.hasPrefix("rows ") {
+                (thread, time) = (thread + (marked.first == "+" ? 0 : 1), time + (marked.first == "~" ? 1 : 3_600_000_000))
+            }
             let gtid = try GTID(parsing: "\(SampleStatus.source):\(index + 1)")
             if statement.hasPrefix("rows ") {
                 visitor.take(
-                    rowsOf: try #require(TableSelection.name(parsing: String(statement.dropFirst(5)))), of: gtid, at: UInt64(index))
+                    rowsOf: try #require(TableSelection.name(parsing: String(statement.dropFirst(5)))), of: gtid, at: time)
                 continue
             }
             var bytes: [UInt8] = []
-            QueryEvent.encode(statement.utf8, database: "shop".utf8, in: EventEnvelope(serverID: 1, checksum: .none), into: &bytes)
-            visitor.take(try QueryEvent(decoding: bytes.span.bytes, checksum: .none), of: gtid, at: UInt64(index))
+            QueryEvent.encode(
+                statement.utf8, database: "shop".utf8, threadID: thread, in: EventEnvelope(serverID: 1, checksum: .none), into: &bytes)
+            visitor.take(try QueryEvent(decoding: bytes.span.bytes, checksum: .none), of: gtid, at: time)
         }
         return visitor
     }
 
     private func analysis(_ statements: String...) throws -> LogAnalysis { try visit(LogAnalysis(ignoresLetterCase: false), statements) }
 
+    private func selection(_ names: String) -> TableSelection {
+        TableSelection(names: names.split(separator: " ").compactMap { TableSelection.name(parsing: String($0)) })
+    }
+
     @Test(
-        "the accident is the last statement that has removed rows of the named tables",
+        "the accident is the last statement that has harmed the named tables, or the first of its series",
         arguments: [
-            ("shop.a", ["TRUNCATE a", "DROP TABLE a", "DROP TABLE b", "DROP TABLE crm.a"], 2),
-            ("shop.a", ["DROP TABLE a", "DROP TABLE IF EXISTS a", "CREATE TABLE a (i INT)"], 1),
-            ("shop.a", ["DROP TABLE a", "CREATE TABLE a (i INT)", "ALTER TABLE a DROP PARTITION p1"], 3),
-            ("shop.a", ["DROP DATABASE shop", "CREATE DATABASE shop", "DROP TABLE IF EXISTS a"], 1),
-            ("shop.a", ["DROP TABLE a", "DROP DATABASE shop"], 1),
-            ("shop.a shop.b", ["TRUNCATE b", "TRUNCATE a", "TRUNCATE b"], 2),
-            ("shop.*", ["TRUNCATE a", "RENAME TABLE a TO _a_old, _a_new TO a", "DROP TABLE _a_old"], 1),
-            ("shop.*", ["TRUNCATE a", "DROP DATABASE shop", "CREATE DATABASE shop", "DROP TABLE IF EXISTS b"], 2),
-            ("shop.a", ["DROP TEMPORARY TABLE a", "ALTER TABLE a DROP COLUMN i", "TRUNCATE A"], 0),
-        ])
-    func accidents(names: String, statements: [String], number: UInt64) throws {
-        let selection = TableSelection(names: names.split(separator: " ").compactMap { TableSelection.name(parsing: String($0)) })
-        #expect(try visit(AccidentSearch(selection, ignoresLetterCase: false), statements).accident?.statement.gtid.number ?? 0 == number)
+            ("shop.a", ["TRUNCATE a", "rows shop.a", "DROP TABLE a", "DROP TABLE b", "DROP TABLE crm.a"], [3]),
+            ("shop.a", ["TRUNCATE a", "DROP TABLE a"], [1]),
+            ("shop.a", ["DROP TABLE a", "DROP TABLE IF EXISTS a", "CREATE TABLE a (i INT)"], [1]),
+            ("shop.a", ["DROP TABLE a", "CREATE TABLE a (i INT)", "rows shop.a", "ALTER TABLE a DROP PARTITION p1"], [4]),
+            ("shop.a", ["DROP DATABASE shop", "CREATE DATABASE shop", "DROP TABLE IF EXISTS a"], [1]),
+            ("shop.a", ["DROP TABLE a", "DROP DATABASE shop"], [1]),
+            ("shop.a", ["TRUNCATE a", "rows shop.a", "+TRUNCATE a"], [1, 3]),
+            ("shop.a shop.b", ["TRUNCATE b", "rows shop.b", "TRUNCATE a", "TRUNCATE b"], [3]),
+            ("shop.*", ["TRUNCATE a", "RENAME TABLE a TO _a_old, _a_new TO a", "DROP TABLE _a_old"], [1]),
+            ("shop.*", ["TRUNCATE a", "DROP DATABASE shop", "CREATE DATABASE shop", "DROP TABLE IF EXISTS b"], [2]),
+            (
+                "shop.*", ["DROP TABLE IF EXISTS a", "+CREATE TABLE a (i INT)", "rows shop.a", "+DROP TABLE IF EXISTS b", "~DROP TABLE c"],
+                [1]
+            ),
+            ("shop.*", ["DROP TABLE a", "+DROP TABLE b", "TRUNCATE sessions"], [1, 3]),
+            ("shop.*", ["DROP TABLE a", "CREATE TABLE work (i INT)", "rows shop.work", "+DROP TABLE work"], [1]),
+            ("shop.*", ["ALTER TABLE b DROP i", "DROP TABLE a"], [2]),
+            ("shop.a", ["ALTER TABLE a DROP INDEX i, ALTER j DROP DEFAULT", "ALTER TABLE a ADD k INT, DROP `key`"], [2]),
+            ("shop.a", ["TRUNCATE a", "rows shop.a", "ALTER TABLE a DROP COLUMN i"], [1]),
+            ("shop.a", ["RENAME TABLE a TO old, new TO a", "DROP TABLE old"], [1]),
+            ("shop.a", ["RENAME TABLE a TO old", "CREATE TABLE a LIKE old"], [1]),
+            ("shop.a", ["RENAME TABLE a TO old", "RENAME TABLE old TO a"], []),
+            ("shop.a", ["ALTER TABLE _a_gho DROP COLUMN i", "RENAME TABLE a TO _a_del, _a_gho TO a"], [2]),
+            ("shop.a", ["DROP TEMPORARY TABLE a", "RENAME TABLE a TO _a_del, _a_gho TO a", "TRUNCATE A"], []),
+        ] as [(String, [String], [UInt64])])
+    func accidents(names: String, statements: [String], numbers: [UInt64]) throws {
+        #expect(
+            try visit(AccidentSearch(selection(names), ignoresLetterCase: false), statements).candidates.map(\.statement.gtid.number)
+                == numbers)
+    }
+
+    @Test func `after the cut, only the first series harms the tables of a database`() throws {
+        let log = ["DROP TABLE a", "+ALTER TABLE b TRUNCATE PARTITION p2", "TRUNCATE sessions"]
+        let aftermath = try visit(
+            Aftermath(selection("shop.*"), ignoresLetterCase: false, next: GTID(parsing: "\(SampleStatus.source):1"), time: nil), log)
+        let kinds = ["a", "b", "sessions"].map { aftermath.harms(of: TableName(database: "shop", table: $0)).map(\.kind) }
+        #expect(kinds == [[.dropped], [.partitions(["p2"])], []])
+        let later = try visit(
+            Aftermath(selection("shop.b"), ignoresLetterCase: false, next: GTID(parsing: "\(SampleStatus.source):1"), time: nil),
+            ["rows shop.b"] + log)
+        #expect(later.harms(of: TableName(database: "shop", table: "b")) == [])
+    }
+
+    @Test(
+        "a restore needs the parents that cascade and the tables that a definition connects, and no others",
+        arguments: [
+            (["rows shop.large", "ALTER TABLE large ADD j INT", "TRUNCATE items"], "customers items orders", ""),
+            (["ALTER TABLE items ADD j INT"], "customers items orders products", ""),
+            (
+                ["CREATE TABLE _items_new LIKE large", "RENAME TABLE items TO old, _items_new TO items"],
+                "_items_new customers items large old orders products", ""
+            ),
+            (["INSERT INTO large VALUES (1)"], "customers items large orders products", ""),
+            (["RENAME TABLE orders TO old, partial TO orders"], "customers items old orders", "partial"),
+        ] as [([String], String, String)])
+    func scope(statements: [String], tables: String, lacking: String) throws {
+        func name(_ table: String) -> TableName { TableName(database: "shop", table: table) }
+        var contents = BackupContents(databases: ["shop"])
+        for table in ["items", "orders", "customers", "products", "large", "partial"] {
+            contents.tables[name(table)] = .init(hasAllRows: table != "partial")
+        }
+        contents.tables[name("items")]?.parents = [name("orders"): true, name("products"): false]
+        contents.tables[name("orders")]?.parents = [name("customers"): true]
+        let scope = ReplayScope(
+            of: selection("shop.items"), adding: [], contents, try visit(LogAnalysis(ignoresLetterCase: false), statements))
+        #expect(scope.tables.map(\.table).sorted().joined(separator: " ") == tables)
+        #expect(scope.lacking.keys.map(\.table).joined() == lacking)
+    }
+
+    @Test func `only statements on which no row depends may fail`() throws {
+        let log = ["CREATE VIEW v AS SELECT 1", "CREATE PROCEDURE p() DO 1", "CREATE UNIQUE INDEX i ON a (i)", "DROP TABLE a"]
+        #expect(try visit(LogAnalysis(ignoresLetterCase: false), log).dispensable.all.map(\.number) == [1, 2])
+        #expect(try visit(LogAnalysis(ignoresLetterCase: false), log + ["DELETE FROM b"]).dispensable.all.map(\.number) == [1])
     }
 
     @Test("a backup needs the tables that the log changes before it creates them")

@@ -12,8 +12,7 @@ import Testing
         let left = "shop.sql.0123456789ab.tmp"
         _ = try folder.write("INSERT", to: left)
         let server = PrivateServerSettings(
-            mysqld: "mysqld", options: [], timeZone: nil, tempDir: folder.path, workers: 1, databases: [], trustsBackup: false,
-            acceptedErrant: GTIDSet())
+            mysqld: "mysqld", options: [], timeZone: nil, tempDir: folder.path, workers: 1, databases: [])
         let request = RestoreRequest(
             tables: [], backup: nil, dump: folder.path("shop.sql"), keep: false, before: nil, time: nil, zone: .utc, server: server,
             dialogue: ScriptedUser(answers: nil).dialogue()

@@ -9,15 +9,23 @@ import Testing
     @Test func `statements beyond ASCII begin with their character set`() {
         #expect(PastedSQL.text(of: ["DO 'grüße';"]) == "  SET NAMES utf8mb4;\n  DO 'grüße';\n")
         #expect(PastedSQL.text(of: ["DO 1;", PastedSQL.characterSet, "DO 2;"]) == "  SET NAMES utf8mb4;\n  DO 1;\n  DO 2;\n")
-        #expect(PastedSQL.text(of: ["DO\r\n1;"]) == "  DO\n1;\n")
+    }
+
+    @Test func `each line of a statement is indented, and its strings keep their values`() {
+        #expect(PastedSQL.text(of: ["DO -- it's\r\n'a\nb';"]) == "  DO -- it's\n  'a\\nb';\n")
+        #expect(PastedSQL.delimited(["DO 1;\n", "DO ';;'"]) == ["DO 1;", "DELIMITER ;;;", "DO ';;';;;", "DELIMITER ;"])
+    }
+
+    @Test func `the error of an applier is cut before a password's hash`() {
+        let failure = ApplierFailure(gtid: nil, number: 1396, message: "Query: 'ALTER USER 'a'@'%' IDENTIFIED WITH 'x' AS '$A$005$hash''")
+        #expect(failure.message == "Query: 'ALTER USER 'a'@'%' IDENTIFIED …")
     }
 
     @Test func `names do not control the terminal, and a changed statement is marked`() {
         var report = RestoreReport(spare: "db9:3306")
         report.leftOut = ["shop.\u{1b}[2J"]
-        report.firstStatements = ["CREATE DATABASE `\u{1b}[2J`;"]
         #expect(!report.resultText.utf8.contains(0x1b))
-        #expect(report.resultText.contains("-- Do not run this"))
+        #expect(PastedSQL.text(of: ["CREATE DATABASE `\u{1b}[2J`;"]).contains("-- Do not run this"))
     }
 
     @Test func `a path in a printed command is one word`() {

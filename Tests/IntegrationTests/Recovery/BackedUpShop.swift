@@ -98,8 +98,8 @@ struct BackedUpShop {
     /// Starts a primary and one node.
     ///
     /// - Parameter others: the names of more servers. They are empty, and do not replicate.
-    init(release: MySQLRelease = .default, others: [String] = [], hasArchive: Bool = false) async throws {
-        let options = release >= .v80 ? ["--plugin-load-add=mysql_clone.so"] : []
+    init(release: MySQLRelease = .default, others: [String] = [], options: [String] = [], hasArchive: Bool = false) async throws {
+        let options = options + (release >= .v80 ? ["--plugin-load-add=mysql_clone.so"] : [])
         site = try await Site(
             (["primary"] + others).map { ($0, options) }, release: release, nodes: 1, flags: ["--segment-size", "1MiB"],
             place: hasArchive ? try ArchivePlace() : nil
@@ -201,30 +201,32 @@ struct BackedUpShop {
 
     /// Runs mysqldump as the manual advises, and returns the path of the file.
     ///
-    /// - Parameter options: they come last, and so replace the usual ones.
-    func dump(to name: String = "backup.sql", options: [String] = []) async throws -> String {
+    /// - Parameters:
+    ///   - options: they come last, and so replace the usual ones.
+    ///   - databases: the arguments that say what is dumped.
+    func dump(to name: String = "backup.sql", options: [String] = [], of databases: [String] = ["--all-databases"]) async throws -> String {
         // Without the character set, the mysqldump of MySQL 5.7 writes a question mark for each emoji.
         let usual = [
             "--default-character-set=utf8mb4", "--single-transaction", "\(positionOption)=1", "--routines", "--events",
-            "--set-gtid-purged=ON", "--all-databases",
+            "--set-gtid-purged=ON",
         ]
         let path = site.folder.path(name)
         try await Command.succeed(
-            "\(stock)/mysqldump", primary.clientOptions + usual + options, environment: ["MYSQL_PWD": nil], output: path)
+            "\(stock)/mysqldump", primary.clientOptions + usual + options + databases, environment: ["MYSQL_PWD": nil], output: path)
         return path
     }
 
     var positionOption: String { primary.release >= .v80 ? "--source-data" : "--master-data" }
 
-    /// - Parameter program: `gzip` or `zstd`.
+    /// - Parameter program: such as `gzip`.
     func compress(_ path: String, with program: String) async throws -> String {
         try await Command.succeed("/usr/bin/env", [program], input: path, output: "\(path).\(program)")
         return "\(path).\(program)"
     }
 
     /// Makes a clone, and returns its path. For MySQL 5.7, it is a copy of the paused server's files, as a snapshot of its disk has them.
-    func copyDataDirectory() async throws -> String {
-        let path = site.folder.path("copy")
+    func copyDataDirectory(to name: String = "copy") async throws -> String {
+        let path = site.folder.path(name)
         if primary.release >= .v80 {
             try await primary.execute("CLONE LOCAL DATA DIRECTORY = '\(path)'")
         } else {
@@ -233,6 +235,20 @@ struct BackedUpShop {
             try await Command.succeed("/bin/cp", ["-r", "--sparse=always", primary.folder.path("data"), path])
         }
         return path
+    }
+
+    /// - Returns: the folder of the backup; nil if mydumper cannot be used. Debian's cannot read the GTIDs of MySQL 8.4 and newer.
+    func runMydumper(to name: String = "mydumper", options: [String] = ["--compress"]) async throws -> String? {
+        guard primary.release < .v84 else { return nil }
+        let (program, folder) = ("/usr/bin/mydumper", site.folder.path(name))
+        _ = try await Command.run("\(Repository.root)/scripts/install", ["backup"], within: .seconds(600))
+        guard FileManager.default.isExecutableFile(atPath: program) else {
+            print("mydumper is left out: it cannot be installed")
+            return nil
+        }
+        let usual = ["--defaults-file=/dev/null", "--outputdir=\(folder)", "--triggers", "--routines", "--events"]
+        try await Command.succeed(program, usual + options + primary.clientOptions, environment: ["MYSQL_PWD": nil])
+        return folder
     }
 
     // MARK: - The command
@@ -249,9 +265,11 @@ struct BackedUpShop {
     }
 
     /// Runs `restore`, whatever its exit status. Expects that it leaves no process and no file, and changes no table of production.
-    func tryRestore(_ arguments: [String], sourceLocation: SourceLocation = #_sourceLocation) async throws -> CommandResult {
+    func tryRestore(_ arguments: [String], input: String = "/dev/null", sourceLocation: SourceLocation = #_sourceLocation) async throws
+        -> CommandResult
+    {
         let (before, (executable, words)) = (try await production(), try command(arguments))
-        let result = try await Command.run(executable, words, environment: environment, within: .seconds(600))
+        let result = try await Command.run(executable, words, environment: environment, input: input, within: .seconds(600))
         #expect(try await production() == before, sourceLocation: sourceLocation)
         #expect(try scratch.names == [], sourceLocation: sourceLocation)
         try await waitForNoProcess()
@@ -276,17 +294,26 @@ struct BackedUpShop {
         #expect(try await primary.query("SHOW DATABASES") == before, sourceLocation: sourceLocation)
     }
 
-    /// Starts `restore`, ends it with kill -9 at a step, and waits until no process of it is left.
+    /// Starts `restore`, ends it with a signal at a step, and waits until no process of it is left.
     ///
-    /// - Parameter hasBegun: whether the command is at the step.
-    func killRestore(_ arguments: [String], at step: String, _ hasBegun: () async throws -> Bool) async throws {
+    /// - Parameters:
+    ///   - hasBegun: whether the command is at the step.
+    ///   - meanwhile: what happens while the command stands still there.
+    func killRestore(
+        _ arguments: [String], with signal: Int32 = SIGKILL, at step: String, _ hasBegun: () async throws -> Bool,
+        meanwhile: () async throws -> Void = {}
+    ) async throws {
         let (before, (executable, words)) = (try await production(), try command(arguments))
         let process = try ChildProcess(executable, words, environment: environment, standardError: site.folder.path("killed"))
         try await eventually(step, within: .seconds(600), pausingUpTo: .milliseconds(10)) {
             process.isRunning ? try await hasBegun() : true
         }
-        await process.kill()
-        try #require(process.exitStatus == .signal(SIGKILL), "it has ended before \(step): \(site.folder.text("killed"))")
+        process.signal(SIGSTOP)
+        try await meanwhile()
+        process.signal(signal)
+        process.signal(SIGCONT)
+        let status = try await process.exit(within: .seconds(120))
+        try #require(status == .signal(signal), "it has ended before \(step): \(site.folder.text("killed"))")
         try await waitForNoProcess()
         #expect(try await production() == before, "\(step)")
     }
@@ -314,6 +341,9 @@ struct BackedUpShop {
         try #require(result.status == .code(0), "\(result.errors)")
     }
 
+    /// Runs the indented lines of the command's output, with the stock client.
+    func run(scriptIn output: String) async throws { try await run(printed: output.split(separator: "\n").filter { $0.hasPrefix("  ") }) }
+
     /// Runs statements that the command has printed, with the stock client.
     func run(printed statements: some Sequence<some StringProtocol>) async throws {
         try await primary.query(contentsOf: try site.folder.write(statements.map { "\($0)\n" }.joined(), to: "printed.sql"))
@@ -336,7 +366,7 @@ struct BackedUpShop {
         let names = try await primary.query(
             """
             SELECT CONCAT(table_schema, '.`', REPLACE(table_name, '`', '``'), '`') FROM information_schema.tables
-            WHERE table_schema IN ('shop', 'crm', 'other') ORDER BY 1
+            WHERE table_schema IN ('shop', 'crm', 'other') AND table_type = 'BASE TABLE' ORDER BY 1
             """
         ).map { $0[0] }
         let quiet = names.filter { $0 != "shop.`orders`" }

@@ -13,7 +13,7 @@ extension IntegrationTests {
             let backups = try await shop.sell {
                 try await shop.useCoupons { clients in
                     // It does not quote a name with a backtick, so its backup comes before that table.
-                    let folder = try await Self.runMydumper(at: shop)
+                    let folder = try await shop.runMydumper()
                     try await shop.addTypes()
                     let backups = [try await shop.dump(), try await shop.copyDataDirectory()] + (folder.map { [$0] } ?? [])
                     try await clients.waitForCommits(10)
@@ -39,20 +39,6 @@ extension IntegrationTests {
                 await shop.site.node.kill()
                 try await restoreEach(["--from", shop.site.place.url])
             }
-        }
-
-        /// - Returns: the folder of the backup; nil if mydumper cannot be used. Debian's cannot read the GTIDs of MySQL 8.4 and newer.
-        private static func runMydumper(at shop: BackedUpShop) async throws -> String? {
-            guard shop.primary.release < .v84 else { return nil }
-            let (program, folder) = ("/usr/bin/mydumper", shop.site.folder.path("mydumper"))
-            _ = try await Command.run("\(Repository.root)/scripts/install", ["backup"], within: .seconds(600))
-            guard FileManager.default.isExecutableFile(atPath: program) else {
-                print("mydumper is left out: it cannot be installed")
-                return nil
-            }
-            let options = ["--defaults-file=/dev/null", "--outputdir=\(folder)", "--triggers", "--routines", "--events", "--compress"]
-            try await Command.succeed(program, options + shop.primary.clientOptions, environment: ["MYSQL_PWD": nil])
-            return folder
         }
 
         @Test("after kill -9 at each step, no process is left, and the same command succeeds")

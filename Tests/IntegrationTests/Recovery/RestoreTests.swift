@@ -60,7 +60,7 @@ extension IntegrationTests {
                     tables + ["--backup", try await shop.compress(dump, with: "gzip"), "--from", shop.site.place.url] + shop.into)
                 try await shop.expect(accident, in: "shop_restored")
 
-                try await shop.run(printed: printed.split(separator: "\n").filter { $0.hasPrefix("  ") })
+                try await shop.run(scriptIn: printed)
                 try await shop.expect(accident, in: "shop")
                 try await primary.execute("DELETE FROM crm.customers WHERE id = 1; INSERT INTO shop.coupons (id, code) VALUES (5, 'new')")
                 #expect(
@@ -129,13 +129,18 @@ extension IntegrationTests {
             try files.setAttributes([.posixPermissions: 0o700], ofItemAtPath: wrapper)
 
             // The primary of the tests has no keyring, so only its dump has an encrypted table.
-            try await shop.primary.execute("ALTER TABLE shop.orders COMMENT 'encrypted'")
+            try await shop.primary.execute("ALTER TABLE crm.customers COMMENT 'encrypted'")
             let dump = try await shop.dump()
             try await Command.succeed("/bin/sed", ["-i", "s/COMMENT='encrypted'/ENCRYPTION='Y'/", dump])
             let accident = try await shop.lose([.coupons], by: "DROP TABLE shop.coupons")
             try await shop.restore(["shop.coupons", "--backup", dump, "--mysqld", wrapper] + shop.into)
             try await shop.expect(accident, in: "shop_restored")
             #expect(!files.fileExists(atPath: folder.path("keyring")), "a server creates the file when it opens it")
+
+            // A machine without a keyring can load the table, too.
+            try await shop.primary.execute("DROP DATABASE shop_restored")
+            try await shop.restore(["shop.coupons", "--backup", dump] + shop.into)
+            try await shop.expect(accident, in: "shop_restored")
         }
 
         /// The name, size and time of each file.
@@ -158,7 +163,7 @@ extension IntegrationTests {
             try await shop.fillSegments()
             try await shop.waitUntilStored()
             let dump = try await shop.dump()
-            let withoutGTIDs = try await shop.dump(to: "no-gtids.sql", options: ["--set-gtid-purged=OFF"])
+            let withoutGTIDs = try await shop.dump(to: "no-gtids.sql", options: ["--set-gtid-purged=OFF", "\(shop.positionOption)=0"])
             let withoutPosition = try await shop.dump(to: "no-position.sql", options: ["\(shop.positionOption)=0"])
             let accident = try await shop.lose([.coupons], by: "TRUNCATE shop.coupons")
             let new = try await shop.dump(to: "new.sql")

@@ -82,6 +82,9 @@ package struct PitrJob: PlannedJob {
         (self.plan, self.report, self.events) = (plan, report, events)
     }
 
+    /// The transactions that the server had when the plan was made.
+    package var presentGTIDs: GTIDSet { plan.server.facts.executed }
+
     package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
         dialogue.show(text: report.cutText)
         guard let replay, !dialogue.isDryRun else {
@@ -166,7 +169,7 @@ package struct PitrJob: PlannedJob {
     private func recover(from node: HostPort, _ dialogue: Dialogue) async throws(ToolError) -> GTIDSet {
         let signals = StopSignals()
         defer { signals.release() }
-        let run = PitrRun(plan: plan, mysql: mysql, nodes: nodes, dialogue: dialogue) { StopSignals.areCaught }
+        let run = PitrRun(plan: plan, mysql: mysql, nodes: nodes, dialogue: dialogue, isInterrupted: { StopSignals.areCaught })
         do throws(ToolError) { return try await run.run(from: node) } catch {
             guard !StopSignals.areCaught, let failure = ApplierFailure(on: mysql.connection, plan.server.dialect), failure.maySkip,
                 let gtid = failure.gtid,

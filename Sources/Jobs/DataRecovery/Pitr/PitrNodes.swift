@@ -52,6 +52,15 @@ struct PitrNodes {
         LogScan(node: try url(node, before: nil), password: secret)
     }
 
+    /// The first transaction after a position in the nodes' files; nil if the position is at the end of the log.
+    ///
+    /// - Throws: also if the position is not between two transactions.
+    func transaction(after position: BinlogPosition) throws(ToolError) -> GTID? {
+        try first(of: ports) { node throws(ToolError) in
+            try LogPosition.transaction(after: position, on: try session(at: node).connection)
+        }
+    }
+
     /// The primary's databases, with an empty table, and its tables in those of `databases`; nil if the node does not show them to the user.
     ///
     /// - Parameter ignoresLetterCase: whether `databases` and the result are in lower case.

@@ -20,6 +20,8 @@ struct PitrRun {
     let dialogue: Dialogue
     /// Asked ten times a second. If it returns true, or the task is cancelled, the run stops the channel and restores the settings.
     var isInterrupted: () -> Bool = { false }
+    /// Asked if the server cannot apply a transaction. If it returns true, the server goes on without it.
+    var leavesOut: (ApplierFailure) -> Bool = { _ in false }
 
     private var dialect: PitrDialect { plan.server.dialect }
 
@@ -93,12 +95,14 @@ struct PitrRun {
         return "[\(bar)] \(done) of \(Wording.transactions(total)), \(rate.text(done: done, left: total - done, unit: ""))"
     }
 
-    /// Lets the server go on if the filter should have left the failed statement out.
+    /// Lets the server go on if the filter should have left the failed statement out, or if it is not needed.
     private func passApplierError(_ sample: PitrWatch.Sample) throws(ToolError) {
         let failure =
             ApplierFailure(on: mysql.connection, dialect)
             ?? ApplierFailure(gtid: nil, number: 0, message: sample.channel?.applierError ?? "")
-        if let gtid = failure.gtid, !sample.executed.contains(gtid), plan.filter?.excludesStatement(ofError: failure.message) == true {
+        if let gtid = failure.gtid, !sample.executed.contains(gtid),
+            plan.filter?.excludesStatement(ofError: failure.message) == true || leavesOut(failure)
+        {
             var gtids = GTIDSet()
             gtids.insert(gtid)
             return try mysql.execute(recovery: dialect.skipping(gtids) + [dialect.start])

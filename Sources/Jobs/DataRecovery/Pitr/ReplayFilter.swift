@@ -5,8 +5,10 @@ import MySQLClient
 ///
 /// MySQL's filter by database judges a statement by the session's default database. So the filter is one by table, with patterns.
 struct ReplayFilter: Hashable {
-    /// Only tables of these databases are changed. If there are none, those of all databases are.
+    /// All tables of these databases are changed. Without these and ``tables``, those of all databases are.
     var databases: [String]
+    /// These are changed, too. Only the private server of `restore` has them, so a ``word`` lacks them.
+    var tables: [TableName] = []
     /// These tables are not changed.
     var ignoredTables: [TableName] = []
 
@@ -15,7 +17,11 @@ struct ReplayFilter: Hashable {
 
     /// The values of `CHANGE REPLICATION FILTER`, by the names of the filters.
     var rules: [String: String] {
-        let patterns = databases.sorted().map { SQLText.quoted($0.escaping(["\\": "\\\\", "_": "\\_", "%": "\\%"]) + ".%") }
+        func exactly(_ name: String) -> String { name.escaping(["\\": "\\\\", "_": "\\_", "%": "\\%"]) }
+        // MySQL compares a statement about a database as one about a table without a name.
+        let single = Set(tables + tables.map { TableName(database: $0.database, table: "") }).sorted()
+        let patterns = (databases.sorted().map { exactly($0) + ".%" } + single.map { "\(exactly($0.database)).\(exactly($0.table))" })
+            .map(SQLText.quoted)
         return [
             "REPLICATE_WILD_DO_TABLE": patterns.joined(separator: ", "),
             "REPLICATE_IGNORE_TABLE": ignoredTables.sorted().map(\.quoted).joined(separator: ", "),
@@ -25,15 +31,15 @@ struct ReplayFilter: Hashable {
     /// The options of `pitr` that name the same databases.
     var optionText: String { databases.sorted().map { "--database \(ShellText.word($0))" }.joined(separator: " ") }
 
-    /// Whether the tables of a database are changed.
-    func includes(_ database: String) -> Bool { databases.isEmpty || databases.contains(database) }
+    /// Whether all tables of a database are changed.
+    func includes(_ database: String) -> Bool { databases.isEmpty && tables.isEmpty || databases.contains(database) }
 
     /// Whether a table is changed.
-    func includes(_ table: TableName) -> Bool { includes(table.database) && !ignoredTables.contains(table) }
+    func includes(_ table: TableName) -> Bool { (includes(table.database) || tables.contains(table)) && !ignoredTables.contains(table) }
 
     /// The transactions of an analysis that create, alter or drop other databases.
     func otherDatabaseStatements(in analysis: LogAnalysis) -> GTIDSet {
-        let own = Set(databases.map { analysis.ignoresLetterCase ? $0.lowercased() : $0 })
+        let own = Set((databases + tables.map(\.database)).map { analysis.ignoresLetterCase ? $0.lowercased() : $0 })
         return analysis.databaseStatements.reduce(GTIDSet()) { own.isEmpty || own.contains($1.key) ? $0 : $0.union($1.value) }
     }
 
@@ -50,7 +56,7 @@ struct ReplayFilter: Hashable {
         guard let found = message.firstMatch(of: pattern.matchingSemantics(.unicodeScalar))?.output else { return false }
         let database = found.2.map { SQLText.name(betweenBackticks: String($0)) } ?? String(found.3 ?? found.4 ?? found.1)
         // The server may ignore the letter case.
-        return !databases.isEmpty && !databases.contains { $0.lowercased() == database.lowercased() }
+        return !includes(database) && !databases.contains { $0.lowercased() == database.lowercased() }
     }
 
     static func == (left: ReplayFilter, right: ReplayFilter) -> Bool { left.rules == right.rules }

@@ -11,11 +11,12 @@ struct ScheduledEvents {
     /// Whether some will run as soon as the server accepts writes.
     var areDue: Bool = false
 
-    /// Without a binlog, the changes of an event get no GTID.
+    /// Without a binlog, or if the binlog leaves out databases, the changes of an event may get no GTID.
     func check(on server: RestoredServer) throws(ToolError) {
-        guard !executed.isEmpty, server.facts["log_bin"] == "OFF" else { return }
+        guard !executed.isEmpty, server.facts["log_bin"] == "OFF" || !server.facts.binlogFilters.isEmpty else { return }
         throw ToolError(
-            .failure, "scheduled events have run on the server, and without a binlog no GTID shows their changes: \(executed.briefList)",
+            .failure,
+            "scheduled events have run on the server, and without a whole binlog no GTID shows their changes: \(executed.briefList)",
             hint: "start it with --event-scheduler=OFF, and restore the backup again")
     }
 }

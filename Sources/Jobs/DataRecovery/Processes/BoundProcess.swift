@@ -10,7 +10,7 @@ import Glibc
 /// The program has a process group of its own. A shell in that group waits at a pipe whose other end only the command has, and kills the
 /// group when the pipe closes. `PR_SET_PDEATHSIG` would miss a program behind a wrapper script, and one that changes its user.
 final class BoundProcess {
-    private static let watcher = #"(read -r word <&3; [ "$word" = keep ] || kill -KILL 0) & exec "$@" 3<&-"#
+    private static let watcher = #"(read -r word <&3; [ "$word" = keep ] || kill -KILL 0) >/dev/null & exec "$@" 3<&-"#
     private static let pollMicroseconds: UInt32 = 10_000
 
     /// The number of the process and of its group.
@@ -20,13 +20,17 @@ final class BoundProcess {
     private var pipeEnd: Int32?
     private var status: Int32?
 
-    /// Starts the program, with nothing on stdin.
+    /// Starts the program.
     ///
     /// - Parameters:
     ///   - environment: all its variables.
     ///   - output: the file to which its stdout and stderr are appended.
     ///   - writable: the folders of its ``WriteLimit``; nil for no limit.
-    init(_ program: String, _ arguments: [String], environment: [String: String], output: String, writable: [String]? = nil)
+    ///   - streams: the descriptors that become its stdin and its stdout. Without them, it gets nothing on stdin.
+    init(
+        _ program: String, _ arguments: [String], environment: [String: String], output: String, writable: [String]? = nil,
+        streams: (input: Int32, output: Int32)? = nil
+    )
         throws(ToolError)
     {
         var ends: [Int32] = [0, 0]
@@ -41,10 +45,15 @@ final class BoundProcess {
             posix_spawn_file_actions_destroy(&actions)
             posix_spawnattr_destroy(&attributes)
         }
+        posix_spawn_file_actions_addopen(&actions, STDERR_FILENO, output, O_WRONLY | O_CREAT | O_APPEND, 0o600)
+        posix_spawn_file_actions_adddup2(&actions, streams?.output ?? STDERR_FILENO, STDOUT_FILENO)
+        if let streams {
+            posix_spawn_file_actions_adddup2(&actions, streams.input, STDIN_FILENO)
+        } else {
+            posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0)
+        }
+        // This comes last, because one of the streams may have that number.
         posix_spawn_file_actions_adddup2(&actions, ends[0], 3)
-        posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0)
-        posix_spawn_file_actions_addopen(&actions, STDOUT_FILENO, output, O_WRONLY | O_CREAT | O_APPEND, 0o600)
-        posix_spawn_file_actions_adddup2(&actions, STDOUT_FILENO, STDERR_FILENO)
         // The threads of tasks block signals, and the command ignores some. A program would inherit both.
         var (none, all) = (sigset_t(), sigset_t())
         sigemptyset(&none)
@@ -65,6 +74,7 @@ final class BoundProcess {
         self.id = id
         self.output = output
         pipeEnd = ends[1]
+        StopCleanup.change { $0.groups.insert(id) }
     }
 
     deinit { end() }
@@ -72,7 +82,9 @@ final class BoundProcess {
     /// Its exit code, or 128 and the number of the signal that has ended it; nil while it runs.
     var exitCode: Int32? {
         var raw: Int32 = 0
-        if status == nil, waitpid(id, &raw, WNOHANG) == id { status = raw & 0x7f == 0 ? raw >> 8 & 0xff : 128 + raw & 0x7f }
+        guard status == nil, case let found = waitpid(id, &raw, WNOHANG), found != 0 else { return status }
+        // After an error, ``StopCleanup`` has killed it.
+        status = found != id ? 128 + SIGKILL : raw & 0x7f == 0 ? raw >> 8 & 0xff : 128 + raw & 0x7f
         return status
     }
 
@@ -91,6 +103,7 @@ final class BoundProcess {
     /// Kills it, and waits until it is gone. This does nothing after ``keep()``.
     func end() {
         guard let pipeEnd = pipeEnd.take() else { return }
+        StopCleanup.change { $0.groups.remove(id) }
         // The shell keeps the group's number in use, so no other group can have it.
         kill(-id, SIGKILL)
         close(pipeEnd)
@@ -102,6 +115,7 @@ final class BoundProcess {
     /// - Returns: its process id.
     func keep() -> Int32 {
         if let pipeEnd = pipeEnd.take() {
+            StopCleanup.change { $0.groups.remove(id) }
             write(pipeEnd, "keep\n", "keep\n".utf8.count)
             close(pipeEnd)
         }

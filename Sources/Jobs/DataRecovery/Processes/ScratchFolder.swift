@@ -3,7 +3,7 @@ import Common
 import FoundationEssentials
 import Glibc
 
-/// A folder that only the user can enter, for the files of one command. It is removed at the end.
+/// A folder that only the user can enter, for the files of one command. It is removed at the end, also after SIGTERM.
 ///
 /// The command holds a lock on the folder. So the next command can tell the folder of a killed one from that of a running one, and removes it.
 final class ScratchFolder {
@@ -32,6 +32,7 @@ final class ScratchFolder {
             // Another command may have removed it before it was locked.
             if access(path, F_OK) == 0 {
                 (self.path, self.lock) = (path, lock)
+                StopCleanup.change { $0.folders.insert(path) }
                 return
             }
             close(lock)
@@ -40,6 +41,7 @@ final class ScratchFolder {
 
     deinit {
         Self.remove(path)
+        StopCleanup.change { [path] in $0.folders.remove(path) }
         close(lock)
     }
 
@@ -56,6 +58,7 @@ final class ScratchFolder {
     func keep() throws(ToolError) {
         let file = open("\(path)/\(Self.keptName)", O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
         guard file >= 0 else { throw .system("\(path) cannot be kept") }
+        StopCleanup.change { $0.folders.remove(path) }
         close(file)
     }
 

@@ -23,11 +23,23 @@ struct LogAnalysis: LogVisitor {
         var named: Set<String>
     }
 
+    /// The tables that one definition connects. It can only be applied to all of them.
+    struct TableLink: Hashable {
+        var changed: Set<TableName>
+        /// The model of CREATE TABLE … LIKE.
+        var model: TableName?
+        /// It may read these. Most of them are other words.
+        var named: Set<TableName>
+        var isDrop: Bool
+    }
+
     /// Only so many of the latest removals are kept, at least.
     static let maxRemovals: Int = 1000
 
     /// Percona Toolkit writes these with statements, also on a server that logs rows. They have no triggers.
     private static let toolTables: Set<String> = ["heartbeat", "checksums"]
+    /// CREATE, ALTER and DROP of these can change which rows the log's row events find.
+    private static let tableObjects: Set<String> = ["TABLE", "TABLES", "INDEX", "UNIQUE", "FULLTEXT", "SPATIAL", "DATABASE", "SCHEMA"]
     /// These statements change no table.
     private static let harmlessVerbs: Set<String> = [
         "BEGIN", "COMMIT", "XA", "SAVEPOINT", "ROLLBACK", "FLUSH", "ANALYZE", "OPTIMIZE", "GRANT", "REVOKE",
@@ -60,6 +72,15 @@ struct LogAnalysis: LogVisitor {
     private(set) var databaseStatements: [String: GTIDSet] = [:]
     /// The first statement for each link of several databases.
     private(set) var links: [Link: ScannedStatement] = [:]
+    private(set) var tableLinks: Set<TableLink> = []
+    /// The tables whose definitions or names the log changes.
+    private(set) var redefined: Set<TableName> = []
+    /// The views that the log creates.
+    private(set) var views: Set<TableName> = []
+    /// The accounts of the views, triggers and routines that the log creates, as SQL.
+    private(set) var definers: Set<String> = []
+    /// Whether a statement needs a keyring.
+    private(set) var encrypts: Bool = false
     /// The first statement in each database that changes rows without row events. Its triggers and functions may change any database.
     private(set) var rowStatements: [String: ScannedStatement] = [:]
     /// The first `XA COMMIT` or `XA ROLLBACK` of transactions that were prepared before the beginning, by their XIDs.
@@ -71,6 +92,10 @@ struct LogAnalysis: LogVisitor {
 
     /// The names of temporary tables. Only a session that logs statements shows them, and no backup has them.
     private var temporary: Set<TableName> = []
+    /// The statements about views, and those that change nothing.
+    private var viewStatements = GTIDSet()
+    /// The statements about triggers, routines, accounts and other things that are not tables.
+    private var objectStatements = GTIDSet()
     private var openXA: Set<[UInt8]> = []
     private var lastZone: [UInt8] = []
 
@@ -78,6 +103,9 @@ struct LogAnalysis: LogVisitor {
 
     /// The databases that the log creates or changes.
     var changedDatabases: Set<String> { Set(created.union(needed.keys).union(dropped).map(\.database)) }
+
+    /// The statements without which all tables get the same rows. A logged INSERT may depend on a trigger or a function.
+    var dispensable: GTIDSet { rowStatements.isEmpty ? viewStatements.union(objectStatements) : viewStatements }
 
     /// The databases that statements connect with `databases`, also through others, each with such a statement.
     func linked(to databases: Set<String>) -> [String: ScannedStatement] {
@@ -107,6 +135,7 @@ struct LogAnalysis: LogVisitor {
             if openXA.remove(xid) == nil, earlierXA.count < Self.maxRemovals { earlierXA[xid] = earlierXA[xid] ?? statement }
         case nil: break
         }
+        takeObject(of: statement)
         guard !Self.harmlessVerbs.contains(verb), !StatementHead(query).emptiesMemoryTable else { return }
         // A statement about an account uses the zone only for the time of its password's change.
         let isAboutAccount = object == "USER" || object == "ROLE"
@@ -121,6 +150,32 @@ struct LogAnalysis: LogVisitor {
         let changesRows = definition == nil && !["CREATE", "ALTER", "DROP", "RENAME", "REPAIR", "SET"].contains(verb)
         let mayRead = changesRows || verb == "CREATE" || verb == "ALTER" && object == "VIEW"
         takeNames(of: query, statement, isDefinition: definition != nil, changesRows: changesRows, mayRead: mayRead)
+    }
+
+    private mutating func takeObject(of statement: ScannedStatement) {
+        let outline = statement.outline
+        if let definer = outline.definer { definers.insert(definer) }
+        encrypts = encrypts || outline.encrypts
+        if outline.object == "VIEW", outline.verb == "CREATE", let name = outline.name { views.insert(folded(name)) }
+        if outline.object == "VIEW" || ["FLUSH", "ANALYZE", "OPTIMIZE", "GRANT", "REVOKE"].contains(outline.verb) {
+            viewStatements.insert(statement.gtid)
+        } else if ["CREATE", "ALTER", "DROP"].contains(outline.verb), !Self.tableObjects.contains(outline.object) {
+            objectStatements.insert(statement.gtid)
+        }
+    }
+
+    /// - Parameter changed: nil if the text does not show which of its names are the changed tables.
+    private mutating func takeTables(_ changed: [TableName]?, of query: borrowing QueryEvent, _ outline: StatementOutline) {
+        var named = Set(outline.parents.map(folded))
+        if outline.hasSelect || changed == nil {
+            let database = query.database.string
+            query.forEachName { named.insert(folded(TableName(database: $0.database.isEmpty ? database : $0.database, table: $0.table))) }
+        }
+        let link = TableLink(
+            changed: (changed.map(Set.init) ?? named).filter { !$0.table.isEmpty }, model: outline.model.map(folded), named: named,
+            isDrop: outline.verb == "DROP")
+        if outline.verb != "TRUNCATE" { redefined.formUnion(link.changed) }
+        if link.changed.count > 1 || link.model != nil || !link.named.isEmpty { tableLinks.insert(link) }
     }
 
     /// - Returns: whether the statement has used the zone `SYSTEM`.
@@ -176,6 +231,10 @@ struct LogAnalysis: LogVisitor {
             if statement.outline.verb == "CREATE", statement.outline.isTemporary { temporary.formUnion(tables) }
             if !isDefinition { for table in tables { need(table, statement.gtid) } }
             if changesRows, tables.allSatisfy({ Self.toolTables.contains($0.table) }) { isOfTool = true }
+            if !changesRows { takeTables(tables, of: query, statement.outline) }
+        case .unknown where isDefinition:
+            link.changed = link.named
+            takeTables(nil, of: query, statement.outline)
         // A view or a trigger. The applier may judge it by any of its names.
         case .named where ["VIEW", "TRIGGER"].contains(statement.outline.object), .unknown: link.changed = link.named
         case .named: return

@@ -13,13 +13,18 @@ struct ScannedStatement: Hashable {
     /// Its beginning, on one line and without passwords. It is cut, so it is only for messages.
     let text: String
     let outline: StatementOutline
+    private let threadID: UInt32
 
     init(_ query: borrowing QueryEvent, of gtid: GTID, at microseconds: UInt64) {
         self.gtid = gtid
         self.microseconds = microseconds
         text = query.excerpt
         outline = StatementOutline(query)
+        threadID = query.threadID
     }
+
+    /// Whether one connection has sent both.
+    func hasConnection(of other: ScannedStatement) -> Bool { threadID == other.threadID && gtid.tsid == other.gtid.tsid }
 }
 
 /// Gets what a ``LogScan`` finds, in the order of the log.

@@ -14,27 +14,14 @@ package struct PrivateServerSettings {
     let workers: Int
     /// These are loaded besides the selected ones.
     let databases: [String]
-    let trustsBackup: Bool
-    let acceptedErrant: GTIDSet
 
-    package init(
-        mysqld: String, options: [String], timeZone: String?, tempDir: String, workers: Int, databases: [String], trustsBackup: Bool,
-        acceptedErrant: GTIDSet
-    ) {
+    package init(mysqld: String, options: [String], timeZone: String?, tempDir: String, workers: Int, databases: [String]) {
         self.mysqld = mysqld
         self.options = options
         self.timeZone = timeZone
         self.tempDir = tempDir
         self.workers = workers
         self.databases = databases
-        self.trustsBackup = trustsBackup
-        self.acceptedErrant = acceptedErrant
-    }
-
-    func choices(ignoresLetterCase: Bool) -> BackupReplay.Choices {
-        BackupReplay.Choices(
-            trustsBackup: trustsBackup, acceptedErrant: acceptedErrant,
-            databases: Set(ignoresLetterCase ? databases.map { $0.lowercased() } : databases), workers: workers)
     }
 
     /// The program, with the settings of the log's primary.

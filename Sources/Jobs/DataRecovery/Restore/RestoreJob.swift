@@ -4,7 +4,7 @@ import Common
 import Job
 import MySQLClient
 
-/// `restore` with a backup: loads it into the private server, applies the log up to the accident, and copies the tables.
+/// `restore` with a backup: loads what the tables need into the private server, applies the log up to the accident, and copies the tables.
 struct RestoreJob: PlannedJob {
     /// Earlier accidents beyond this number are only counted.
     private static let maxShownRemovals = 10
@@ -12,59 +12,53 @@ struct RestoreJob: PlannedJob {
     private let replay: BackupReplay
     private let delivery: TableDelivery
     private let cut: RestoreLog.Cut
-    private let analysis: LogAnalysis
+    private let plan: ReplayPlan
     private let planned: RestoreReport
 
-    private var request: RestoreRequest { delivery.request }
-    private var selection: TableSelection { delivery.selection }
-
-    /// Finds the cut, and reads the log up to it.
-    init(_ replay: BackupReplay, _ delivery: TableDelivery) async throws(ToolError) {
-        if let target = delivery.target, let replica = replay.log.replica(target.serverUUID) {
-            throw ToolError(
-                .failure, "nothing was changed: \(target.name) is the replica \(replica)", hint: "name the primary with --into")
-        }
-        let cut = try await Self.cut(for: replay, delivery.request)
+    /// Reads the log up to the cut, and what the backup has.
+    ///
+    /// - Throws: if the backup cannot give the tables.
+    init(_ replay: BackupReplay, to cut: RestoreLog.Cut, _ delivery: TableDelivery, in dialogue: Dialogue) async throws(ToolError) {
         let analysis = try replay.analysis(to: cut)
         var report = RestoreReport(
             backup: try await BackupReport(replay), cut: cut, transactions: cut.goal.subtracting(replay.gtids).count)
         report.earlierRemovals = analysis.removals.suffix(Self.maxShownRemovals).map { .init($0.statement) }
-        (self.replay, self.delivery, self.cut, self.analysis, planned) = (replay, delivery, cut, analysis, report)
+        let request = delivery.request
+        if replay.path != request.backup { dialogue.show(["Using \(replay.path) …"]) }
+        dialogue.show([report.planText(in: request.zone, isAccident: request.searchesAccident, earlierCount: analysis.removalCount)])
+        try Self.checkTablesExist(delivery.selection, analysis)
+        if !dialogue.isDryRun { try replay.startServer(for: analysis) }
+        // DROP TABLE IF EXISTS is logged also if there is no such table, and a swap also gives a name to a new one.
+        let harms =
+            cut.accident?.harms.values.joined().filter { $0.place == cut.accident?.first.place && !$0.statement.outline.isConditional }
+            ?? []
+        plan = try replay.plan(for: analysis, harmed: Set(harms.map(\.table)).filter { !$0.table.isEmpty })
+        report.backup?.add(plan, isSQL: replay.backup.isSQL)
+        (self.replay, self.delivery, self.cut, planned) = (replay, delivery, cut, report)
     }
 
     func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
-        dialogue.show([planned.planText(in: request.zone, isAccident: request.searchesAccident, earlierCount: analysis.removalCount)])
-        try checkTablesExist()
+        dialogue.show(planned.backup?.contentLines(isAllNeeded: !plan.analysis.rowStatements.isEmpty) ?? [])
         return try delivery.propose(planned, in: dialogue)
     }
 
     func perform(in dialogue: Dialogue) async throws(ToolError) {
         var report = planned
-        let databases = replay.databases(for: analysis).map {
-            Wording.list($0.intersection(analysis.changedDatabases.union(selection.databases ?? [])))
-        }
-        dialogue.show([
-            "Loading \(databases ?? "all databases") into a private server\(databases == nil ? ", since the log changes rows with statements" : "") …"
-        ])
-        let loaded = try replay.load(for: analysis, collations: delivery.target?.collations ?? [:])
+        dialogue.show(["Loading \(Wording.count(UInt64(plan.part.tables.count), "table", "tables")) into a private server …"])
+        let loaded = try replay.load(plan, collations: delivery.target?.collations ?? [:])
         dialogue.show(["Applying \(Wording.transactions(report.transactions)) …"])
-        try await replay.bring(loaded, to: cut)
-        if request.keep {
+        report.skippedStatements = try await replay.bring(loaded, to: cut)
+        let keeps = delivery.request.keep
+        if keeps {
             report.keptServer = .init(
                 processID: try replay.server.keep(), socket: replay.server.socketPath, folder: replay.server.folder.path)
             dialogue.show([report.keptServer?.text ?? ""])
         }
-        let partitions = cut.accident?.statement.outline.removedPartitions ?? []
-        report.leftOut = loaded.volatile.filter(selection.contains).map(\.plain).sorted()
+        report.leftOut = loaded.volatile.map(\.plain).sorted()
         do throws(ToolError) {
-            let source = try replay.server.connect()
-            for table in cut.accident?.tables ?? [] where !table.table.isEmpty && !loaded.volatile.contains(table) {
-                guard try source.has(table) else {
-                    throw .unusable(replay.path, "does not have \(table.plain)", "use a backup that has it")
-                }
-            }
             let shapes = try delivery.deliver(
-                from: source, removedKeys: loaded.removedKeys, partitions: partitions, into: &report, dialogue)
+                from: try replay.server.connect(), removedKeys: loaded.removedKeys, aftermath: await aftermath(),
+                trialServer: keeps ? nil : replay.server, into: &report, dialogue)
             if replay.backup.isSQL { report.roundedColumns = shapes.flatMap(\.shortFloats) }
         } catch {
             guard let kept = report.keptServer else { throw error }
@@ -72,44 +66,29 @@ struct RestoreJob: PlannedJob {
                 error.code, error.message, hint: [error.hint, kept.text.onOneLine].compactMap(\.self).joined(separator: "; "))
         }
         try dialogue.print(result: report) { report.resultText }
-    }
-
-    private static func cut(for replay: BackupReplay, _ request: RestoreRequest) async throws(ToolError) -> RestoreLog.Cut {
-        let (log, selection) = (replay.log, replay.selection)
-        if let gtid = request.before {
-            guard !replay.gtids.contains(gtid) else { throw .unusable(replay.path, "is too new: it has \(gtid)", "use an older backup") }
-            return try await log.cut(at: .gtid(gtid))
-        }
-        if let time = request.time {
-            let cut = try await log.cut(at: .time(time.microseconds), after: replay.gtids)
-            guard cut.next != nil else {
-                throw ToolError(
-                    .failure, "nothing was changed: the log has no transaction at or after \(time.understood)",
-                    hint: "check --time-zone, or leave out --until to find the last DROP or TRUNCATE")
-            }
-            return cut
-        }
-        // Transactions that the log lacks are an error only if they are before the accident.
-        let held = replay.gtids.union(log.facts.purged)
-        let end = try await log.cut(at: .end)
-        let search = try log.scan(after: held, to: end, with: AccidentSearch(selection, ignoresLetterCase: log.ignoresLetterCase))
-        if let accident = search.accident {
-            var cut = try await log.cut(at: .gtid(accident.statement.gtid))
-            cut.accident = accident
-            return cut
-        }
-        try replay.check(end)
+        guard case .failed(let reason) = report.trial else { return }
         throw ToolError(
-            .failure, "nothing was changed: the log has no DROP or TRUNCATE of \(selection.text) after this backup",
-            hint: search.renaming.map { "\($0.text) has renamed it; for the moment before that, add --before \($0.gtid)" }
-                ?? "check the spelling; if the accident was before the backup, it is too new; for another moment, give --before or --until")
+            .failure, "the tables are restored, but the script for the way back has failed on the private server: \(reason)",
+            hint: "production's table does not fit the restored one; adapt the script")
     }
 
-    private func checkTablesExist() throws(ToolError) {
+    /// A hole in an archive may hide the log after the cut. The tables are right without it.
+    private func aftermath() async -> Aftermath {
+        let log = replay.log
+        var aftermath = Aftermath(
+            delivery.selection, ignoresLetterCase: log.ignoresLetterCase, next: cut.next, time: delivery.request.time?.microseconds)
+        if let end = try? await log.cut(at: .end), let found = try? log.scan(after: cut.goal, to: end, with: aftermath) {
+            aftermath = found
+        }
+        if let accident = cut.accident { aftermath.add(accident) }
+        return aftermath
+    }
+
+    private static func checkTablesExist(_ selection: TableSelection, _ analysis: LogAnalysis) throws(ToolError) {
         guard let gone = selection.names.first(where: analysis.dropped.contains) else { return }
         let removal = analysis.removals.last { $0.tables.contains(gone) }?.statement
         throw ToolError(
-            .failure, "nothing was changed: \(gone.plain) does not exist at that cut" + (removal.map { ", because of \($0.text)" } ?? ""),
+            .conflict, "nothing was changed: \(gone.plain) does not exist at that cut" + (removal.map { ", because of \($0.text)" } ?? ""),
             hint: removal.map { "for the moment before that, give --before \($0.gtid)" } ?? "choose an earlier cut")
     }
 }

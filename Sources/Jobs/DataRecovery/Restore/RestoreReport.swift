@@ -52,11 +52,24 @@ struct RestoreReport: Encodable {
     var tables: [NextSteps] = []
     /// These create the routines, views and events that production lacks.
     var lastStatements: [String] = []
+    /// The way back, as lines for the program mysql.
+    private(set) var script: [String] = []
+    /// Whether the script has run on the private server without an error.
+    private(set) var scriptTried: Bool = false
+    var skippedStatements: [SkippedStatement] = []
+    /// A line for each foreign key of which restored rows have lost their parents.
+    var orphans: [String] = []
+    /// Nil if the script was not tried, because there is no private server or the user keeps it.
+    var trial: ScriptTrial.Outcome? { didSet { scriptTried = trial == .passed } }
+    private var explanation: [String] = []
+    private var hasLeftCopies = false
     /// Such as "just before UUID:8123".
     let moment: String
 
     enum CodingKeys: String, CodingKey {
-        case backup, next, transactions, server, dump, tables
+        case backup, next, transactions, server, dump, tables, script, orphans
+        case scriptTried = "script_tried"
+        case skippedStatements = "skipped_statements"
         case earlierRemovals = "earlier_removals"
         case keptServer = "kept_server"
         case roundedColumns = "rounded_columns"
@@ -71,11 +84,22 @@ struct RestoreReport: Encodable {
         self.backup = backup
         self.transactions = transactions
         next = cut.answer.transaction.map {
-            Statement(gtid: $0.gtid, microseconds: $0.microseconds, text: cut.accident?.statement.text ?? $0.summary)
+            Statement(gtid: $0.gtid, microseconds: $0.microseconds, text: cut.accident?.text ?? $0.summary)
         }
     }
 
     init(spare: String) { moment = "on the spare server \(spare)" }
+
+    /// Call it after ``tables`` is complete.
+    ///
+    /// - Parameter copy: gives the name of a table's copy.
+    mutating func add(_ way: WayBack, copy: (TableName) -> TableName) {
+        script = PastedSQL.delimited(way.statements(copy: copy))
+        explanation = way.explanation(Dictionary(tables.map { ($0.table, $0) }) { first, _ in first })
+        hasLeftCopies = way.tables.contains { if case .rename = $0.way { false } else { true } }
+        firstStatements = PastedSQL.delimited(way.databases)
+        lastStatements = way.objects.flatMap { [PastedSQL.characterSet] + PastedSQL.delimited($0.creating) }
+    }
 
     /// - Parameters:
     ///   - isAccident: whether the command has searched for the cut.
@@ -89,8 +113,8 @@ struct RestoreReport: Encodable {
         if !earlierRemovals.isEmpty {
             lines.append(
                 "These earlier statements remove rows, too, and are applied. To cut before one of them, give its GTID with --before:")
-            if earlierCount > earlierRemovals.count { lines.append("  (\(earlierCount - earlierRemovals.count) more before these)") }
-            lines += earlierRemovals.map { "  \(line($0))" }
+            if earlierCount > earlierRemovals.count { lines.append("- (\(earlierCount - earlierRemovals.count) more before these)") }
+            lines += earlierRemovals.map { "- \(line($0))" }
         }
         return lines.joined(separator: "\n")
     }
@@ -105,23 +129,20 @@ struct RestoreReport: Encodable {
                 "JSON is copied as text, so dates have become strings, or long decimals doubles, in: \(Wording.list(changedJSONColumns))\n"
         }
         if !leftOut.isEmpty { text += "Left out, because the backup has no rows of their own: \(Wording.list(leftOut))\n" }
+        text += SkippedStatement.text(of: skippedStatements) + (backup?.omissionText.map { $0 + "\n" } ?? "")
         if let dump, server != nil { text += "\(dump) has the same as SQL.\n" }
-        if !firstStatements.isEmpty { text += "\nIf the database is gone, first create it:\n" + PastedSQL.text(of: firstStatements) }
-        // A foreign key can be added only when its parent is back.
-        let absent = tables.filter { $0.exists != true }
-        if !absent.isEmpty {
-            let (names, verb, pronoun) = (
-                Wording.list(absent.map(\.table)), absent.count == 1 ? "does" : "do", absent.count == 1 ? "it" : "them"
-            )
-            let isKnown = absent.allSatisfy { $0.exists == false }
-            text +=
-                isKnown
-                ? "\n\(names) \(verb) not exist. To put \(pronoun) back:\n"
-                : "\nIf \(names) \(verb) not exist, this puts \(pronoun) back:\n"
-            text += PastedSQL.text(of: absent.flatMap(\.swap) + absent.flatMap(\.afterSwap)) + absent.map(\.triggerNote).joined()
-        }
-        text += tables.filter { $0.exists == true }.map { "\n" + $0.mergeText }.joined()
-        if !lastStatements.isEmpty { text += "\nThen create the routines, views and events:\n" + PastedSQL.text(of: lastStatements) }
+        guard !script.isEmpty else { return TerminalText.lines(text + explanation.map { $0 + "\n" }.joined()) }
+        let tried =
+            switch trial {
+            case .passed: "It was tried on the private server."
+            case .failed: "It has failed on the private server, so adapt it first."
+            case .notTried(let reason): "It was not tried, because \(reason.onOneLine)."
+            case nil: "It was not tried."
+            }
+        let first = server == nil ? dump.map { "load \($0), and then " } : nil
+        text += "\n" + (explanation + orphans).map { $0 + "\n" }.joined()
+        if hasLeftCopies { text += "When production is right again, drop the copies that the script leaves.\n" }
+        text += "For the way back, \(first ?? "")run this script at the primary. \(tried)\n" + PastedSQL.text(of: script)
         return TerminalText.lines(text)
     }
 }

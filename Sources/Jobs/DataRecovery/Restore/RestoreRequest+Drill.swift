@@ -3,61 +3,97 @@ import Common
 import Job
 import MySQLClient
 
+/// What the cluster is to expect of a selection's drills, in seconds. Nil keeps its setting, and 0 removes it.
+package struct DrillSchedule: Sendable {
+    /// It raises an alert if there was no drill for this long.
+    let every: UInt64?
+    /// It keeps the log for proved backups that reach so far back.
+    let window: UInt64?
+    /// It raises an alert if the proved backup is older.
+    let maxAge: UInt64?
+
+    package init(every: UInt64?, window: UInt64?, maxAge: UInt64?) { (self.every, self.window, self.maxAge) = (every, window, maxAge) }
+
+    /// - Parameter selection: nil if the cluster has only one record.
+    fileprivate func completing(_ report: DrillReport, of selection: TableSelection?) -> DrillReport {
+        var report = report
+        report.everySeconds = every.map(AgeAmount.init(seconds:))
+        guard let selection else { return report }
+        (report.selection, report.excluded) = (selection.recordName, TableSelection.text(of: selection.excluded))
+        (report.windowSeconds, report.maxAgeSeconds) = (window.map(AgeAmount.init(seconds:)), maxAge.map(AgeAmount.init(seconds:)))
+        return report
+    }
+}
+
 extension RestoreRequest {
-    /// Runs a drill, and records its result in the cluster. With `--from`, there is no cluster. Without a backup, this removes
-    /// the records.
+    /// Runs a drill of the newest backup, and records its result in the cluster. With `--from`, there is no cluster. Without a backup, this
+    /// removes the records.
     ///
-    /// - Parameters:
-    ///   - every: the cluster raises an alert if no drill has passed for this long; nil keeps its setting.
-    ///   - compared: returns the login at the server to compare with. Its error is recorded as a failed drill.
-    package func runDrill(_ log: LogSource, everySeconds every: UInt64?, compared: () throws(ToolError) -> Credentials?)
+    /// - Parameter compared: returns the login at the server to compare with. Its error is recorded as a failed drill.
+    package func runDrill(_ log: LogSource, _ schedule: DrillSchedule, compared: () throws(ToolError) -> Credentials?)
         async throws(ToolError)
     {
         let client = log.isCluster ? log.client : nil
-        guard let backup else {
-            guard let client else { throw ToolError(.usage, "--forget cannot be used with --from") }
-            guard try dialogue.allows("Removes the results of all drills, and ends their alerts", needsYes: false) else { return }
-            let answer = try await client.request(API.forgetDrills)
-            try dialogue.print(result: try answer.decoded()) {
-                (answer.raw.changedCluster.map { "\($0): " } ?? "") + "The cluster has forgotten its drills.\n"
-            }
-            return
+        guard var path = backup else { return try await forgetDrills(client) }
+        let selection = selection(ignoresLetterCase: false)
+        let recorded = try await client?.checkDrillReports() == false ? nil : selection
+        guard recorded != nil || schedule.window == nil && schedule.maxAge == nil else {
+            throw ToolError(.failure, "--window and --max-age need all members to run 0.7.0 or newer", apiCode: .membersTooOld)
         }
-        try await client?.checkDrillReports()
+        let report: @Sendable (String, String) -> DrillReport = { path, reason in
+            schedule.completing(DrillReport(failed: path, reason: reason), of: recorded)
+        }
+        if !dialogue.isDryRun, let client, case let stopped = report(path, "it was ended by a signal") {
+            StopCleanup.change { $0.lastWords["drill"] = { _ = try? await client.request(API.recordDrill, stopped) } }
+        }
+        defer { StopCleanup.change { $0.lastWords["drill"] = nil } }
         let result: DrillJob.Result
         let answer: DrillAnswer?
         do throws(ToolError) {
             let compared = try compared()
             let restoreLog = try await RestoreLog(log, dialogue: dialogue, login: login)
             let start = ContinuousClock.now
-            let proved = try await withReplay(of: restoreLog, isDrill: true) { replay async throws(ToolError) in
+            path = try backups(for: restoreLog)[0].path
+            if path != backup { dialogue.show(["Using \(path) …"]) }
+            let proved = try await withReplay(of: path, restoreLog, isDrill: true) { replay async throws(ToolError) in
                 try await DrillJob(replay, compared: compared, zone: zone, since: start).run(in: dialogue)
             }
             guard let proved else { return }
             result = proved
-            // Without a time, the status shows the name, and so says that only some tables are proved.
-            let backupTime = tables.isEmpty ? result.backup.microseconds.map { $0 / 1_000_000 } : nil
-            let report = DrillReport(
-                passed: backup + (tables.isEmpty ? "" : " (only \(TableSelection(names: tables).text))"),
-                backupGTIDSet: result.backup.gtidSet,
-                backupTime: backupTime, restoredGTIDSet: result.restoredGTIDSet,
-                seconds: result.seconds,
-                compared: result.comparedWith != nil, everySeconds: every)
-            answer = try await client?.call(API.recordDrill, report)
+            // With one record for all, only the name says that some tables are proved. The status shows it if there is no time.
+            let isPartial = recorded == nil && selection != TableSelection(names: [])
+            let passed = DrillReport(
+                passed: path + (isPartial ? " (only \(selection.text))" : ""), backupGTIDSet: result.backup.gtidSet,
+                backupTime: isPartial ? nil : result.backup.time, restoredGTIDSet: result.restoredGTIDSet, seconds: result.seconds,
+                compared: result.comparedWith != nil)
+            answer = try await client?.call(API.recordDrill, schedule.completing(passed, of: recorded))
         } catch {
             guard !dialogue.isDryRun else { throw error }
             let reason = error.message.replacing("nothing was changed: ", with: "")
             do throws(ToolError) {
                 // Every reader of the status sees the record. MySQL's errors quote values of rows, and statements with password hashes.
-                let shown = reason.replacing(/(?s)\s'.*/, with: " …")
-                _ = try await client?.request(API.recordDrill, DrillReport(failed: backup, reason: shown, everySeconds: every))
+                _ = try await client?.request(API.recordDrill, report(path, reason.replacing(/(?s)\s'.*/, with: " …")))
             } catch {
                 dialogue.warn("the failed drill was not recorded: \(error)")
             }
             throw ToolError(error.code, "the drill has failed: \(reason)", hint: error.hint)
         }
+        let summary = answer.map { $0.selections?.first { $0.selection == selection.recordName }?.summary ?? $0.summary }
         try dialogue.print(result: result) {
-            TerminalText.lines(result.text) + (answer.map { "The cluster: \($0.summary)\n" } ?? "With --from, no cluster records this.\n")
+            TerminalText.lines(result.text + (summary.map { "The cluster: \($0)\n" } ?? "With --from, no cluster records this.\n"))
+        }
+    }
+
+    private func forgetDrills(_ client: AdminClient?) async throws(ToolError) {
+        guard let client else { throw ToolError(.usage, "--forget cannot be used with --from") }
+        let name = selection(ignoresLetterCase: false).recordName
+        var isOfOne = !tables.isEmpty
+        if isOfOne { isOfOne = try await client.call(API.drill).selections != nil }
+        let drills = isOfOne ? "the drills of \(name)" : "all drills"
+        guard try dialogue.allows("Removes the results of \(drills), and ends their alerts", needsYes: false) else { return }
+        let answer = try await client.request(isOfOne ? API.forgetSelection(name) : API.forgetDrills)
+        try dialogue.print(result: try answer.decoded()) {
+            (answer.raw.changedCluster.map { "\($0): " } ?? "") + "The cluster has forgotten \(isOfOne ? drills : "its drills").\n"
         }
     }
 }

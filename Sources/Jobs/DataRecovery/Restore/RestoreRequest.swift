@@ -10,10 +10,16 @@ import Terminal
 
 /// What the user wants from `restore`.
 package struct RestoreRequest {
+    /// Of a folder, so many backups from before the cut are tried. Each may take long to read, and most causes are the same for all.
+    private static let maxReadBackups = 3
+
     /// A name with an empty table stands for a database. Without names, all tables are selected.
     let tables: [TableName]
+    /// These are left out.
+    let excluded: [TableName]
     /// A path, or `-` for stdin; nil if no backup is read.
     let backup: String?
+    let claims: BackupClaims
     /// The file that gets the tables as SQL.
     let dump: String?
     /// Whether the private server runs on after the command.
@@ -30,11 +36,14 @@ package struct RestoreRequest {
     let login: () throws(ToolError) -> LogSource.Login
 
     package init(
-        tables: [TableName], backup: String?, dump: String?, keep: Bool, before: GTID?, time: TypedTime?, zone: Zone,
+        tables: [TableName], excluded: [TableName] = [], backup: String?, claims: BackupClaims = BackupClaims(), dump: String?, keep: Bool,
+        before: GTID?, time: TypedTime?, zone: Zone,
         server: PrivateServerSettings, dialogue: Dialogue, login: @escaping () throws(ToolError) -> LogSource.Login
     ) {
         self.tables = tables
+        self.excluded = excluded
         self.backup = backup
+        self.claims = claims
         self.dump = dump
         self.keep = keep
         self.before = before
@@ -58,33 +67,87 @@ package struct RestoreRequest {
         } else {
             let log = try await RestoreLog(source, dialogue: dialogue, login: login)
             let delivery = try TableDelivery(self, into: target, ignoresLetterCase: log.ignoresLetterCase)
-            _ = try await withReplay(of: log) { replay async throws(ToolError) in try await RestoreJob(replay, delivery).run(in: dialogue) }
+            if let target = delivery.target, let replica = log.replica(target.serverUUID) {
+                throw ToolError(
+                    .failure, "nothing was changed: \(target.name) is the replica \(replica)", hint: "name the primary with --into")
+            }
+            try await restore(from: try backups(for: log), log, delivery)
         }
     }
 
-    /// Opens the backup for a private server. Afterwards the server and its files are gone, unless they are kept.
-    func withReplay<Value>(of log: RestoreLog, isDrill: Bool = false, _ body: (BackupReplay) async throws(ToolError) -> Value)
+    /// Uses the first backup that is not refused. If all are, this throws the most useful refusal.
+    private func restore(from backups: [(path: String, gtids: GTIDSet?)], _ log: RestoreLog, _ delivery: TableDelivery)
         async throws(ToolError)
-        -> Value
     {
-        try checkIsOutsideOfBackup(self.server.tempDir)
+        let paths = backups.map(\.path)
+        var search = CutChoice(for: self, oldest: backups.compactMap(\.gtids).min { $0.count < $1.count })
+        var (refusal, readCount): (ToolError?, Int) = (nil, 0)
+        for path in paths where readCount < Self.maxReadBackups {
+            var (isBeforeCut, isPlanned) = (false, false)
+            do throws(ToolError) {
+                return try await withReplay(of: path, log) { replay async throws(ToolError) in
+                    let cut = try await search.cut(for: replay)
+                    isBeforeCut = replay.gtids.isSubset(of: cut.goal)
+                    let job = try await RestoreJob(replay, to: cut, delivery, in: dialogue)
+                    isPlanned = true
+                    _ = try await job.run(in: dialogue)
+                }
+            } catch {
+                guard error.code == .failure, !isPlanned, paths.count > 1 else { throw error }
+                dialogue.show(["Not using \(path): \(error.message.replacing("nothing was changed: ", with: ""))"])
+                if readCount == 0 { refusal = error }
+                if isBeforeCut { readCount += 1 }
+            }
+        }
+        if let refusal { throw refusal }
+    }
+
+    /// The backups that `--backup` names, the newest first. There is at least one.
+    func backups(for log: RestoreLog) throws(ToolError) -> [(path: String, gtids: GTIDSet?)] {
+        try checkIsOutsideOfBackup(server.tempDir)
+        let databases = selection(ignoresLetterCase: log.ignoresLetterCase).databases
+        return try BackupFolder.backups(in: backup ?? "-", with: databases, claims, ignoresLetterCase: log.ignoresLetterCase)
+    }
+
+    /// Opens a backup for a private server, and holds the log after it. Afterwards the server and its files are gone, unless they are kept.
+    func withReplay<Value>(
+        of path: String, _ log: RestoreLog, isDrill: Bool = false, _ body: (BackupReplay) async throws(ToolError) -> Value
+    )
+        async throws(ToolError) -> Value
+    {
         let folder = try ScratchFolder(in: self.server.tempDir)
         let server = try PrivateServer(try self.server.program(like: log, in: folder), in: folder)
         do throws(ToolError) {
             let selection = selection(ignoresLetterCase: log.ignoresLetterCase)
-            var choices = self.server.choices(ignoresLetterCase: log.ignoresLetterCase)
-            choices.isDrill = isDrill
-            return try await body(try BackupReplay(of: backup ?? "-", selection, log, server, choices))
+            let added = self.server.databases.map { log.ignoresLetterCase ? $0.lowercased() : $0 }
+            // A server that is kept is for looking around.
+            let choices = BackupReplay.Choices(
+                claims: claims, databases: Set(added).union(keep ? selection.databases ?? [] : []), workers: self.server.workers,
+                isDrill: isDrill)
+            func holding(after gtids: GTIDSet, _ work: () async throws(ToolError) -> Value) async throws(ToolError) -> Value {
+                try await log.source.holdingLog(after: gtids, for: "restore", in: dialogue, work)
+            }
+            // The GTIDs of a data directory are known only after its copy, which can take hours.
+            guard try BackupFormat(of: path) != .dataDirectory else {
+                return try await holding(after: GTIDSet()) { () async throws(ToolError) in
+                    try await body(try await BackupReplay(of: path, selection, log, server, choices))
+                }
+            }
+            let replay = try await BackupReplay(of: path, selection, log, server, choices)
+            return try await holding(after: replay.gtids) { () async throws(ToolError) in try await body(replay) }
         } catch { throw server.explained(error) }
     }
 
     func selection(ignoresLetterCase: Bool) -> TableSelection {
-        TableSelection(names: ignoresLetterCase ? tables.map(\.lowercased) : tables)
+        TableSelection(
+            names: ignoresLetterCase ? tables.map(\.lowercased) : tables,
+            excluded: ignoresLetterCase ? excluded.map(\.lowercased) : excluded)
     }
 
     private func checkIsOutsideOfBackup(_ folder: String) throws(ToolError) {
         func resolved(_ path: String) -> String { URL(filePath: path).resolvingSymlinksInPath().path + "/" }
-        guard let backup, resolved(folder).hasPrefix(resolved(backup)) else { return }
+        // A folder of backups may also have the command's own files.
+        guard let backup, resolved(folder).hasPrefix(resolved(backup)), try BackupFormat(of: backup) != nil else { return }
         throw ToolError(
             .usage, "the command would write into the backup \(backup)", hint: "name another place for --dump and --temp-dir")
     }

@@ -28,7 +28,7 @@ struct RestoreSpareJob: PlannedJob {
 
     func perform(in dialogue: Dialogue) throws(ToolError) {
         var report = RestoreReport(spare: source.name)
-        try delivery.deliver(from: source, removedKeys: [], partitions: [], into: &report, dialogue)
+        try delivery.deliver(from: source, into: &report, dialogue)
         try dialogue.print(result: report) { report.resultText }
     }
 }

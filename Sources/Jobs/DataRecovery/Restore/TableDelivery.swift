@@ -33,14 +33,19 @@ struct TableDelivery {
         return try dialogue.allows(change)
     }
 
+    /// Copies the tables, and writes the way back.
+    ///
+    /// - Parameters:
+    ///   - aftermath: nil if the log after the cut is not known.
+    ///   - trialServer: the private server, if its tables are not needed afterwards.
     /// - Returns: the tables that were copied.
     @discardableResult
     func deliver(
-        from source: MySQLSession, removedKeys: [ServerForeignKey], partitions: [String], into report: inout RestoreReport,
-        _ dialogue: Dialogue
+        from source: MySQLSession, removedKeys: [ServerForeignKey] = [], aftermath: Aftermath? = nil, trialServer: PrivateServer? = nil,
+        into report: inout RestoreReport, _ dialogue: Dialogue
     ) throws(ToolError) -> [TableShape] {
         let engines = try source.tables().filter { selection.contains($0.key) }
-        let names = engines.filter { !LoadedBackup.borrowingEngines.contains($0.value.uppercased()) }.keys.sorted()
+        let names = engines.filter { !BackupContents.Table.borrowingEngines.contains($0.value.uppercased()) }.keys.sorted()
         report.leftOut += Set(engines.keys).subtracting(names).map(\.plain).sorted()
         if let absent = selection.names.first(where: { !names.contains(where: TableSelection(names: [$0]).contains) }) {
             throw ToolError(
@@ -54,12 +59,7 @@ struct TableDelivery {
         for name in names { shapes.append(try TableShape(of: name, in: source)) }
         for shape in shapes { report.changedJSONColumns += try shape.inexactJSONColumns(in: source) }
         var copies: [TableCopy] = []
-        if let path = request.dump {
-            copies = try SQLDump.write(shapes, from: source, to: path, moment: report.moment)
-            report.dump = path
-        }
         if let target {
-            copies = []
             for database in Set(names.map(\.database)).sorted() {
                 copies += try target.copy(
                     shapes.filter { $0.name.database == database }, of: database, from: source, report: { dialogue.show([$0]) })
@@ -67,28 +67,86 @@ struct TableDelivery {
             report.server = target.name
         }
         let production = try target.map { target throws(ToolError) in try MySQLSession.copying(at: target.credentials) }
-        for copy in copies {
+        let way = try wayBack(of: shapes, copies, from: source, to: production, removedKeys: removedKeys, aftermath)
+        if let path = request.dump {
+            let script = PastedSQL.delimited(way.statements(copy: SQLDump.copy))
+            let written = try SQLDump.write(shapes, from: source, to: path, moment: report.moment, script: script)
+            (copies, report.dump) = (target == nil ? written : copies, path)
+        }
+        for (copy, table) in zip(copies, way.tables) {
             let keys = removedKeys.filter { $0.child == copy.shape.name }.compactMap(\.clause)
+            let partitions = if case .merge(let names) = table.way { names } else { [String]() }
             report.tables.append(
                 try NextSteps(for: copy, removedKeys: keys, partitions: partitions, source: source, production: production))
         }
-        try addDatabases(from: source, production: production, to: &report)
+        let copyNames = Dictionary(copies.map { ($0.shape.name, $0.name) }) { first, _ in first }
+        report.add(way) { copyNames[$0] ?? $0 }
+        if let production { report.orphans = orphans(of: way, in: production) { copyNames[$0] ?? $0 } }
+        if let trialServer, !report.script.isEmpty { report.trial = try ScriptTrial(of: way, on: trialServer).run { copyNames[$0] ?? $0 } }
         return shapes
     }
 
-    /// Adds the statements for the databases that production lacks, and for the other objects of those that were selected as a whole.
-    private func addDatabases(from source: MySQLSession, production: MySQLSession?, to report: inout RestoreReport) throws(ToolError) {
-        let present = try production?.databases() ?? []
+    private func wayBack(
+        of shapes: [TableShape], _ copies: [TableCopy], from source: MySQLSession, to production: MySQLSession?,
+        removedKeys: [ServerForeignKey],
+        _ aftermath: Aftermath?
+    ) throws(ToolError) -> WayBack {
+        let asked = try production.map { session throws(ToolError) in (session: session, keys: try ServerForeignKey.all(in: session)) }
+        var tables: [TableReturn] = []
+        for shape in shapes {
+            var restored = try DefinedTable(shape, in: source)
+            restored.keys += removedKeys.filter { $0.child == shape.name }.compactMap {
+                $0.clause.flatMap { ForeignKeyClause($0, in: shape.name.database) }
+            }
+            tables.append(try TableReturn(of: restored, isNamed: selection.names.contains(shape.name), aftermath, production: asked))
+        }
+        for index in tables.indices where !tables[index].lostColumns.isEmpty {
+            let (table, copy) = (tables[index], copies.first { $0.shape.name == tables[index].name })
+            let equal = table.restored.uniqueKeys.first?.map(SQLText.identifier).map { "p.\($0) = r.\($0)" }.joined(separator: " AND ")
+            guard let production, let copy, let equal else { continue }
+            let question =
+                "SELECT 1 FROM \(table.name.quoted) p WHERE NOT EXISTS (SELECT 1 FROM \(copy.name.quoted) r WHERE \(equal)) LIMIT 1"
+            tables[index].hasNewRows = (try? production.value(question)) != ""
+        }
+        let (present, grants) = (try production?.databases() ?? [], try production?.read(Grants.init(of:)))
+        var notes: [String] = []
+        if tables.contains(where: { $0.isSetAside }), grants?.has("REFERENCES") == false {
+            notes.append(
+                "The user of --into may not see the foreign keys of all tables. Those that the script does not name follow the RENAME.")
+        }
+        var (databases, objects) = ([String](), [(object: StoredObject, creating: [String])]())
         for database in (selection.databases ?? []).sorted() {
             if !present.contains(database) {
-                let creating = try source.rows("SHOW CREATE DATABASE IF NOT EXISTS \(SQLText.identifier(database))")
-                report.firstStatements += creating.compactMap(\.last).map { $0 + ";" }
+                databases += try source.rows("SHOW CREATE DATABASE IF NOT EXISTS \(SQLText.identifier(database))").compactMap(\.last)
             }
-            guard selection.names.contains(TableName(database: database, table: "")) else { continue }
+            guard selection.hasAll(of: database) else { continue }
             let kept = try production.map { session throws(ToolError) in try StoredObjects(in: session).others(in: database) } ?? []
-            let objects = StoredObjects(in: source)
-            for object in try objects.others(in: database) where !kept.contains(where: { $0 == object }) {
-                report.lastStatements += try objects.creating(object.kind, object.name, in: database)
+            let isGone = aftermath?.hasDropped(database) ?? (production == nil) || production != nil && !present.contains(database)
+            let restored = StoredObjects(in: source)
+            for object in try restored.others(in: database) where !kept.contains(object) {
+                // Without a privilege for its kind, an object that exists is not seen.
+                let privileges = object.kind == .view ? ["SELECT"] : object.kind == .event ? ["EVENT"] : ["ALTER ROUTINE", "EXECUTE"]
+                guard isGone || privileges.contains(where: { grants?.mayHave($0, database: database) == true }) else { continue }
+                objects.append((object, try restored.creating(object.kind, object.name.table, in: database)))
+            }
+        }
+        return WayBack(tables: tables, databases: databases, objects: objects, notes: notes)
+    }
+
+    /// A line for each foreign key whose parents were deleted after the cut. The script does not check keys, and deletes no row.
+    private func orphans(of way: WayBack, in production: MySQLSession, copy: (TableName) -> TableName) -> [String] {
+        let changed = way.tables.filter(\.isChanged)
+        return changed.flatMap { table in
+            table.restored.keys.filter { key in !changed.contains { $0.name == key.parent } }.compactMap { key in
+                let pairs = zip(key.columns.map(SQLText.identifier), key.parentColumns.map(SQLText.identifier))
+                let question =
+                    "SELECT COUNT(*) FROM \(copy(table.name).quoted) r WHERE \(pairs.map { "r.\($0.0) IS NOT NULL AND " }.joined())NOT EXISTS"
+                    + " (SELECT 1 FROM \(key.parent.quoted) p WHERE \(pairs.map { "p.\($1) = r.\($0)" }.joined(separator: " AND ")))"
+                // The user may not be allowed to read the parent.
+                guard let count = (try? production.value(question)).flatMap({ UInt64($0) }), count > 0 else { return nil }
+                return
+                    "\(Wording.count(count, "restored row", "restored rows")) of \(table.name.plain) \(count == 1 ? "has" : "have") no parent in"
+                    + " \(key.parent.plain) any more (\(key.name)). The script keeps \(count == 1 ? "it" : "them")."
             }
         }
     }

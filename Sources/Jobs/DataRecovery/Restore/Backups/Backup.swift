@@ -1,60 +1,102 @@
-import ClusterAPI
 import Common
 import Glibc
+import MySQLClient
 
 /// A backup of MySQL's data that another tool has made. It is only read.
+///
+/// Opening it reads only its place in the log. ``survey(keeping:in:)`` then finds what it has, and only after that rows are loaded.
 protocol Backup: AnyObject {
     /// Such as "a mysqldump".
     var kind: String { get }
-    /// The transactions whose changes it has.
-    var gtids: GTIDSet { get }
-    /// Why its rows may not fit ``gtids``, with the way to a better backup; nil if they do.
-    var inconsistency: (reason: String, advice: String)? { get }
-    /// Whether tables without transactions fit ``gtids`` even if they were changed while it was made.
-    var locksAllTables: Bool { get }
+    var place: BackupPlace { get }
     /// Whether it has the rows as text. A FLOAT then has only six digits, and a load computes generated columns again, in UTC.
     var isSQL: Bool { get }
-    /// Whether it may lack the triggers of its tables.
-    var mayLackTriggers: Bool { get }
-    /// The character set of its text, if that lacks some characters; else nil. It has a `?` for each of those.
-    var narrowCharset: String? { get }
-    /// The tables of which ``load(_:into:)`` has found only some rows, or none. They are not in the server.
-    var incompleteTables: Set<TableName> { get }
-    /// A database whose tables it has, but not its default collation.
-    var undefinedDatabase: String? { get }
-    /// About how many bytes it needs in a server.
-    var estimatedBytes: UInt64 { get }
 
-    /// Loads databases into a server that runs. It may be called again with other ones.
+    /// Reads what it has and lacks. Call it once.
     ///
-    /// - Parameter databases: nil for all. Those that it does not have are left out.
-    func load(_ databases: Set<String>?, into server: PrivateServer) throws(ToolError)
+    /// - Parameters:
+    ///   - databases: those that may be loaded; nil for all. A pipe can be read only once, so these are kept in `folder`.
+    /// - Throws: also if it is not whole.
+    func survey(keeping databases: Set<String>?, in folder: ScratchFolder) throws(ToolError) -> BackupContents
 
-    /// Whether it has the rows of tables with an engine, which is written as `information_schema` has it.
-    func hasRows(ofEngine engine: String) -> Bool
+    /// Refuses if a part that is needed is damaged or cannot be read any more. This loads nothing.
+    func check(_ part: BackupPart) throws(ToolError)
+
+    /// Loads a part into a server that runs. Call it once.
+    func load(_ part: BackupPart, into server: PrivateServer) throws(ToolError)
 }
 
-extension Backup {
-    var locksAllTables: Bool { false }
-    var mayLackTriggers: Bool { false }
-    var narrowCharset: String? { nil }
-    var incompleteTables: Set<TableName> { [] }
-    var undefinedDatabase: String? { nil }
-
-    func hasRows(ofEngine engine: String) -> Bool { true }
+/// Where a backup says that it is in the log.
+struct BackupPlace {
+    /// The transactions whose changes it has.
+    var gtids: GTIDSet?
+    /// The position in the binlog of the server from which it was made.
+    var position: BinlogPosition?
+    /// Why its rows may not fit that place, and when they do; nil if they are known to fit.
+    var inconsistency: (reason: String, condition: String)?
+    /// Whether ``gtids`` may lack statements that have changed nothing.
+    var mayHaveGaps: Bool = false
+    /// The `server_uuid` of the server from which it was made.
+    var serverUUID: String?
 }
 
-/// Opens a backup, and refuses one that is known to be incomplete. Only for a data directory, this starts the server.
-func openBackup(at path: String, for server: PrivateServer, ignoresLetterCase: Bool) throws(ToolError) -> any Backup {
-    var status = stat()
-    guard path == "-" || stat(path, &status) == 0 else { throw .system("the backup \(path) cannot be read") }
-    guard status.st_mode & S_IFMT == S_IFDIR else { return try DumpFile(path, ignoresLetterCase: ignoresLetterCase) }
-    let names = try FolderListing.names(in: path)
-    if DumperFolder.isOne(names) { return try DumperFolder(path, names: names) }
-    if DataDirectory.isOne(names) { return try DataDirectory(path, names: names, server: server) }
-    throw .unusable(
-        path, names.contains("@.json") ? "is a dump of MySQL Shell" : "is neither a data directory nor a folder of mydumper",
-        "name a file of mysqldump, a folder of mydumper, or a data directory; load other backups yourself, and use kingbus-ctl pitr")
+/// What is loaded of a backup.
+struct BackupPart {
+    /// With their rows and triggers.
+    var tables: Set<TableName>
+    /// Their views, routines and events are loaded.
+    var wholeDatabases: Set<String>
+    /// The zone of a dump's times, if it does not name one itself.
+    var zone: String?
+    /// Accounts that must exist before views are created, as SQL.
+    var definers: Set<String> = []
+
+    var databases: Set<String> { wholeDatabases.union(tables.map(\.database)) }
+}
+
+/// The formats that `restore` reads.
+enum BackupFormat {
+    case dumpFile, dumperFolder, shellDump, dataDirectory
+
+    /// Nil for a folder that is none of these.
+    ///
+    /// - Throws: also for a folder of `mysqldump --tab`.
+    init?(of path: String) throws(ToolError) {
+        var status = stat()
+        guard path == "-" || stat(path, &status) == 0 else { throw .system("the backup \(path) cannot be read") }
+        guard status.st_mode & S_IFMT == S_IFDIR else {
+            self = .dumpFile
+            return
+        }
+        let names = Set(try FolderListing.names(in: path))
+        if names.contains("metadata") || names.contains("metadata.partial") {
+            self = .dumperFolder
+        } else if names.contains("@.json") {
+            self = .shellDump
+        } else if names.contains(where: { $0 == "mysql.ibd" || $0.hasPrefix("ibdata1") || $0.hasPrefix("xtrabackup_checkpoints") }) {
+            self = .dataDirectory
+        } else if case let definitions = names.filter({ $0.hasSuffix(".sql") }), !definitions.isEmpty,
+            definitions.count(where: { names.contains($0.dropLast(3) + "txt") }) * 2 > definitions.count
+        {
+            throw .unusable(
+                path, "was made with mysqldump --tab, which notes no place in the log among these files",
+                "load it on an empty spare server, never on the primary; then use kingbus-ctl pitr and restore --spare")
+        } else {
+            return nil
+        }
+    }
+
+    /// Opens a backup that needs no server for that; nil for a data directory.
+    ///
+    /// - Parameter database: that of a dump that names none.
+    func open(_ path: String, database: String?, ignoresLetterCase: Bool) throws(ToolError) -> (any Backup)? {
+        switch self {
+        case .dumpFile: try DumpFile(path, database: database, ignoresLetterCase: ignoresLetterCase)
+        case .dumperFolder: try DumperFolder(path, ignoresLetterCase: ignoresLetterCase)
+        case .shellDump: try ShellDump(path, ignoresLetterCase: ignoresLetterCase)
+        case .dataDirectory: nil
+        }
+    }
 }
 
 extension ToolError {

@@ -18,23 +18,23 @@ final class DataDirectory: Backup {
 
     let kind: String = "a data directory"
     let isSQL: Bool = false
-    let gtids: GTIDSet
-    let inconsistency: (reason: String, advice: String)?
-    let estimatedBytes: UInt64
+    let place: BackupPlace
     private let isClone: Bool
-
-    /// - Parameter names: those of a folder's files.
-    static func isOne(_ names: [String]) -> Bool { names.contains { $0 == "mysql.ibd" || $0.hasPrefix("ibdata1") } }
+    private let server: PrivateServer
 
     /// Copies it, and starts the server.
-    init(_ path: String, names: [String], server: PrivateServer) throws(ToolError) {
+    init(_ path: String, server: PrivateServer) throws(ToolError) {
+        let names = try FolderListing.names(in: path)
+        self.server = server
         func text(_ name: String) -> String {
             String(decoding: (try? ShortFile.read("\(path)/\(name)", upTo: 16 << 20)) ?? [], as: UTF8.self)
         }
         try Self.checkIsStopped(path)
         isClone = names.contains("#clone")
         if names.contains(where: { $0.hasPrefix("xtrabackup_checkpoints") }), !text("xtrabackup_checkpoints").contains("full-prepared") {
-            throw .unusable(path, "is an XtraBackup that is not prepared", "run xtrabackup --prepare on it, or on a copy")
+            throw .unusable(
+                path, "is an XtraBackup that is not prepared",
+                "copy it, run xtrabackup --prepare on the copy, and name the copy; a backup that was prepared takes no more increments")
         }
         try server.program.check(
             fits: ServerVersion(names.contains("mysql.ibd") ? 8 : 5, names.contains("mysql.ibd") ? 0 : 7, 0), of: "the backup")
@@ -45,11 +45,11 @@ final class DataDirectory: Backup {
             let last = text("\(log).index").split(separator: "\n").last?.split(separator: "/").last.map(String.init)
             return last.flatMap { names.contains($0) ? (log, $0) : nil }
         }
-        let binlog = noted == nil && binlogs.count == 1 ? binlogs.first : nil
+        let binlog = binlogs.count == 1 ? binlogs.first : nil
         let copied = names.filter { name in
             !Self.leftOut.contains(name) && !name.contains(/\.(index|[0-9]{6,}|pid|err|log|info|sock|lock)$/) || name == binlog?.last
         }
-        estimatedBytes = try Self.copy(copied, from: path, to: server)
+        let estimatedBytes = try Self.copy(copied, from: path, to: server)
         server.options += text("backup-my.cnf").split(separator: "\n").filter { Self.layoutOptions.contains(where: $0.hasPrefix) }
             .map { "--loose-\($0)" }
 
@@ -68,22 +68,40 @@ final class DataDirectory: Backup {
         try Self.checkIsSelfContained(path, session)
         try session.rows(session.release >= ServerVersion(8, 0, 22) ? "RESET REPLICA ALL" : "RESET SLAVE ALL")
         recovered.formUnion(try session.gtids())
-        gtids = noted ?? recovered
-        // From 8.0.17 on, InnoDB itself stores the GTID of each transaction.
-        let isExact = noted != nil || binlog != nil || session.release >= ServerVersion(8, 0, 17)
-        inconsistency =
-            isExact
-            ? nil
-            : (
-                "it has no binlog, so its GTIDs may be older than its rows",
-                "if its server was shut down before the copy, add --trust-backup; else put its last binlog and the index file into the folder"
-            )
+        // From 8.0.17 on, InnoDB itself stores the GTID of each transaction. XtraBackup's note can be behind the data on a busy server.
+        let storesGTIDs = session.release >= ServerVersion(8, 0, 17)
+        let inconsistency = (
+            reason: "it has no binlog, so its GTIDs may be older than its rows; its last binlog and the index file belong into the folder",
+            condition: "its server was shut down before the copy"
+        )
+        place = BackupPlace(
+            gtids: storesGTIDs ? recovered.union(noted ?? recovered) : noted ?? recovered,
+            inconsistency: noted != nil || binlog != nil || storesGTIDs ? nil : inconsistency,
+            mayHaveGaps: storesGTIDs && (binlog == nil || noted != nil),
+            serverUUID: (text("auto.cnf") + text("backup-my.cnf")).firstMatch(of: /server[-_]uuid *= *([0-9a-f-]{36})/).map { String($0.1) }
+        )
     }
 
-    func hasRows(ofEngine engine: String) -> Bool { isClone ? engine == "InnoDB" : engine != "MEMORY" }
+    func survey(keeping databases: Set<String>?, in folder: ScratchFolder) throws(ToolError) -> BackupContents {
+        let session = try server.connect()
+        var contents = BackupContents(databases: try session.databases())
+        for (name, engine) in try session.tables() {
+            var table = BackupContents.Table(engine: engine)
+            table.hasAllRows = table.borrowsRows || (isClone ? engine == "InnoDB" : engine != "MEMORY")
+            contents.tables[name] = table
+        }
+        for key in try ServerForeignKey.all(in: session) where contents.tables[key.child]?.parents[key.parent] != true {
+            contents.tables[key.child]?.parents[key.parent] = key.cascades
+        }
+        contents.views = Set(try StoredObjects(in: session).all().filter { $0.kind == .view }.map(\.name))
+        return contents
+    }
 
-    /// It has all its databases already.
-    func load(_ databases: Set<String>?, into server: PrivateServer) {}
+    /// The server has opened all of it.
+    func check(_ part: BackupPart) {}
+
+    /// It has all its tables already.
+    func load(_ part: BackupPart, into server: PrivateServer) throws(ToolError) { try server.connect().addDefiners(part.definers) }
 
     /// - Parameter text: a file name, a position and a GTID set, between tabs.
     static func gtids(inBinlogInfo text: String) -> GTIDSet? {

@@ -1,183 +1,220 @@
+import BinlogInput
 import BinlogReader
-import ClusterAPI
 import Common
-import Glibc
+import FoundationEssentials
 import Job
 import MySQLClient
 import Terminal
 
-/// A file of mysqldump.
+/// A file of mysqldump or mariadb-dump. It is read twice: for what it has, and for the rows that are needed.
 final class DumpFile: Backup {
     static let command: String = "mysqldump --single-transaction --source-data --routines --events --set-gtid-purged=ON --all-databases"
-    private static let advice =
-        "make backups with: \(command) (--master-data before MySQL 8.0.26, and --default-character-set=utf8mb4 for 5.7)"
     private static let lastLine = "Dump completed"
-    /// More than the first lines of any dump have.
-    private static let maxHeadPieces = 200
-
-    /// What a dump has before its first database or table.
-    struct Head {
-        var gtids: GTIDSet?
-        /// Whether it has a binlog position. mysqldump then locks all tables while it reads the GTIDs and begins its snapshot.
-        var hasPosition = false
-        /// The database of tables that come without a `USE`.
-        var database = ""
-        var release: ServerVersion?
-        /// The statements that set up the session.
-        var settings: [String] = []
-    }
+    /// Without comments, a dump ends with one of these settings.
+    private static let lastSettings = ["SQL_NOTES=@OLD_SQL_NOTES", "NOTE_VERBOSITY=@OLD_NOTE_VERBOSITY"]
 
     let kind: String = "a mysqldump"
     let isSQL: Bool = true
-    let undefinedDatabase: String?
-    let gtids: GTIDSet
-    let estimatedBytes: UInt64
-    private(set) var incompleteTables: Set<TableName> = []
+    let head: DumpHead
 
     private let path: String
-    private let head: Head
-    private let fileBytes: UInt64?
     private let ignoresLetterCase: Bool
-    /// A reader after the head, with its last piece.
-    private var unread: (reader: DumpReader, piece: DumpReader.Piece?)?
+    /// Nil for a pipe.
+    private let file: FileState?
+    /// The reader of a pipe, after the head.
+    private var pipe: DumpReader?
+    private var spool: (statements: DumpSpool, databases: Set<String>?)?
+    /// The last line of each table and of each database.
+    private var lastLines: [TableName: Int] = [:]
 
-    var inconsistency: (reason: String, advice: String)? {
-        guard !head.hasPosition else { return nil }
-        return (
-            "it was made without --source-data, so its tables may be from different moments",
-            "if mysqldump 8.0.32 or newer has made it with --single-transaction, or nothing was written meanwhile, add --trust-backup; "
-                + Self.advice
+    var place: BackupPlace {
+        let inconsistency = (
+            reason: "it was made without --source-data, so its tables may be from different moments",
+            condition: "mysqldump 8.0.32 or newer has made it with --single-transaction, or nothing was written meanwhile"
         )
-    }
-
-    var narrowCharset: String? {
-        let name = head.settings.lazy.compactMap { $0.firstMatch(of: /SET NAMES (\w+)/).map { String($0.1) } }.first
-        return name == "utf8mb4" || name == "binary" ? nil : name
+        return BackupPlace(gtids: head.gtids, position: head.position, inconsistency: head.position == nil ? inconsistency : nil)
     }
 
     /// Reads the head.
-    init(_ path: String, ignoresLetterCase: Bool) throws(ToolError) {
-        self.path = path
-        self.ignoresLetterCase = ignoresLetterCase
-        var status = stat()
-        fileBytes = path != "-" && stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG ? UInt64(status.st_size) : nil
-        let (reader, head, piece) = try Self.open(path)
-        guard let gtids = head.gtids else {
-            guard head.release?.major != 5 else {
-                throw .unusable(
-                    path, "has no GTIDs at its beginning",
-                    "make backups with --set-gtid-purged=ON; late releases of mysqldump 5.7 note the GTIDs only at the end, where they can"
-                        + " include later transactions, so use mydumper or a data directory there")
-            }
-            throw .unusable(path, "has no GTIDs at its beginning, so it is not known which transactions it contains", Self.advice)
+    ///
+    /// - Parameter database: that of a dump that names none.
+    init(_ path: String, database: String?, ignoresLetterCase: Bool) throws(ToolError) {
+        (self.path, self.ignoresLetterCase, file) = (
+            path, ignoresLetterCase, path == "-" ? nil : FileState(path).flatMap { $0.isRegular ? $0 : nil }
+        )
+        do throws(ToolError) {
+            let reader = try DumpReader(try PackedFile.open(path), ignoresLetterCase: ignoresLetterCase)
+            head = try DumpHead(from: reader, of: path, database: database)
+            pipe = file == nil ? reader : nil
+        } catch { throw error.asRefusal(of: path) }
+        guard head.first == nil || !head.isOfOneDatabase || !head.database.isEmpty else {
+            throw .unusable(path, "does not name its database, because it has no comments", "name it with --backup-database")
         }
-        let isPlain = fileBytes != nil && reader.input.size != nil
-        if isPlain, let fileBytes, !Self.hasLastLine(path, fileBytes) { throw Self.cutOff(path) }
-        if case .comment(let text) = piece, text.hasPrefix("Current Database") {
-            undefinedDatabase = nil
-        } else {
-            undefinedDatabase = head.database
-        }
-        self.head = head
-        self.gtids = gtids
-        // Compressed SQL is about a fifth.
-        estimatedBytes = fileBytes.map { $0 * (isPlain ? 2 : 10) } ?? 1 << 30
-        unread = (reader, piece)
     }
 
-    func load(_ databases: Set<String>?, into server: PrivateServer) throws(ToolError) {
-        if unread == nil {
-            guard fileBytes != nil else {
-                let options = (databases ?? []).sorted().map { "--database \(ShellText.word($0))" }.joined(separator: " ")
-                throw .unusable(path, "can be read only once, and foreign keys lead to other databases", "add \(options)")
-            }
-            let (reader, head, piece) = try Self.open(path)
-            guard head.gtids == gtids else { throw .unusable(path, "was replaced while it was read", ToolError.goOn) }
-            unread = (reader, piece)
-        }
-        guard let (reader, first) = unread.take() else { return }
-        let meter = ProgressMeter("kingbus-ctl: loading", of: fileBytes)
+    func survey(keeping databases: Set<String>?, in folder: ScratchFolder) throws(ToolError) -> BackupContents {
+        let meter = ProgressMeter("kingbus-ctl: reading the backup", of: byteCount)
         defer { meter?.end() }
-        reader.input.meter = meter
-        var load = try DumpLoad(of: path, head, into: try server.connect()) { [ignoresLetterCase] name in
-            !SQLText.systemDatabases.contains(name) && databases?.contains(ignoresLetterCase ? name.lowercased() : name) ?? true
+        if pipe != nil {
+            spool = (try DumpSpool(in: folder), databases)
+            for setting in head.settings.map({ Array($0.utf8) }) { try spool?.statements.append(setting.span.bytes) }
         }
-        var (piece, isComplete) = (first, false)
-        while let current = piece {
-            switch current {
-            case .comment(let text):
-                try load.take(comment: text)
-                isComplete = text.hasPrefix(Self.lastLine) || isComplete && text.isEmpty
-            case .statement:
-                guard try Self.gtids(in: reader, of: path) ?? gtids == gtids else {
-                    throw .unusable(path, "has other GTIDs in line \(reader.line), so its tables are from different moments", Self.advice)
-                }
-                try load.take(statementOf: reader)
-                isComplete = false
+        var survey = Survey(head)
+        do throws(ToolError) {
+            let reader = try reader(meter)
+            var piece = file == nil ? head.first.map { DumpReader.Piece.statement($0) } : try reader.next()
+            while let current = piece {
+                try take(current, of: reader, &survey)
+                piece = try reader.next()
             }
-            piece = try Self.next(reader, of: path)
+        } catch { throw error.asRefusal(of: path) }
+        guard survey.isComplete else {
+            throw .unusable(
+                path, "is cut off: it lacks the last \(head.hasComments ? "line, \"-- \(Self.lastLine)\"" : "statements of a dump")",
+                "mysqldump may still run, or its disk was full; use another backup")
         }
-        guard isComplete else { throw Self.cutOff(path) }
-        incompleteTables.formUnion(try load.finish().map { ignoresLetterCase ? $0.lowercased : $0 })
+        return survey.finished()
     }
 
-    private static func open(_ path: String) throws(ToolError) -> (DumpReader, Head, DumpReader.Piece?) {
-        let reader = try DumpReader(path)
-        // Another kind of file may have no line end or delimiter for gigabytes.
-        guard String(decoding: reader.beginning, as: UTF8.self).contains("-- MySQL dump") else {
-            throw .unusable(path, reader.beginning.isEmpty ? "is empty" : "does not begin as a file of MySQL's mysqldump does", advice)
+    func check(_ part: BackupPart) throws(ToolError) {
+        guard let kept = spool?.databases, case let others = part.databases.subtracting(kept), !others.isEmpty else { return }
+        let options = others.sorted().map { "--database \(ShellText.word($0))" }.joined(separator: " ")
+        throw .unusable(path, "can be read only once, and foreign keys lead to other databases", "add \(options)")
+    }
+
+    func load(_ part: BackupPart, into server: PrivateServer) throws(ToolError) {
+        let meter = ProgressMeter("kingbus-ctl: loading", of: byteCount)
+        defer { meter?.end() }
+        var load = try DumpLoad(of: part, from: path, into: server)
+        // A table of MySQL 5.7 does not name its collation if that is the default.
+        if head.release?.major == 5, load.session.release.major > 5 {
+            try load.session.rows("SET default_collation_for_utf8mb4 = utf8mb4_general_ci")
         }
-        var head = Head()
-        for _ in 0..<maxHeadPieces {
-            let piece = try next(reader, of: path)
-            switch piece {
-            case nil: throw cutOff(path)
-            case .comment(let text):
-                if text.contains(/^(Current Database|Table structure|Temporary|Dumping|Dump completed)/) { return (reader, head, piece) }
-                if let host = text.wholeMatch(of: /Host: .*?    Database: (.*)/) { head.database = String(host.1) }
-                if let version = text.wholeMatch(of: /Server version\s+(.*)/) { head.release = ServerVersion(parsing: version.1) }
-                head.hasPosition = head.hasPosition || text.hasPrefix("CHANGE ")
-            case .statement where reader.begins(with: "CHANGE "): head.hasPosition = true
-            case .statement:
-                if let gtids = try gtids(in: reader, of: path) {
-                    head.gtids = gtids
-                } else if DumpLoad.isSetting(reader.head()) {
-                    head.settings.append(reader.head(4096))
-                } else if !reader.begins(with: "STOP ") {
-                    return (reader, head, piece)
-                }
+        if let spool {
+            var input = ByteInput(path: path, source: spool.statements)
+            input.meter = meter
+            let reader = try DumpReader(input, ignoresLetterCase: ignoresLetterCase)
+            reader.database = head.database
+            try load.run(reader)
+        } else {
+            let reader = try reader(meter)
+            guard FileState(path) == file else {
+                throw .unusable(path, "was changed while it was read", "run the same command again")
+            }
+            let names = part.tables.union(part.wholeDatabases.map { TableName(database: $0, table: "") })
+            try load.run(reader, upTo: names.compactMap { lastLines[$0] }.max() ?? 0)
+        }
+        try load.create(load.views)
+    }
+
+    private func reader(_ meter: ProgressMeter?) throws(ToolError) -> DumpReader {
+        if let pipe = pipe.take() { return pipe }
+        let reader = try DumpReader(try PackedFile.open(path, meter: meter), ignoresLetterCase: ignoresLetterCase)
+        reader.database = head.database
+        return reader
+    }
+
+    private func take(_ piece: DumpReader.Piece, of reader: DumpReader, _ survey: inout Survey) throws(ToolError) {
+        var position: BinlogPosition?
+        var gtids = head.gtids
+        if case .comment(let text) = piece { position = DumpHead.position(in: text) }
+        if piece == .statement(.ignored), survey.hasTable {
+            position = DumpHead.position(in: reader.head(1000))
+            // Late releases of mysqldump 5.7 note GTIDs only at the end, where they include later transactions.
+            if gtids != nil { gtids = try DumpHead.gtids(in: reader, of: path) ?? gtids }
+        }
+        guard gtids == head.gtids, gtids != nil || !survey.hasTable || position ?? head.position == head.position else {
+            throw .unusable(
+                path, "has another place in the log in line \(reader.line), so its tables are from different moments",
+                "if it consists of several dumps, keep each in a file of its own, and name their folder")
+        }
+        guard case .statement(let statement) = piece else {
+            if case .comment(let text) = piece { survey.take(comment: text) }
+            return
+        }
+        let subject = survey.take(statement, of: reader)
+        if let subject { (lastLines[subject], lastLines[TableName(database: subject.database, table: "")]) = (reader.line, reader.line) }
+        guard let spool, statement != .ignored else { return }
+        let database = subject?.database ?? reader.database
+        if statement == .setting || !SQLText.systemDatabases.contains(database) && spool.databases?.contains(database) ?? true {
+            let text = reader.statement.unsafeBytes
+            try spool.statements.append(text.bytes)
+        }
+    }
+
+    /// Nil for a pipe.
+    private var byteCount: UInt64? { file == nil ? nil : try? FolderListing.files(at: path).first?.bytes }
+
+    /// Collects what the comments and statements of a dump show.
+    private struct Survey {
+        /// Whether the last piece is one with which a dump ends.
+        private(set) var isComplete = false
+        private var contents = BackupContents()
+        private let hasComments: Bool
+        /// The table that was last defined.
+        private var current: TableName?
+        /// Those of which `--where` has left out rows.
+        private var partial: Set<TableName> = []
+        private var hasMarks = false
+        private var hasRows = false
+
+        var hasTable: Bool { current != nil }
+
+        init(_ head: DumpHead) {
+            hasComments = head.hasComments
+            contents.omitted = [.procedure, .function, .event]
+            contents.hasZone = head.settings.contains { $0.contains("SET TIME_ZONE=") }
+            let charset = head.settings.lazy.compactMap { $0.firstMatch(of: /SET NAMES (\w+)/).map { String($0.1) } }.first
+            contents.narrowCharset = charset == "utf8mb4" || charset == "binary" ? nil : charset
+            contents.undefinedDatabase = head.isOfOneDatabase ? head.database : nil
+        }
+
+        mutating func take(comment text: String) {
+            isComplete = text.hasPrefix(DumpFile.lastLine) || isComplete && text.isEmpty
+            if let current, text.hasPrefix("Dumping data for table") { contents.tables[current]?.hasAllRows = true }
+            if let current, text.hasPrefix("WHERE: ") { partial.insert(current) }
+            if text.hasPrefix("Dumping routines") { contents.omitted.subtract([.procedure, .function]) }
+            if text.hasPrefix("Dumping events") { contents.omitted.remove(.event) }
+            guard isComplete, let time = text.firstMatch(of: /on ([0-9-]{10}) +([0-9]{1,2})(:[0-9]{2}:[0-9]{2})/) else { return }
+            let date = try? Date("\(time.1)T\(time.2.count == 1 ? "0" : "")\(time.2)\(time.3)Z", strategy: .iso8601)
+            contents.localEndTime = date.flatMap { UInt64(exactly: $0.timeIntervalSince1970.rounded()) }
+        }
+
+        /// - Returns: the table or the database that the statement belongs to.
+        mutating func take(_ statement: DumpStatement, of reader: DumpReader) -> TableName? {
+            contents.take(statement, of: reader)
+            isComplete =
+                !hasComments && statement != .other && !statement.isRows && DumpFile.lastSettings.contains(where: reader.head().contains)
+            switch statement {
+            case .createDatabase(let name), .use(let name): return TableName(database: name, table: "")
+            case .createTable(let table):
+                current = table
+                return table
+            case .rowsBegin(let table):
+                contents.tables[table]?.hasAllRows = true
+                hasMarks = true
+                return table
+            case .rows(let table):
+                contents.tables[table]?.hasAllRows = true
+                contents.tables[table]?.byteCount += 2 * UInt64(reader.statement.count)
+                hasRows = true
+                return table
+            case .alterTable(let table): return table
+            case .object(let object, _): return object.table ?? TableName(database: object.name.database, table: "")
+            default: return nil
             }
         }
-        throw .unusable(path, "does not begin as a file of MySQL's mysqldump does", advice)
-    }
 
-    private static func next(_ reader: DumpReader, of path: String) throws(ToolError) -> DumpReader.Piece? {
-        do { return try reader.next() } catch {
-            guard error.code == .damaged else { throw error }
-            throw .unusable(path, "is cut off or damaged: \(error.reason)", "use another backup")
+        func finished() -> BackupContents {
+            var contents = contents
+            // Without comments and locks, nothing shows that a table was dumped and is empty.
+            for table in contents.tables.keys where !hasComments && !hasMarks && hasRows { contents.tables[table]?.hasAllRows = true }
+            for table in partial { contents.tables[table]?.hasAllRows = false }
+            return contents
         }
     }
+}
 
-    /// The set of a statement that sets `gtid_purged`; nil for another one.
-    private static func gtids(in reader: DumpReader, of path: String) throws(ToolError) -> GTIDSet? {
-        guard reader.begins(with: "SET @@GLOBAL.GTID_PURGED") || reader.begins(with: "/* SET @@GLOBAL.GTID_PURGED") else { return nil }
-        let text = reader.head(16 << 20).split(separator: "'", omittingEmptySubsequences: false).dropLast().last ?? ""
-        do { return try GTIDSet(parsing: text.drop { $0 == "+" }) } catch {
-            throw .unusable(path, "has GTIDs that cannot be read in line \(reader.line): \(error)", "use another backup")
-        }
-    }
-
-    private static func hasLastLine(_ path: String, _ byteCount: UInt64) -> Bool {
-        let file = Glibc.open(path, O_RDONLY | O_CLOEXEC)
-        defer { close(file) }
-        var bytes = [UInt8](repeating: 0, count: 1024)
-        let count = pread(file, &bytes, bytes.count, max(0, Int(byteCount) - bytes.count))
-        return String(decoding: bytes.prefix(max(0, count)), as: UTF8.self).contains("-- \(lastLine)")
-    }
-
-    private static func cutOff(_ path: String) -> ToolError {
-        .unusable(
-            path, "is cut off: its last line is not \"-- \(lastLine)\"",
-            "mysqldump may still run, or its disk was full; use another backup")
-    }
+extension DumpStatement {
+    fileprivate var isRows: Bool { if case .rows = self { true } else { false } }
 }

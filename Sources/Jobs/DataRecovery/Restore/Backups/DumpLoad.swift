@@ -1,107 +1,190 @@
+import BinlogReader
 import Common
-import Job
+import Glibc
 import MySQLClient
 import MySQLWire
+import Terminal
 
-/// Executes those statements of a mysqldump that belong to the wanted databases.
-///
-/// A table of which the dump has only some rows, or none, is dropped again. So nobody can take it for the whole table.
+/// Executes those statements of a dump that belong to a part of it, in one session.
 struct DumpLoad {
+    /// A view that is created after everything else, because it may read any table, function or other view.
+    struct View {
+        let name: TableName
+        fileprivate let definer: String?
+        /// The settings with which the dump creates it.
+        fileprivate let settings: String
+        fileprivate let definition: [UInt8]
+    }
+
+    /// Without these, the server would change dates that the primary has stored, or write files outside of its folder.
+    private static let modes = "NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES,NO_DIR_IN_CREATE"
+
+    private static let valueForGeneratedColumn: UInt16 = 3105
+
+    /// In the order of the dump. A later one replaces an earlier one with its name.
+    private(set) var views: [View] = []
+    let session: MySQLSession
     private let path: String
-    private let session: MySQLSession
-    private let wants: (String) -> Bool
-    private var database: String
-    /// Whether the dump's database is the session's. A dump of one database neither creates nor names it.
-    private var isInDatabase = false
-    /// The table or view of the last comment.
-    private var current: TableName?
-    /// Whether it is not known yet that the dump has all rows of that table.
-    private var lacksRows = false
-    private var incomplete: [TableName] = []
+    private let part: BackupPart
+    private let databases: Set<String>
+    private let folder: String
+    /// The session's.
+    private var database = ""
+    /// Whether the session has ``modes``.
+    private var hasModes = false
 
-    /// - Parameter wants: whether a database is loaded.
-    init(of path: String, _ head: DumpFile.Head, into session: MySQLSession, wants: @escaping (String) -> Bool) throws(ToolError) {
-        self.path = path
-        self.session = session
-        self.wants = wants
-        database = head.database
-        for setting in head.settings { try session.rows(setting) }
-        // A table of MySQL 5.7 does not name its collation if that is the default.
-        if head.release?.major == 5, session.release.major > 5 {
-            try session.rows("SET default_collation_for_utf8mb4 = utf8mb4_general_ci")
-        }
+    /// - Parameter path: the backup, for messages.
+    init(of part: BackupPart, from path: String, into server: PrivateServer) throws(ToolError) {
+        (self.part, self.path, databases, folder, session) = (part, path, part.databases, server.folder.path, try server.connect())
+        try session.rows("SET foreign_key_checks = 0" + (part.zone.map { ", time_zone = \(SQLText.quoted($0))" } ?? ""))
     }
 
-    /// Whether a statement only changes the session.
-    static func isSetting(_ head: String) -> Bool { head.contains(/^(\/\*![0-9]+ )?SET\s/) }
-
-    mutating func take(comment: String) throws(ToolError) {
-        if let title = comment.wholeMatch(of: /(Table structure for table|Final view structure for view) (.*)/) {
-            endTable()
-            current = wants(database) ? TableSelection.name(parsing: "\(SQLText.identifier(database)).\(title.2)") : nil
-            lacksRows = title.1.hasPrefix("Table")
-        } else if comment.hasPrefix("Dumping data for table") {
-            lacksRows = false
-        } else if comment.hasPrefix("WHERE: ") {
-            lacksRows = true
-        }
-    }
-
-    mutating func take(statementOf reader: DumpReader) throws(ToolError) {
-        if reader.begins(with: "INSERT ") { return wants(database) ? try execute(reader) : () }
-        let head = reader.head()
-        guard !head.contains(/^(CHANGE|START|STOP|FLUSH) |GTID_PURGED/) else { return }
-        if Self.isSetting(head) { return try execute(reader, inDatabase: false) }
-        let naming = /^(?:USE|(?:\/\*![0-9]+ )?(?:CREATE|DROP) DATABASE)[^`]*`((?:[^`]|``)+)`/
-        if let named = head.firstMatch(of: naming.matchingSemantics(.unicodeScalar)) {
-            database = SQLText.name(betweenBackticks: String(named.1))
-            isInDatabase = false
-            guard wants(database) else { return }
-            try execute(reader, inDatabase: false)
-            isInDatabase = head.hasPrefix("USE")
-            return
-        }
-        guard wants(database) else { return }
-        if head.hasPrefix("CREATE TABLE") { try prepareTable(reader.head(1 << 20)) }
-        guard head.hasPrefix("/*!50001 CREATE ALGORITHM"), let current else { return try execute(reader) }
-        // A view may read a database that is not loaded. No row depends on it, but the log may drop it.
-        do { try execute(reader) } catch { try session.rows("CREATE VIEW \(current.quoted) AS SELECT '\(StoredObjects.missingView)'") }
-    }
-
-    /// - Returns: the tables that were dropped again.
-    mutating func finish() throws(ToolError) -> [TableName] {
-        endTable()
+    /// - Parameters:
+    ///   - lastLine: nothing after this line is needed.
+    ///   - file: returns the path of a file that a LOAD DATA names; nil if the backup has none.
+    mutating func run(_ reader: DumpReader, upTo lastLine: Int = .max, file: (String) -> String? = { _ in nil }) throws(ToolError) {
+        do throws(ToolError) {
+            while let piece = try reader.next(), reader.line <= lastLine {
+                if case .statement(let statement) = piece { try take(statement, of: reader, file) }
+            }
+        } catch { throw error.asRefusal(of: path) }
         try session.rows("COMMIT")
-        try session.drop(incomplete)
-        return incomplete
     }
 
-    private mutating func endTable() {
-        if lacksRows, let current { incomplete.append(current) }
-        lacksRows = false
+    /// Loads rows from a text file, which may be packed.
+    ///
+    /// - Parameter clauses: the statement's text after the name of the file.
+    mutating func loadRows(from file: String, _ clauses: [UInt8]) throws(ToolError) {
+        // The server may read only in its own folder, and only plain files.
+        let plain = "\(folder)/rows-\(UInt64.random(in: 0 ... .max))"
+        let descriptor = open(plain, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
+        guard descriptor >= 0 else { throw .system("\(plain) cannot be written") }
+        defer {
+            close(descriptor)
+            unlink(plain)
+        }
+        do throws(ToolError) {
+            var input = try PackedFile.open(file)
+            var output = OutputFile(descriptor: descriptor)
+            while case let count = try input.fill(atLeast: 1), count > 0 {
+                try output.write(input.bytes(count))
+                _ = try input.skip(UInt64(count))
+            }
+        } catch { throw error.asRefusal(of: path) }
+        try addModes()
+        let statement = Array("LOAD DATA INFILE \(SQLText.quoted(plain)) ".utf8) + clauses
+        try execute(statement.span.bytes, about: file)
     }
 
-    /// Keeps the table inside the server's own folder, and creates its tablespace, which a dump does not do.
-    private mutating func prepareTable(_ statement: String) throws(ToolError) {
-        // Its rows are those of other tables.
-        if statement.contains("ENGINE=MRG_M") { lacksRows = false }
-        try session.rows("SET sql_mode = CONCAT_WS(',', NULLIF(@@sql_mode, ''), 'NO_DIR_IN_CREATE')")
-        guard statement.contains("TABLESPACE") else { return }
-        for name in statement.matches(of: /TABLESPACE (?:= )?(`[^`]+`)/).map(\.1) where !name.hasPrefix("`innodb_") {
-            _ = try session.refusal(of: "CREATE TABLESPACE \(name) ADD DATAFILE '\(UInt64.random(in: 0...UInt64.max)).ibd'")
+    /// Creates views, each after those that it reads. One that reads a database that is not loaded is replaced by an empty one, because
+    /// the log may drop it.
+    func create(_ views: [View]) throws(ToolError) {
+        try session.addDefiners(part.definers.union(views.compactMap(\.definer)))
+        var waiting = Dictionary(views.map { ($0.name, $0) }) { $1 }
+        while case let count = waiting.count, count > 0 {
+            for (name, view) in waiting {
+                for statement in ["SET NAMES utf8mb4", "USE \(SQLText.identifier(name.database))", view.settings] {
+                    try session.rows(statement)
+                }
+                if case .refused = try session.answer(to: view.definition.span.bytes) { continue }
+                waiting[name] = nil
+            }
+            if waiting.count == count { break }
+        }
+        try session.rows("SET NAMES utf8mb4")
+        for name in waiting.keys { try session.rows("CREATE VIEW \(name.quoted) AS SELECT '\(StoredObjects.missingView)'") }
+    }
+
+    private mutating func take(_ statement: DumpStatement, of reader: DumpReader, _ file: (String) -> String?) throws(ToolError) {
+        switch statement {
+        case .setting:
+            hasModes = hasModes && !reader.head().uppercased().contains("SQL_MODE")
+            try execute(reader, about: "a setting")
+        case .createDatabase(let name) where databases.contains(name): try execute(reader, about: "the database \(name)")
+        case .createTable(let table) where part.tables.contains(table):
+            try use(table.database)
+            try prepare(table, reader.head(1 << 20))
+            try execute(reader, about: "the table \(table.plain)")
+        case .rows(let table) where part.tables.contains(table), .alterTable(let table) where part.tables.contains(table):
+            try use(table.database)
+            try addModes()
+            do throws(ToolError) { try execute(reader, about: "the table \(table.plain)") } catch {
+                guard session.lastRefusal?.rawValue == Self.valueForGeneratedColumn else { throw error }
+                try insertWithGeneratedValues(reader, into: table)
+            }
+        case .rowsInFile(let name, let restAt):
+            guard let found = file(name) else { throw .unusable(path, "lacks its file \(name)", "use another backup") }
+            try use(reader.database)
+            try loadRows(from: found, Array(reader.text(upTo: .max).dropFirst(restAt)))
+        case .object(let object, let definer)
+        where object.table.map(part.tables.contains) ?? part.wholeDatabases.contains(object.name.database):
+            try use(object.name.database)
+            guard object.kind == .view else { return try execute(reader, about: object.text) }
+            let values = try session.rows("SELECT @@character_set_client, @@collation_connection, @@sql_mode").joined().map(SQLText.quoted)
+            let settings = zip(["character_set_client", "collation_connection", "sql_mode"], values).map { "\($0) = \($1)" }
+            views.append(
+                View(
+                    name: object.name, definer: definer, settings: "SET " + settings.joined(separator: ", "),
+                    definition: reader.text(upTo: .max)))
+        case .other where databases.contains(reader.database):
+            try use(reader.database)
+            try execute(reader, about: "the database \(reader.database)")
+        default: break
         }
     }
 
-    private mutating func execute(_ reader: DumpReader, inDatabase: Bool = true) throws(ToolError) {
-        if inDatabase, !isInDatabase, !database.isEmpty {
-            try session.rows("CREATE DATABASE IF NOT EXISTS \(SQLText.identifier(database))")
-            try session.rows("USE \(SQLText.identifier(database))")
-            isInDatabase = true
+    /// mariadb-dump also writes the values of generated columns. A temporary table with plain columns takes them in the table's place.
+    private func insertWithGeneratedValues(_ reader: DumpReader, into table: TableName) throws(ToolError) {
+        let plain = TableName(database: table.database, table: "kingbus_plain").quoted
+        let columns = try TableShape(of: table, in: session).columnList
+        try session.rows("CREATE TEMPORARY TABLE \(plain) SELECT * FROM \(table.quoted) LIMIT 0")
+        try session.rows("ALTER TABLE \(plain) RENAME \(table.quoted)")
+        try execute(reader, about: "the table \(table.plain)")
+        try session.rows("ALTER TABLE \(table.quoted) RENAME \(plain)")
+        try session.rows("INSERT INTO \(table.quoted) (\(columns)) SELECT \(columns) FROM \(plain)")
+        try session.rows("DROP TEMPORARY TABLE \(plain)")
+    }
+
+    /// A dump of one database neither creates nor names it.
+    private mutating func use(_ name: String) throws(ToolError) {
+        guard name != database else { return }
+        // The dump's character set may lack characters of the name.
+        try session.rows("SET @kingbus_charset = @@character_set_client, character_set_client = utf8mb4")
+        if try session.refusal(of: "USE \(SQLText.identifier(name))") != nil {
+            try session.rows("CREATE DATABASE IF NOT EXISTS \(SQLText.identifier(name))")
+            try session.rows("USE \(SQLText.identifier(name))")
         }
+        try session.rows("SET character_set_client = @kingbus_charset")
+        database = name
+    }
+
+    private mutating func addModes() throws(ToolError) {
+        guard !hasModes else { return }
+        try session.rows("SET sql_mode = CONCAT('\(Self.modes)', IF(FIND_IN_SET('ANSI_QUOTES', @@sql_mode), ',ANSI_QUOTES', ''))")
+        hasModes = true
+    }
+
+    /// Creates a table's tablespace, which a dump does not do. Two dumps in one file may define the same table.
+    private mutating func prepare(_ table: TableName, _ definition: String) throws(ToolError) {
+        try addModes()
+        try session.rows("DROP TABLE IF EXISTS \(table.quoted)")
+        guard definition.contains("TABLESPACE") else { return }
+        let encryption = definition.contains("ENCRYPTION='Y'") ? " ENCRYPTION='Y'" : ""
+        for name in definition.matches(of: /TABLESPACE (?:= )?(`[^`]+`)/).map(\.1) where !name.hasPrefix("`innodb_") {
+            _ = try session.refusal(of: "CREATE TABLESPACE \(name) ADD DATAFILE '\(UInt64.random(in: 0...UInt64.max)).ibd'\(encryption)")
+        }
+    }
+
+    private func execute(_ reader: DumpReader, about subject: @autoclosure () -> String) throws(ToolError) {
         let text = reader.statement.unsafeBytes
-        guard case .refused(let error) = try session.answer(to: text.bytes) else { return }
+        try execute(text.bytes, about: subject())
+    }
+
+    private func execute(_ statement: RawSpan, about subject: @autoclosure () -> String) throws(ToolError) {
+        guard case .refused(let error) = try session.answer(to: statement) else { return }
+        session.lastRefusal = error.code
         throw .unusable(
-            path, "cannot be loaded at line \(reader.line): \(error.message.prefix(300))",
-            "name the backup's release with --mysqld; if the file is damaged, use another backup")
+            path, "cannot be loaded at \(subject()): \(error.message.prefix(300))",
+            "name the backup's release with --mysqld, and give settings that its data needs with --mysqld-option")
     }
 }

@@ -1,50 +1,28 @@
-import BinlogInput
-import BinlogReader
-import ClusterAPI
 import Common
-import FoundationEssentials
-import Glibc
 
-/// A folder of mydumper. Its own program, myloader, loads it.
+/// A folder of mydumper.
+///
+/// A file's name is that of its database and table, or a number if that would be difficult: `shop.orders.00001.sql.gz`,
+/// `mydumper_0.orders-schema.sql`. So the real names are taken from the definitions.
 final class DumperFolder: Backup {
-    private static let metadata = "metadata"
-
     let kind: String = "a folder of mydumper"
-    let inconsistency: (reason: String, advice: String)? = nil
-    let locksAllTables: Bool = true
     let isSQL: Bool = true
-    let gtids: GTIDSet
-    let estimatedBytes: UInt64
+    let place: BackupPlace
 
-    private let path: String
+    private var folder: FolderDump
     private let names: [String]
-    private let loader: String
+    /// The files with rows, or with a LOAD DATA.
+    private var rows: [FolderDump.Script] = []
 
-    /// mydumper leaves them out by default.
-    var mayLackTriggers: Bool { !names.contains { $0.contains("-schema-triggers.sql") } }
-
-    /// - Parameter names: those of a folder's files.
-    static func isOne(_ names: [String]) -> Bool { names.contains(metadata) || names.contains("\(metadata).partial") }
-
-    init(_ path: String, names: [String]) throws(ToolError) {
-        self.path = path
-        self.names = names
-        let text = String(decoding: (try? ShortFile.read("\(path)/\(Self.metadata)", upTo: 64 << 20)) ?? [], as: UTF8.self)
+    init(_ path: String, ignoresLetterCase: Bool) throws(ToolError) {
+        let text = String(decoding: (try? ShortFile.read("\(path)/metadata", upTo: 64 << 20)) ?? [], as: UTF8.self)
         guard text.contains("Finished dump at") else {
             throw .unusable(
                 path, "is cut off: its file metadata does not say \"Finished dump\"", "mydumper may still run; use another backup")
         }
-        guard let gtids = Self.gtids(inMetadata: text) else {
-            throw .unusable(
-                path, "has no GTIDs in its file metadata, so it is not known which transactions it contains",
-                "make backups with a mydumper that supports the server's release, and with the privilege REPLICATION CLIENT")
-        }
-        guard let loader = BoundProcess.path(of: "myloader") else {
-            throw .unusable(path, "is a folder of mydumper, and there is no program myloader on this machine", "install mydumper")
-        }
-        self.gtids = gtids
-        self.loader = loader
-        estimatedBytes = try FolderListing.files(at: path).reduce(0) { $0 + $1.bytes * ($1.path.hasSuffix(".sql") ? 2 : 10) }
+        names = try FolderListing.names(in: path)
+        folder = FolderDump(path: path, ignoresLetterCase: ignoresLetterCase, keepsSpaces: true)
+        place = BackupPlace(gtids: Self.gtids(inMetadata: text))
     }
 
     /// The dumped server's own set. It stands before that of the server's source.
@@ -54,44 +32,80 @@ final class DumperFolder: Backup {
         return try? GTIDSet(parsing: match.1)
     }
 
-    func load(_ databases: Set<String>?, into server: PrivateServer) throws(ToolError) {
-        let present = Set(names.compactMap { $0.firstMatch(of: /^(.*)-schema-create\.sql/).map { String($0.1) } })
-        let wanted = present.subtracting(SQLText.systemDatabases).filter { name in
-            databases.map { $0.contains(name) || $0.contains(name.lowercased()) } ?? true
-        }
-        for database in wanted.sorted() {
-            for name in names where name.hasPrefix("\(database).") && name.contains(/\.sql(\.gz|\.zst)?$/) { try checkEnd(of: name) }
-            let output = "\(server.folder.path)/myloader.log"
-            unlink(output)
-            let options = [
-                "--defaults-file=/dev/null", "--directory=\(path)", "--source-db=\(database)", "--socket=\(server.socketPath)",
-                "--user=\(PrivateServer.user)", "--threads=\(ProcessInfo.processInfo.activeProcessorCount)",
-            ]
-            let process = try BoundProcess(loader, options, environment: server.program.environment, output: output)
-            let exitCode = process.wait {}
-            let errors = process.lastLines.filter { $0.contains("CRITICAL") || $0.contains("ERROR") }
-            guard exitCode == 0, errors.isEmpty else {
-                let reason = errors.first ?? process.lastLines.last ?? "exit code \(exitCode)"
-                throw .unusable(
-                    path, "cannot be loaded by myloader: \(reason.prefix(400))",
-                    "if a view reads another database, add that with --database; use the myloader of the backup's mydumper")
+    func survey(keeping databases: Set<String>?, in scratch: ScratchFolder) throws(ToolError) -> BackupContents {
+        var contents = BackupContents(omitted: [.trigger, .procedure, .function, .event], locksAllTables: true)
+        // The ending is empty for a file with rows.
+        let files = names.compactMap { name in
+            name.wholeMatch(of: /(.*?)(-schema(?:-create|-view|-triggers|-post)?)?\.sql(?:\.gz|\.zst)?/).map {
+                (name: name, stem: String($0.1), ending: String($0.2 ?? ""))
             }
+        }
+        var known: [String: TableName] = [:]
+        func database(of stem: String) -> String {
+            let prefixes = [stem] + stem.indices.reversed().filter { stem[$0] == "." }.map { String(stem[..<$0]) }
+            let found = prefixes.lazy.compactMap { known[$0]?.database }.first
+            return found ?? folder.folded(TableName(database: String(stem.prefix { $0 != "." }), table: "")).database
+        }
+        for ending in ["-schema-create", "-schema", "-schema-post", "-schema-triggers", "-schema-view"] {
+            for file in files where file.ending == ending {
+                let script = FolderDump.Script(name: file.name, database: database(of: file.stem))
+                let created = try folder.survey(script, into: &contents)
+                guard ending == "-schema-create" || ending == "-schema" else {
+                    folder.objects.append(script)
+                    continue
+                }
+                guard let created else { continue }
+                known[file.stem] = created
+                folder.definitions.append(.init(name: file.name, database: created.database, table: created.table.isEmpty ? nil : created))
+            }
+        }
+        for file in files where file.ending.isEmpty {
+            // A chunk has one number or two.
+            let stems = sequence(first: file.stem) { $0.wholeMatch(of: /(.*)\.[0-9]+/).map { String($0.1) } }
+            guard let table = stems.lazy.compactMap({ known[$0] }).first, !table.table.isEmpty else { continue }
+            rows.append(FolderDump.Script(name: file.name, database: table.database, table: table))
+            contents.tables[table]?.byteCount += try folder.byteCount(of: file.name)
+        }
+        // An empty table has no file. After --no-data, no table has one.
+        for table in contents.tables.keys where !rows.isEmpty { contents.tables[table]?.hasAllRows = true }
+        contents.hasZone = try hasZone()
+        return contents
+    }
+
+    /// Whether the first file with rows sets the time zone before them.
+    private func hasZone() throws(ToolError) -> Bool {
+        var (hasZone, hasRows) = (false, false)
+        for script in rows where !hasRows {
+            try folder.read(script) { statement, reader in
+                hasZone = hasZone || reader.head().contains("SET TIME_ZONE")
+                hasRows = statement != .setting
+                return !hasRows
+            }
+        }
+        return hasZone || !hasRows
+    }
+
+    func check(_ part: BackupPart) throws(ToolError) {
+        for script in rows(of: part) {
+            var missing: String?
+            try folder.read(script) { statement, _ in
+                if case .rowsInFile(let name, _) = statement, file(called: name) == nil { missing = name }
+                return true
+            }
+            if let missing { throw .unusable(folder.path, "lacks its file \(missing)", "use another backup") }
         }
     }
 
-    /// myloader leaves out an incomplete last statement without a word.
-    private func checkEnd(of name: String) throws(ToolError) {
-        var last: [UInt8] = []
-        do throws(ToolError) {
-            var input = try ByteInput(path: "\(path)/\(name)", expands: true)
-            if let size = input.size, size > 64 { _ = try input.skip(size - 64) }
-            while case let count = try input.fill(atLeast: 1), count > 0 {
-                last = Array((last + input.bytes(count).extracting(max(0, count - 8)..<count).array).suffix(8))
-                _ = try input.skip(UInt64(count))
-            }
-        } catch { throw .unusable(path, "is damaged: \(error)", "use another backup") }
-        guard last.last(where: { $0 > 0x20 }) == UInt8(ascii: ";") else {
-            throw .unusable(path, "is cut off: \(name) does not end with a whole statement", "use another backup")
+    func load(_ part: BackupPart, into server: PrivateServer) throws(ToolError) {
+        try folder.load(part, into: server, rows: rows(of: part)) { [self] script, load throws(ToolError) in
+            try load.run(try folder.reader(of: script), file: file(called:))
         }
+    }
+
+    private func rows(of part: BackupPart) -> [FolderDump.Script] { rows.filter { $0.table.map(part.tables.contains) == true } }
+
+    /// The path of a file that a LOAD DATA names. Some releases name it without the ending of its packer.
+    private func file(called name: String) -> String? {
+        [name, name + ".gz", name + ".zst"].first(where: names.contains).map { "\(folder.path)/\($0)" }
     }
 }

@@ -21,6 +21,11 @@ struct DrillJob: PlannedJob {
         var notCompared: [String]
         /// The FLOAT columns of which a dump has only six digits.
         var roundedColumns: [String]
+        var skippedStatements: [SkippedStatement]
+        /// The triggers, routines, views and events that the backup lacks, if the user has accepted that.
+        var missingObjects: [String]
+        /// The kinds of objects that the user of `--compare` may not see.
+        var unseenObjects: [String]
 
         enum CodingKeys: String, CodingKey {
             case backup, transactions, tables, seconds
@@ -28,6 +33,18 @@ struct DrillJob: PlannedJob {
             case comparedWith = "compared_with"
             case notCompared = "not_compared"
             case roundedColumns = "rounded_columns"
+            case skippedStatements = "skipped_statements"
+            case missingObjects = "missing_objects"
+            case unseenObjects = "unseen_objects"
+        }
+
+        private var objectText: String {
+            let lacking = missingObjects.isEmpty ? nil : "The backup lacks \(Wording.list(missingObjects))."
+            let unseen =
+                unseenObjects.isEmpty
+                ? nil : "Not compared, because that user lacks the privileges TRIGGER or EVENT: \(unseenObjects.joined(separator: " and "))"
+            return [lacking, unseen, comparedWith == nil || unseen != nil ? backup.omissionText : nil].compactMap { $0.map { $0 + "\n" } }
+                .joined()
         }
 
         var text: String {
@@ -37,7 +54,7 @@ struct DrillJob: PlannedJob {
                 notCompared.isEmpty
                 ? "" : "Not compared, because they changed meanwhile or are only in memory: \(Wording.list(notCompared))\n"
             return "The drill has passed: \(count) and \(Wording.transactions(transactions)) in \(seconds) s. \(compared)\n" + rest
-                + TableShape.note(onRounded: roundedColumns)
+                + TableShape.note(onRounded: roundedColumns) + SkippedStatement.text(of: skippedStatements) + objectText
         }
     }
 
@@ -70,7 +87,7 @@ struct DrillJob: PlannedJob {
     /// - Throws: why the backup is not proved.
     func perform(in dialogue: Dialogue) async throws(ToolError) -> Result {
         let log = replay.log
-        var comparing = Duration.zero
+        var (backup, comparing) = (backup, Duration.zero)
         var snapshot: ReplicaSnapshot?
         if let compared {
             dialogue.show(["Reading the tables at \(HostPort(host: compared.url.host, port: compared.url.port)) …"])
@@ -81,29 +98,46 @@ struct DrillJob: PlannedJob {
         }
         let end = try await log.cut(at: .end)
         let analysis = try replay.analysis(to: end)
-        dialogue.show(["Loading the backup into a private server …"])
-        let loaded = try replay.load(for: analysis)
+        try replay.startServer(for: analysis)
+        let plan = try replay.plan(for: analysis)
+        backup.add(plan, isSQL: replay.backup.isSQL)
+        guard plan.scope.tables.contains(where: replay.selection.contains) else { throw noTables }
+        dialogue.show([backup.placing, "Loading the backup into a private server …"].compactMap(\.self))
+        let loaded = try replay.load(plan)
         let count = end.goal.subtracting(replay.gtids).count
         dialogue.show(["Applying \(Wording.transactions(count)) …"])
-        var notCompared: [TableName] = []
+        var (notCompared, skipped) = ([TableName](), [SkippedStatement]())
+        var missing = snapshot?.objects ?? []
+        let session = try replay.server.connect()
         if let snapshot {
             let cut = try await log.cut(after: snapshot.least)
-            try await replay.bring(loaded, to: cut)
+            skipped = try await replay.bring(loaded, to: cut)
             let began = ContinuousClock.now
-            notCompared = try await compare(snapshot, loaded, from: cut)
+            missing.subtract(try StoredObjects(in: session).all())
+            notCompared = try await compare(snapshot, loaded, from: cut, skipped: &skipped)
             comparing += .now - began
         }
-        try await replay.bring(loaded, to: end)
-        let session = try replay.server.connect()
+        skipped += try await replay.bring(loaded, to: end)
+        // The lists have no snapshot, so they may have objects that were created a moment later.
+        missing.subtract(try StoredObjects(in: session).all())
+        if let snapshot, !missing.isEmpty {
+            try replay.choices.claims.require(
+                .objects, of: replay.path, "lacks what \(snapshot.name) has: \(Wording.list(missing.map(\.text)))",
+                if: "that is on purpose",
+                or: "otherwise make backups with --triggers, --routines and --events")
+        }
         let tables = try session.tables().keys.filter(replay.selection.contains)
-        guard !tables.isEmpty else { throw .unusable(replay.path, "has no tables", "make backups with: \(DumpFile.command)") }
+        guard !tables.isEmpty else { throw noTables }
         var rounded: [String] = []
         for table in tables where replay.backup.isSQL { rounded += try TableShape(of: table, in: session).shortFloats }
         return Result(
             backup: backup, restoredGTIDSet: try session.gtids().compactText, transactions: count, tables: tables.count,
             seconds: UInt64(clamping: (.now - start - comparing).components.seconds + 1), comparedWith: snapshot?.name,
-            notCompared: notCompared.map(\.plain), roundedColumns: rounded.sorted())
+            notCompared: notCompared.map(\.plain), roundedColumns: rounded.sorted(), skippedStatements: skipped,
+            missingObjects: missing.map(\.text).sorted(), unseenObjects: snapshot?.unseenKinds ?? [])
     }
+
+    private var noTables: ToolError { .unusable(replay.path, "has no tables", "make backups with: \(DumpFile.command)") }
 
     /// The primary, or a replica of it, can be ahead of the log. Its own transactions never arrive there.
     private func waitForLog(toHave snapshot: ReplicaSnapshot) async throws(ToolError) {
@@ -124,7 +158,7 @@ struct DrillJob: PlannedJob {
     /// - Parameter first: the private server is at this cut.
     /// - Returns: the tables that cannot be compared.
     private func compare(
-        _ snapshot: ReplicaSnapshot, _ loaded: LoadedBackup, from first: RestoreLog.Cut
+        _ snapshot: ReplicaSnapshot, _ loaded: LoadedBackup, from first: RestoreLog.Cut, skipped: inout [SkippedStatement]
     ) async throws(ToolError) -> [TableName] {
         let log = replay.log
         let meanwhile = try log.scan(after: first.goal, to: try await log.cut(after: snapshot.final), with: ChangedMeanwhile())
@@ -145,7 +179,7 @@ struct DrillJob: PlannedJob {
             var passed = cut.goal
             if let next = try await log.cut(after: passed).next { passed.insert(next) }
             cut = try await log.cut(after: passed)
-            try await replay.bring(loaded, to: cut)
+            skipped += try await replay.bring(loaded, to: cut)
             different = try differences(of: Set(different.keys), snapshot, session)
         }
         let isInOrder = snapshot.least.intersection(try log.executed()) == first.goal
@@ -159,7 +193,7 @@ struct DrillJob: PlannedJob {
                 .failure,
                 "the restored backup differs from \(snapshot.name): \(Wording.list(different.map { "\($0.key.plain) \($0.value)" }))",
                 hint: "one of the two is wrong: compare with another server, and make a new backup; if the backup should have only some"
-                    + " databases, name them, such as shop.*")
+                    + " databases, name them, such as 'shop.*'; leave out single tables with --exclude")
         }
         return all.filter(isUnstable).sorted()
     }

@@ -21,6 +21,10 @@ struct ReplicaSnapshot {
     let final: GTIDSet
     /// Each table with its engine.
     let engines: [TableName: String]
+    /// Those of the selection that the user may see.
+    let objects: Set<StoredObject>
+    /// `triggers` and `events`, if the user may not see all of them.
+    let unseenKinds: [String]
     /// A table is missing if its definition was changed meanwhile.
     private(set) var checksums: [TableName: (columns: [TableShape.Column], sum: TableShape.Checksum)] = [:]
     /// Why a table has no checksum.
@@ -46,6 +50,13 @@ struct ReplicaSnapshot {
         try spare.rows("ROLLBACK")
         (least, most) = bounds
         engines = try best.tables().filter { selection.contains($0.key) }
+        objects = try StoredObjects(in: spare).all().filter { object in
+            object.table.map(selection.contains) ?? (selection.hasAll(of: object.name.database) && !selection.excludes(object.name))
+        }
+        let (grants, databases) = (try spare.read(Grants.init(of:)), Set(engines.keys.map(\.database)))
+        unseenKinds = [("TRIGGER", "triggers"), ("EVENT", "events")].filter { privilege, _ in
+            databases.contains { !grants.mayHave(privilege, database: $0) }
+        }.map(\.1)
         // Going back to the savepoint ends the lock on a table's definition, for which the applier may wait.
         try best.rows("SAVEPOINT between_tables")
         for table in engines.keys.sorted() {

@@ -4,15 +4,14 @@ import MySQLClient
 
 /// Turns a backup into the selected tables as they were at a cut, in the private server.
 ///
-/// Whole databases are replayed: a filter by table would miss online schema changes and cascades. Databases that statements or foreign keys
-/// connect with them are replayed, too.
+/// All that can refuse the backup comes before ``load(_:collations:)``, except for what only its rows can show.
 struct BackupReplay {
     /// What the user has allowed or added.
     struct Choices {
-        var trustsBackup: Bool = false
-        var acceptedErrant: GTIDSet = GTIDSet()
-        var databases: Set<String> = []
-        var workers: Int = 8
+        var claims: BackupClaims
+        /// These are loaded as a whole.
+        var databases: Set<String>
+        var workers: Int
         var isDrill: Bool = false
     }
 
@@ -22,32 +21,19 @@ struct BackupReplay {
     let log: RestoreLog
     let server: PrivateServer
     let choices: Choices
-    /// The backup's transactions that the cluster knows.
-    let gtids: GTIDSet
+    let placing: BackupPlacing
 
-    /// Refuses a backup that is not of this cluster, or may not fit its GTIDs.
+    /// The backup's transactions that the cluster knows.
+    var gtids: GTIDSet { placing.gtids }
+
+    /// Opens a backup, and finds its place in the log. Only for a data directory, this starts the server.
     init(
         of path: String, _ selection: TableSelection, _ log: RestoreLog, _ server: PrivateServer, _ choices: Choices
-    ) throws(ToolError) {
-        backup = try openBackup(at: path, for: server, ignoresLetterCase: log.ignoresLetterCase)
+    ) async throws(ToolError) {
+        let opened = try BackupFormat(of: path)?.open(path, database: choices.claims.database, ignoresLetterCase: log.ignoresLetterCase)
+        backup = if let opened { opened } else { try DataDirectory(path, server: server) }
         (self.path, self.selection, self.log, self.server, self.choices) = (path, selection, log, server, choices)
-        let executed = try log.executed()
-        gtids = backup.gtids.intersection(executed)
-        guard !gtids.isEmpty else {
-            throw .unusable(
-                path, "has none of this cluster's transactions", "name a backup of this cluster's primary or of one of its replicas")
-        }
-        let unknown = backup.gtids.subtracting(executed)
-        guard unknown.isSubset(of: choices.acceptedErrant) else {
-            let isLater = unknown.entries.allSatisfy { entry in executed.entries.contains { $0.tsid == entry.tsid } }
-            throw .unusable(
-                path, "has transactions that the log does not have: \(unknown.briefText)",
-                (isLater ? "it may be newer than the log's end" : "a replica has committed them, as it can while mysqldump runs there")
-                    + "; if they have changed no data, add --accept-errant \(unknown.compactText)")
-        }
-        if let inconsistency = backup.inconsistency, !choices.trustsBackup {
-            throw .unusable(path, "may not fit its GTIDs: \(inconsistency.reason)", inconsistency.advice)
-        }
+        placing = try await BackupPlacing(of: path, backup.place, choices.claims, in: log)
     }
 
     /// Refuses a cut to which the log does not lead from the backup.
@@ -79,60 +65,59 @@ struct BackupReplay {
                 hint: "name that zone with --server-time-zone, for example Europe/Berlin")
         }
         // A data directory has its prepared transactions.
-        if !server.isRunning, let statement = analysis.earlierXA.values.first {
+        if backup.isSQL, let statement = analysis.earlierXA.values.first {
             throw .unusable(path, "lacks the rows of \(statement.gtid), \(statement.text)", ApplierFailure.earlierXAHint)
         }
         return analysis
     }
 
-    /// The databases that are known to be needed before the backup is loaded; nil for all.
-    func databases(for analysis: LogAnalysis) -> Set<String>? {
-        // The triggers and functions of a statement may change any database.
-        guard let selected = selection.databases, analysis.rowStatements.isEmpty else { return nil }
-        let named = selected.union(choices.databases)
-        return named.union(analysis.linked(to: named).keys)
+    /// Starts the server for a dump. That comes before the dump is read, which can take long.
+    func startServer(for analysis: LogAnalysis) throws(ToolError) {
+        guard !server.isRunning else { return }
+        // A dump may lack routines, triggers and events. Without them, row events give the same rows.
+        let name = server.program.release >= ServerVersion(8, 0, 26) ? "replica" : "slave"
+        try server.initialize()
+        if analysis.rowStatements.isEmpty { server.options.append("--\(name)-skip-errors=1305,1360,1539") }
+        try server.start(forBytes: 0)
     }
 
-    /// Loads the backup, and prepares the server for the replay.
+    /// Reads what the backup has, and decides what is loaded. Call it once.
+    ///
+    /// - Parameter harmed: the tables that are known to exist at the cut.
+    func plan(for analysis: LogAnalysis, harmed: Set<TableName> = []) throws(ToolError) -> ReplayPlan {
+        // The triggers and functions of a statement may change any database.
+        let named = analysis.rowStatements.isEmpty ? selection.databases?.union(choices.databases) : nil
+        let contents = try backup.survey(keeping: named.map { $0.union(analysis.linked(to: $0).keys) }, in: server.folder)
+        try placing.check(localEndTime: contents.localEndTime)
+        let plan = try ReplayPlan(of: path, contents, isSQL: backup.isSQL, selection, analysis, harmed: harmed, choices)
+        try backup.check(plan.part)
+        return plan
+    }
+
+    /// Loads the backup into the server, which runs, and prepares that for the replay.
     ///
     /// - Parameter collations: the default collations of production's databases, if they are known.
-    func load(for analysis: LogAnalysis, collations: [String: String] = [:]) throws(ToolError) -> LoadedBackup {
-        if !server.isRunning {
-            // A dump may lack routines, triggers and events. Without them, row events give the same rows.
-            let name = server.program.release >= ServerVersion(8, 0, 26) ? "replica" : "slave"
-            try server.initialize(forBytes: backup.estimatedBytes)
-            if analysis.rowStatements.isEmpty { server.options.append("--\(name)-skip-errors=1305,1360,1539") }
-            try server.start(forBytes: backup.estimatedBytes)
-        }
+    func load(_ plan: ReplayPlan, collations: [String: String] = [:]) throws(ToolError) -> LoadedBackup {
+        try server.prepare(forBytes: plan.byteCount, encrypts: plan.encrypts)
         let session = try server.connect()
-        try session.addTimeZones(analysis.timeZones)
-        var databases = databases(for: analysis)
-        try backup.load(databases, into: server)
-        while let loaded = databases {
-            let linked = try ServerForeignKey.all(in: session).flatMap { key in
-                let ends: Set = [key.child.database, key.parent.database]
-                return ends.isDisjoint(with: loaded) ? [] : ends
-            }
-            let added = Set(linked).union(analysis.linked(to: loaded.union(linked)).keys).subtracting(loaded)
-            guard !added.isEmpty else { break }
-            try backup.load(added, into: server)
-            databases = loaded.union(added)
-        }
-        if let database = backup.undefinedDatabase, let collation = collations[database], try session.databases().contains(database) {
+        try session.addTimeZones(plan.analysis.timeZones.union(plan.part.zone.map { [$0] } ?? []))
+        try backup.load(plan.part, into: server)
+        if let database = plan.contents.undefinedDatabase, let collation = collations[database], try session.databases().contains(database)
+        {
             try session.rows("ALTER DATABASE \(SQLText.identifier(database)) COLLATE \(SQLText.identifier(collation))")
         }
-        if backup.isSQL, !analysis.rowStatements.isEmpty { try session.addDefiners() }
-        let present = try session.databases()
-        let all = databases ?? present.union(analysis.changedDatabases).subtracting(SQLText.systemDatabases)
-        let loaded = try LoadedBackup(self, databases: all, analysis, session)
+        let loaded = try LoadedBackup(self, plan, session)
         try session.rows(session.release >= ServerVersion(8, 2, 0) ? "RESET BINARY LOGS AND GTIDS" : "RESET MASTER")
         try session.rows("SET GLOBAL gtid_purged = '\(gtids.compactText)'")
         return loaded
     }
 
     /// Applies the log up to a cut. This can be repeated with later cuts.
-    func bring(_ loaded: LoadedBackup, to cut: RestoreLog.Cut) async throws(ToolError) {
-        try await log.replay(on: server, to: cut, for: loaded, workers: choices.workers)
+    ///
+    /// - Returns: the statements that have failed and were left out, because no table depends on them.
+    func bring(_ loaded: LoadedBackup, to cut: RestoreLog.Cut) async throws(ToolError) -> [SkippedStatement] {
+        let skipped = try await log.replay(on: server, to: cut, for: loaded, workers: choices.workers)
         try loaded.checkCascades(in: try server.connect())
+        return skipped
     }
 }

@@ -1,6 +1,8 @@
 import BinlogInput
 import ClusterAPI
 import Common
+import Glibc
+import Job
 
 /// A backup, for people and as `--output json` prints it.
 struct BackupReport: Codable, Hashable {
@@ -10,16 +12,58 @@ struct BackupReport: Codable, Hashable {
     /// The commit time of its last transaction, or of the next one if that is purged, in microseconds since 1970. The times inside of
     /// backups have no zone.
     @Nullable var microseconds: UInt64?
+    /// How its place in the log was found, unless it has all its GTIDs.
+    var placing: String?
+    /// The number of its tables; nil before it was read.
+    var tables: Int?
+    /// Those of them that are loaded.
+    var loadedTables: [String] = []
+    /// The kinds of objects that it may lack: `triggers`, `routines`, `events`.
+    var omitted: [String] = []
+    /// The zone of its times; nil for a data directory, and before it was read.
+    var timeZone: String?
+    /// The last moment at which it had all transactions, as far as its file does not show an earlier one: seconds since 1970.
+    private(set) var time: UInt64 = 0
 
     enum CodingKeys: String, CodingKey {
-        case path, kind, microseconds
+        case path, kind, microseconds, placing, tables, omitted
         case gtidSet = "gtid_set"
+        case loadedTables = "loaded_tables"
+        case timeZone = "time_zone"
     }
 
     init(_ replay: BackupReplay) async throws(ToolError) {
         let cut = try await replay.log.cut(after: replay.gtids.union(replay.log.facts.purged)).answer
         (path, kind, gtidSet) = (replay.path, replay.backup.kind, replay.gtids.compactText)
         _microseconds = Nullable(wrappedValue: (cut.previous ?? cut.transaction)?.microseconds)
+        placing = replay.placing.note
+        // At a quiet primary, the last transaction of a new backup may be days old.
+        var status = stat()
+        let written = replay.path != "-" && stat(replay.path, &status) == 0 ? status.st_mtim.tv_sec : Glibc.time(nil)
+        let latest = min(UInt64(clamping: written), cut.transaction.map { $0.microseconds / 1_000_000 } ?? .max)
+        time = max(latest, (cut.previous?.microseconds ?? 0) / 1_000_000)
+    }
+
+    mutating func add(_ plan: ReplayPlan, isSQL: Bool) {
+        (tables, omitted) = (plan.contents.tables.keys.count(where: TableSelection.isRestorable), plan.omitted)
+        loadedTables = plan.part.tables.sorted().map(\.plain)
+        timeZone = !isSQL ? nil : plan.contents.hasZone ? "+00:00" : plan.part.zone
+    }
+
+    /// What it has and lacks, after ``add(_:isSQL:)``.
+    func contentLines(isAllNeeded: Bool) -> [String] {
+        let all = Wording.count(UInt64(tables ?? 0), "table", "tables")
+        let needed =
+            loadedTables.count == tables
+            ? "All are needed" + (isAllNeeded ? ", because the log changes rows with statements." : ".")
+            : "The restore needs \(loadedTables.isEmpty ? "none of them" : Wording.list(loadedTables))."
+        let zone = timeZone.flatMap { $0 == "+00:00" ? nil : "Its times are read in the zone \($0)." }
+        return ["The backup has \(all). \(needed)", placing, zone, omissionText].compactMap(\.self)
+    }
+
+    /// Nil if it lacks nothing.
+    var omissionText: String? {
+        omitted.isEmpty ? nil : "The backup has no \(omitted.joined(separator: " and no ")); its tool leaves them out by default."
     }
 
     func text(in zone: Zone) -> String {

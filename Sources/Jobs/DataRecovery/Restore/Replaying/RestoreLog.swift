@@ -4,6 +4,22 @@ import Job
 import MySQLClient
 import Terminal
 
+/// A statement of the log that the private server has refused.
+struct SkippedStatement: Codable, Hashable {
+    let gtid: String
+    /// The server's error.
+    let reason: String
+
+    /// Lines about the first ones; empty if there are none.
+    static func text(of skipped: [SkippedStatement]) -> String {
+        let shown = 10
+        guard !skipped.isEmpty else { return "" }
+        return "These statements of the log have failed, and were left out. No row of the tables depends on them:\n"
+            + skipped.prefix(shown).map { "- \($0.gtid): \($0.reason.onOneLine)\n" }.joined()
+            + (skipped.count > shown ? "- and \(skipped.count - shown) more; --output json lists all\n" : "")
+    }
+}
+
 /// The log as a restore reads it: its cuts, its statements, and its replay on the private server.
 struct RestoreLog {
     /// A place in the log.
@@ -14,10 +30,10 @@ struct RestoreLog {
         /// The first transaction after it; nil at the end of the log.
         let next: GTID?
         /// That transaction, if the command has found it as the accident.
-        var accident: LogAnalysis.Removal?
+        var accident: Accident?
     }
 
-    private let source: LogSource
+    let source: LogSource
     private let nodes: PitrNodes
     private let status: StatusAnswer
     private let dialogue: Dialogue
@@ -58,6 +74,16 @@ struct RestoreLog {
         }
         return Cut(
             answer: answer, goal: try status.set(answer.gtidSetBefore), next: answer.transaction.flatMap { try? GTID(parsing: $0.gtid) })
+    }
+
+    /// The cut at a position in the nodes' files.
+    func cut(at position: BinlogPosition) async throws(ToolError) -> Cut {
+        while true {
+            let end = try await cut(at: .end)
+            if let next = try nodes.transaction(after: position) { return try await cut(at: .gtid(next)) }
+            // The position may be that of a transaction which has come meanwhile.
+            if try await cut(at: .end).goal == end.goal { return end }
+        }
     }
 
     /// The cut before the first transaction that is not in a set.
@@ -105,7 +131,10 @@ struct RestoreLog {
     }
 
     /// Brings the private server exactly to a cut.
-    func replay(on target: PrivateServer, to cut: Cut, for loaded: LoadedBackup, workers: Int) async throws(ToolError) {
+    ///
+    /// - Returns: the statements that were left out.
+    func replay(on target: PrivateServer, to cut: Cut, for loaded: LoadedBackup, workers: Int) async throws(ToolError) -> [SkippedStatement]
+    {
         let (session, tls) = (try target.connect(), try target.withOwnFiles(nodes.tls))
         let server = try session.read(RestoredServer.init(of:))
         func planning(before: GTID?) -> PitrPlan {
@@ -113,17 +142,27 @@ struct RestoreLog {
                 server: server, before: before, goal: cut.goal, workers: workers, filter: loaded.filter, filteredOut: loaded.filteredOut,
                 tls: tls)
         }
-        guard !planning(before: cut.next).missing.isEmpty else { return }
+        guard !planning(before: cut.next).missing.isEmpty else { return [] }
         let node = try retrying { () throws(ToolError) in try nodes.node(for: planning(before: cut.next)) }
         // At the end of the log, the primary's next transaction ends the dump, whenever it comes.
         let last = cut.answer.previous.flatMap { try? GTID(parsing: $0.gtid) }
         let plan = planning(before: cut.next ?? last.flatMap { GTID(tsid: $0.tsid, number: $0.number + 1) })
-        do { _ = try await PitrRun(plan: plan, mysql: session, nodes: nodes, dialogue: dialogue).run(from: node) } catch {
+        var skipped: [SkippedStatement] = []
+        var run = PitrRun(plan: plan, mysql: session, nodes: nodes, dialogue: dialogue)
+        run.leavesOut = { failure in
+            guard let gtid = failure.gtid, loaded.dispensable.contains(gtid) || loaded.filteredOut.contains(gtid) else { return false }
+            // The rest of the message names the worker.
+            let reason = failure.message.firstMatch(of: /(?s)Error '.*/).map { String($0.output) } ?? failure.message
+            if loaded.dispensable.contains(gtid) { skipped.append(SkippedStatement(gtid: "\(gtid)", reason: String(reason.prefix(400)))) }
+            return true
+        }
+        do { _ = try await run.run(from: node) } catch {
             throw ToolError(
                 error.code, file: error.file, error.reason.replacing(session.endpoint, with: PrivateServer.name),
                 hint: error.code == .failure
                     ? "nothing was changed; if a row or a table is missing or exists, the backup does not fit its GTIDs: use another one"
                     : "nothing was changed; run the command again")
         }
+        return skipped
     }
 }

@@ -7,11 +7,12 @@ extension MySQLSession {
     private static let day = 86_400
 
     /// Creates the accounts with whose privileges triggers, routines and views run. Nobody can log in with them.
-    func addDefiners() throws(ToolError) {
+    ///
+    /// - Parameter others: the accounts of objects that the server does not have yet, as SQL.
+    func addDefiners(_ others: Set<String>) throws(ToolError) {
         let lists = ["triggers", "routines", "views"].map { "SELECT definer FROM information_schema.\($0)" }
-        for definer in try rows(lists.joined(separator: " UNION ")).compactMap(\.first) {
-            guard let parts = definer.wholeMatch(of: /(.*)@(.*)/) else { continue }
-            let account = "\(SQLText.quoted(String(parts.1)))@\(SQLText.quoted(String(parts.2)))"
+        let present = try rows(lists.joined(separator: " UNION ")).compactMap { $0.first?.wholeMatch(of: /(.*)@(.*)/) }
+        for account in others.union(present.map { "\(SQLText.quoted(String($0.1)))@\(SQLText.quoted(String($0.2)))" }).sorted() {
             if try refusal(of: "CREATE USER \(account) ACCOUNT LOCK") == nil { try rows("GRANT ALL ON *.* TO \(account)") }
         }
     }
@@ -23,7 +24,7 @@ extension MySQLSession {
         for name in names.sorted() where try value("SELECT CONVERT_TZ('2020-01-01', '+00:00', \(SQLText.quoted(name)))").isEmpty {
             guard let zone = Zone(named: name) else {
                 throw ToolError(
-                    .failure, "nothing was changed: the log uses the time zone \(name), which this machine does not know",
+                    .failure, "nothing was changed: this machine does not know the time zone \(name)",
                     hint: "install tzdata")
             }
             let changes = Self.changes(of: zone)

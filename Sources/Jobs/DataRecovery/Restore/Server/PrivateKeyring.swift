@@ -15,6 +15,9 @@ struct PrivateKeyring {
         var path: String
         /// They stand after all other options.
         var options: [String]
+        var hasKeyring: Bool
+        /// The options that a wrapper script adds.
+        fileprivate var scripted: [String]
     }
 
     /// Where packages have their plugins, below the base folder.
@@ -42,9 +45,27 @@ struct PrivateKeyring {
         let own = try redirect(program.executable, options: program.options + scripted)
         // The last option wins, so a wrapper script that appends one of these would lead the server back to the original.
         guard own.contains(where: { Self.value(of: Self.name(of: $0), in: scripted) != nil }) else {
-            return Launch(path: program.path, options: program.options + own)
+            return Launch(path: program.path, options: program.options + own, hasKeyring: !own.isEmpty, scripted: scripted)
         }
-        return Launch(path: program.executable, options: program.options + scripted + own)
+        return Launch(path: program.executable, options: program.options + scripted + own, hasKeyring: true, scripted: [])
+    }
+
+    /// Gives a server without a keyring an empty one, so that it can create encrypted tables.
+    func addingOwn(to launch: Launch, of program: ServerProgram) throws(ToolError) -> Launch {
+        let (options, keys) = (launch.options + launch.scripted, try copy(nil))
+        let plugins = try Self.pluginFolder(of: program.executable, options: options)
+        guard !Self.exists("\(plugins)/keyring_file.so") else {
+            let added = ["--early-plugin-load=keyring_file.so", "--loose-keyring_file_data=\(keys)"]
+            return Launch(path: launch.path, options: launch.options + added, hasKeyring: true, scripted: launch.scripted)
+        }
+        // From MySQL 8.4 on, only a manifest beside the program loads a keyring. For that, the path of a link counts.
+        let (component, own) = ("component_keyring_file", "\(folder)/keyring")
+        guard mkdir(own, 0o700) == 0, symlink(program.executable, "\(own)/mysqld") == 0 else { throw .system("\(own) cannot be created") }
+        for name in Self.names(in: plugins) where !Self.isConfiguration(name) { symlink("\(plugins)/\(name)", "\(own)/\(name)") }
+        try Self.write(Data(#"{"components": "file://\#(component)"}"#.utf8), to: "\(own)/mysqld.my")
+        try Self.write(Data(#"{"path": \#(Self.quoted(keys)), "read_only": false}"#.utf8), to: "\(own)/\(component).cnf")
+        let base = "--basedir=\(program.executable.replacing(/[^\/]+$/, with: ".."))"
+        return Launch(path: "\(own)/mysqld", options: [base] + options + ["--plugin-dir=\(own)"], hasKeyring: true, scripted: [])
     }
 
     /// Copies the keyrings that a mysqld would open with some options, and returns the options that lead it to the copies.
@@ -77,8 +98,7 @@ struct PrivateKeyring {
         var text = String(decoding: bytes, as: UTF8.self)
         if let entry = text.firstMatch(of: /"path"\s*:\s*("(?:[^\x22\\]|\\.)*")/) {
             let path = try copy(try? JSONDecoder().decode(String.self, from: Data(entry.1.utf8)))
-            let quoted = String(decoding: (try? JSONEncoder().encode(path)) ?? Data(), as: UTF8.self)
-            text.replaceSubrange(entry.range, with: "\"path\": \(quoted)")
+            text.replaceSubrange(entry.range, with: "\"path\": \(Self.quoted(path))")
         }
         try Self.write(Data(text.utf8), to: target)
     }
@@ -99,8 +119,8 @@ struct PrivateKeyring {
             return String(cString: resolved)
         }
         throw ToolError(
-            .failure, "nothing was changed: \(executable).my may load a keyring, and the folder of the plugins was not found",
-            hint: "name it with --mysqld-option=--plugin-dir=FOLDER")
+            .failure, "nothing was changed: the private server needs a keyring, and the plugins of \(executable) were not found",
+            hint: "name their folder with --mysqld-option=--plugin-dir=FOLDER")
     }
 
     /// `plugin_dir` for `--loose-plugin-dir=/a`.
@@ -116,6 +136,7 @@ struct PrivateKeyring {
         return words.dropLast().lastIndex { $0.hasPrefix("--") && name(of: $0) == wanted }.map { words[$0 + 1] }
     }
 
+    private static func quoted(_ text: String) -> String { String(decoding: (try? JSONEncoder().encode(text)) ?? Data(), as: UTF8.self) }
     private static func isConfiguration(_ name: String) -> Bool { name.contains("keyring") && name.hasSuffix(".cnf") }
     private static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
     private static func names(in path: String) -> [String] { (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? [] }

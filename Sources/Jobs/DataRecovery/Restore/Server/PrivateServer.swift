@@ -16,6 +16,11 @@ final class PrivateServer {
     /// The longest path of a Unix socket, in bytes.
     private static let maxSocketBytes = 107
 
+    /// The buffer pool for little data.
+    private static let smallBytes: UInt64 = 128 << 20
+    /// The primary may have accepted definitions that a new server refuses, with other settings or in an earlier release.
+    private static let lenientOptions = ["--innodb-strict-mode=OFF", "--loose-restrict-fk-on-non-standard-key=OFF"]
+
     let program: ServerProgram
     let folder: ScratchFolder
     /// The options of the next start, besides those that it always has.
@@ -23,6 +28,8 @@ final class PrivateServer {
     private var running: (process: BoundProcess, space: SpaceMonitor)?
     /// Nil before the first run. Later runs need the keys that it has made.
     private var launch: PrivateKeyring.Launch?
+    /// Whether the command has made its data directory. A backup's may not allow another size of the redo log.
+    private var isNew = false
 
     init(_ program: ServerProgram, in folder: ScratchFolder) throws(ToolError) {
         self.program = program
@@ -39,14 +46,9 @@ final class PrivateServer {
     var isRunning: Bool { running != nil }
 
     /// Makes an empty data directory.
-    ///
-    /// - Parameter dataBytes: about how much data it will get.
-    func initialize(forBytes dataBytes: UInt64) throws(ToolError) {
-        let redoBytes = min(max(dataBytes / 4, 32 << 20), 1 << 30)
-        options.append(
-            program.release >= ServerVersion(8, 0, 30)
-                ? "--innodb-redo-log-capacity=\(redoBytes)" : "--innodb-log-file-size=\(redoBytes / 2)")
-        try run(["--initialize-insecure", "--skip-log-bin"])
+    func initialize() throws(ToolError) {
+        isNew = true
+        try run(["--initialize-insecure", "--skip-log-bin"] + redoOptions(forBytes: 0))
         guard running?.process.wait(meanwhile: {}) == 0 else { throw ended("could not make its data directory") }
         end()
     }
@@ -57,7 +59,7 @@ final class PrivateServer {
     ///   - dataBytes: about how much data it has or will get.
     ///   - binlog: the name of a binlog in its data directory, without the number; nil for none.
     func start(forBytes dataBytes: UInt64, binlog: String? = nil) throws(ToolError) {
-        let poolBytes = max(min(dataBytes, ServerProgram.availableMemory / 4), 128 << 20)
+        let poolBytes = max(min(dataBytes, ServerProgram.availableMemory / 4), Self.smallBytes)
         let replica = program.release >= ServerVersion(8, 0, 26) ? "replica" : "slave"
         // A data directory may have the component that refuses an empty password. MySQL 5.7 does not take names with a dot.
         let passwordRules = program.release.major < 8 ? [] : ["policy", "length", "mixed-case-count", "number-count", "special-char-count"]
@@ -66,15 +68,29 @@ final class PrivateServer {
             [
                 "--skip-grant-tables", "--skip-networking", "--loose-mysqlx=OFF", "--socket=\(socketPath)", "--pid-file=\(folder.path)/pid",
                 "--skip-\(replica)-start", "--relay-log=kingbus-relay", binlog.map { "--log-bin=\($0)" } ?? "--skip-log-bin",
-                "--server-id=1", "--gtid-mode=ON", "--enforce-gtid-consistency=ON", "--secure-file-priv=NULL", "--max-allowed-packet=1G",
+                "--server-id=1", "--gtid-mode=ON", "--enforce-gtid-consistency=ON", "--secure-file-priv=\(folder.path)",
+                "--max-allowed-packet=1G",
                 "--sql-mode=NO_DIR_IN_CREATE", "--innodb-buffer-pool-size=\(poolBytes)", "--innodb-buffer-pool-load-at-startup=OFF",
                 "--wait-timeout=31536000",
-            ] + passwordRules.map { "--loose-validate-password.\($0)=0" })
+            ] + Self.lenientOptions + redoOptions(forBytes: dataBytes) + passwordRules.map { "--loose-validate-password.\($0)=0" })
         while true {
             if let connection = try? connection() { return try addAccount(try .copying(over: connection)) }
             guard running?.process.exitCode == nil else { throw ended("did not start") }
             usleep(50_000)
         }
+    }
+
+    /// Starts it again if it needs more room or a keyring than it has. Both are known only after a dump was read.
+    ///
+    /// - Parameter dataBytes: about how much data it has or will get.
+    func prepare(forBytes dataBytes: UInt64, encrypts: Bool) throws(ToolError) {
+        var launch = try preparedLaunch()
+        let lacksKeyring = encrypts && !launch.hasKeyring
+        guard lacksKeyring || isNew && dataBytes > Self.smallBytes else { return }
+        try shutDown()
+        if lacksKeyring { launch = try keyring.addingOwn(to: launch, of: program) }
+        self.launch = launch
+        try start(forBytes: dataBytes)
     }
 
     /// Ends it as MySQL does, so that its data directory needs no recovery.
@@ -135,9 +151,17 @@ final class PrivateServer {
         running = (process, SpaceMonitor(of: folder.path, killing: process.id))
     }
 
+    private func redoOptions(forBytes dataBytes: UInt64) -> [String] {
+        guard isNew else { return [] }
+        let bytes = min(max(dataBytes / 4, 32 << 20), 1 << 30)
+        return [program.release >= ServerVersion(8, 0, 30) ? "--innodb-redo-log-capacity=\(bytes)" : "--innodb-log-file-size=\(bytes / 2)"]
+    }
+
+    private var keyring: PrivateKeyring { PrivateKeyring(folder: folder.path, dataPath: dataPath) }
+
     private func preparedLaunch() throws(ToolError) -> PrivateKeyring.Launch {
         if let launch { return launch }
-        let prepared = try PrivateKeyring(folder: folder.path, dataPath: dataPath).prepare(for: program)
+        let prepared = try keyring.prepare(for: program)
         launch = prepared
         return prepared
     }

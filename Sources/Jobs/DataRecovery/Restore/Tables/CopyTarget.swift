@@ -100,7 +100,7 @@ struct CopyTarget {
         // The lock of a command whose machine has died ends with this time.
         try session.rows("SET wait_timeout = 600")
         // These would add a column, or refuse a table that has existed. Not every release has them, and not every user may set them.
-        for setting in ["sql_generate_invisible_primary_key", "sql_require_primary_key"] {
+        for setting in ["sql_generate_invisible_primary_key", "sql_require_primary_key", "innodb_strict_mode"] {
             _ = try session.refusal(of: "SET \(setting) = 0")
         }
         var isReported = false

@@ -1,9 +1,9 @@
 import ClusterAPI
 import Common
-import Job
 import MySQLClient
 
-/// What became of a restored table in production, and the statements that bring its rows back there. The command runs none of them.
+/// What became of a restored table in production, and both ways to bring its rows back there, for `--output json`. ``WayBack`` chooses
+/// one of them for its script.
 struct NextSteps: Encodable {
     /// The table in production.
     var table: String
@@ -22,9 +22,6 @@ struct NextSteps: Encodable {
     var merge: [String] = []
     /// This shows the restored rows whose keys are taken.
     @Nullable var collisions: String? = nil
-    /// Whether the table has triggers.
-    private(set) var hasTriggers: Bool = false
-    private var isOfPartitions = false
 
     enum CodingKeys: String, CodingKey {
         case table, rows, exists, swap, merge, collisions
@@ -48,8 +45,8 @@ struct NextSteps: Encodable {
         let keys = copy.shape.foreignKeys + removedKeys
         if !keys.isEmpty { completing.append("ALTER TABLE \(original.quoted) \(keys.map { "ADD \($0)" }.joined(separator: ", "));") }
         for trigger in try objects.triggers(of: original) {
-            completing += try objects.creating("TRIGGER", trigger, in: original.database)
-            hasTriggers = true
+            completing +=
+                [PastedSQL.characterSet] + PastedSQL.delimited(try objects.creating(.trigger, trigger.name, in: original.database))
         }
         // A user who may only write the copy cannot see the table.
         exists = try? production?.has(original)
@@ -59,7 +56,6 @@ struct NextSteps: Encodable {
         }
         try planMerge(of: copy, partitions: partitions, in: production)
         presentRows = UInt64(try production.value("SELECT COUNT(*) FROM \(original.quoted)"))
-        isOfPartitions = !partitions.isEmpty
         // Triggers and foreign keys stay with a table that is renamed, and their names cannot be used twice.
         let isTied = try ServerForeignKey.all(in: production).contains { $0.child == original || $0.parent == original }
         guard partitions.isEmpty, !isTied, try StoredObjects(in: production).triggers(of: original).isEmpty else { return }
@@ -70,46 +66,16 @@ struct NextSteps: Encodable {
 
     private mutating func planMerge(of copy: TableCopy, partitions: [String], in production: MySQLSession) throws(ToolError) {
         let original = copy.shape.name
-        let present = Set(try TableShape(of: original, in: production).columns.map(\.name))
-        let columns = copy.shape.columns.filter { present.contains($0.name) }
-        guard !columns.isEmpty else { return }
-        let keys = try TableShape.uniqueKeys(of: original, in: production).filter { Set($0).isSubset(of: columns.map(\.name)) }
-        let taken = keys.map { key in
-            let equal = key.map(SQLText.identifier).map { "p.\($0) = r.\($0)" }.joined(separator: " AND ")
-            return "EXISTS (SELECT 1 FROM \(original.quoted) p WHERE \(equal))"
-        }
-        let names = partitions.map(SQLText.identifier).joined(separator: ", ")
-        let from = "FROM \(copy.name.quoted)\(names.isEmpty ? "" : " PARTITION (\(names))") r"
-        let list = columns.map(\.quoted).joined(separator: ", ")
-        let free = taken.isEmpty ? "" : " WHERE " + taken.map { "NOT \($0)" }.joined(separator: " AND ")
-        merge = ["INSERT INTO \(original.quoted) (\(list)) SELECT \(list) \(from)\(free);"]
-        guard !taken.isEmpty else { return }
-        let colliding = "\(from) WHERE \(taken.joined(separator: " OR "))"
+        let present = try TableShape(of: original, in: production).columns.map(\.name)
+        let keys = try TableShape.uniqueKeys(of: original, in: production)
+        guard
+            let rows = RowMerge(
+                copy.shape.columns.map(\.name).filter(present.contains), of: copy.name, into: original, keys: keys, partitions: partitions)
+        else { return }
+        merge = [rows.statement + ";"]
+        guard let colliding = rows.colliding else { return }
         // The two tables may have collations that cannot be compared.
         collidingRows = (try? production.value("SELECT COUNT(*) \(colliding)")).flatMap { UInt64($0) }
         collisions = collidingRows == 0 ? nil : "SELECT r.* \(colliding);"
-    }
-
-    /// A line for a table that is put back; empty if it has no triggers.
-    var triggerNote: String { hasTriggers ? "Stop the writers of \(table) meanwhile: its triggers exist only after the RENAME.\n" : "" }
-
-    /// What to do if the table exists.
-    var mergeText: String {
-        var text = "\(table) exists, and has \(Wording.count(presentRows ?? 0, "row", "rows"))"
-        if let collidingRows, collidingRows > 0 {
-            text += "; \(Wording.count(collidingRows, "restored row has", "restored rows have")) the key of one of them"
-        }
-        text += ".\n"
-        if !merge.isEmpty {
-            text += "To add the restored rows\(collisions == nil ? "" : " whose keys are free"):\n" + PastedSQL.text(of: merge)
-        }
-        if let collisions { text += "To see the others:\n" + PastedSQL.text(of: [collisions]) }
-        if collisions != nil { text += "If both rows are right, give one of them a new key, and merge again.\n" }
-        if !swap.isEmpty {
-            text += "Or, to swap the tables, which sets the present rows aside:\n" + PastedSQL.text(of: swap + afterSwap) + triggerNote
-        } else if !isOfPartitions {
-            text += "The tables cannot be swapped, because triggers and foreign keys would stay with the present one.\n"
-        }
-        return text
     }
 }

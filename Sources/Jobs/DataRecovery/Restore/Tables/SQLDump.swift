@@ -2,13 +2,25 @@ import Common
 import MySQLClient
 import Terminal
 
-/// The file of `--dump`: the statements that `--into` would run. It has no DROP, so it cannot replace a table.
+/// The file of `--dump`: the statements that `--into` would run. It has no DROP, so it cannot replace a table. The way back is at its
+/// end, as comments.
 enum SQLDump {
+    /// The command that prints the way back of a file, without the file's name.
+    static let scriptCommand: String = "sed -n 's/^--   //p'"
+
+    /// The name of a table's copy.
+    static func copy(of table: TableName) -> TableName { TableName(database: CopyTarget.database(for: table.database), table: table.table) }
+
     /// Writes a file that gets its name when it is complete.
     ///
-    /// - Parameter moment: when the tables were as they are, for the first line.
-    static func write(_ shapes: [TableShape], from source: MySQLSession, to path: String, moment: String) throws(ToolError) -> [TableCopy] {
+    /// - Parameters:
+    ///   - moment: when the tables were as they are, for the first line.
+    ///   - script: the way back, with delimiters.
+    static func write(_ shapes: [TableShape], from source: MySQLSession, to path: String, moment: String, script: [String])
+        throws(ToolError) -> [TableCopy]
+    {
         var file = try OutputFile(path: path, mode: 0o600)
+        StopCleanup.catchSignals()
         func write(_ statement: RawSpan) throws(ToolError) {
             let end = Array(";\n".utf8)
             try file.write(statement)
@@ -21,7 +33,7 @@ enum SQLDump {
         try write(text: "-- Tables as they were \(moment).\n\(SessionProfile.valueSettings)")
         var copies: [TableCopy] = []
         for shape in shapes {
-            let copy = TableName(database: CopyTarget.database(for: shape.name.database), table: shape.name.table)
+            let copy = copy(of: shape.name)
             if copies.last?.name.database != copy.database {
                 try write(text: "CREATE DATABASE IF NOT EXISTS \(SQLText.identifier(copy.database))")
             }
@@ -29,6 +41,12 @@ enum SQLDump {
             try write(creating.span.bytes)
             copies.append(TableCopy(shape, as: copy, rows: try shape.copyRows(from: source, as: copy, take: write)))
             for statement in shape.recomputing(copy) { try write(text: statement) }
+        }
+        if !script.isEmpty {
+            let lines = script.joined(separator: "\n").replacingBytes(of: "\n", with: "\n--   ")
+            let text = Array(
+                "-- This script then brings the tables back into production. To print it: \(scriptCommand) FILE\n--   \(lines)\n".utf8)
+            try file.write(text.span.bytes)
         }
         try file.finish()
         return copies

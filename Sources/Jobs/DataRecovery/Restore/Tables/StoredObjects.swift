@@ -2,7 +2,22 @@ import Common
 import MySQLClient
 import MySQLWire
 
-/// The triggers, routines, views and events of a server, as statements for the program mysql.
+/// A trigger, routine, view or event.
+struct StoredObject: Hashable {
+    enum Kind: String, CaseIterable {
+        case trigger = "TRIGGER", procedure = "PROCEDURE", function = "FUNCTION", view = "VIEW", event = "EVENT"
+    }
+
+    let kind: Kind
+    let name: TableName
+    /// The table of a trigger.
+    var table: TableName?
+
+    /// `the trigger shop.audited`
+    var text: String { "the \(kind.rawValue.lowercased()) \(name.plain)" }
+}
+
+/// The triggers, routines, views and events of a server, as far as the session may see them.
 struct StoredObjects {
     /// The value of a view that stands for one that could not be loaded.
     static let missingView: String = "kingbus: not loaded"
@@ -11,16 +26,35 @@ struct StoredObjects {
 
     init(in session: MySQLSession) { self.session = session }
 
-    /// The names of a table's triggers, in the order in which they run.
-    func triggers(of table: TableName) throws(ToolError) -> [String] {
+    /// A table's triggers, in the order in which they run. The event is `INSERT`, `UPDATE` or `DELETE`.
+    func triggers(of table: TableName) throws(ToolError) -> [(name: String, event: String)] {
         try session.rows(
-            "SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = \(SQLText.quoted(table.database))"
-                + " AND event_object_table = \(SQLText.quoted(table.table)) ORDER BY action_order, trigger_name"
-        ).compactMap(\.first)
+            "SELECT trigger_name, event_manipulation FROM information_schema.triggers WHERE event_object_schema = "
+                + "\(SQLText.quoted(table.database)) AND event_object_table = \(SQLText.quoted(table.table)) ORDER BY action_order, trigger_name"
+        ).map { ($0[0], $0[1]) }
+    }
+
+    /// Those of all the users' databases.
+    func all() throws(ToolError) -> Set<StoredObject> {
+        let questions = [
+            "'TRIGGER', trigger_schema, trigger_name, event_object_table FROM information_schema.triggers",
+            "routine_type, routine_schema, routine_name, '' FROM information_schema.routines",
+            "'VIEW', table_schema, table_name, '' FROM information_schema.views",
+            "'EVENT', event_schema, event_name, '' FROM information_schema.events",
+        ]
+        var found: Set<StoredObject> = []
+        for question in questions {
+            for row in try session.rows("SELECT \(question)") where !SQLText.systemDatabases.contains(row[1]) {
+                guard let kind = StoredObject.Kind(rawValue: row[0]) else { continue }
+                let table = row[3].isEmpty ? nil : TableName(database: row[1], table: row[3])
+                found.insert(StoredObject(kind: kind, name: TableName(database: row[1], table: row[2]), table: table))
+            }
+        }
+        return found
     }
 
     /// The routines, views and events of a database, in an order in which they can be created.
-    func others(in database: String) throws(ToolError) -> [(kind: String, name: String)] {
+    func others(in database: String) throws(ToolError) -> [StoredObject] {
         let schema = SQLText.quoted(database)
         let routines = try session.rows(
             "SELECT routine_type, routine_name FROM information_schema.routines WHERE routine_schema = \(schema)")
@@ -34,16 +68,17 @@ struct StoredObjects {
             }
             views.append(waiting.remove(at: next ?? 0))
         }
-        return (routines + views + events).map { (kind: $0[0], name: $0[1]) }
+        return (routines + views + events).compactMap { row in
+            StoredObject.Kind(rawValue: row[0]).map { StoredObject(kind: $0, name: TableName(database: database, table: row[1])) }
+        }
     }
 
-    /// The lines that create an object again, with the settings with which it was created.
-    ///
-    /// - Parameter kind: such as `TRIGGER`.
-    func creating(_ kind: String, _ name: String, in database: String) throws(ToolError) -> [String] {
+    /// The statements that create an object again, with the settings with which it was created. They change the session's database,
+    /// `sql_mode` and `time_zone`. One that begins with `--` is a comment.
+    func creating(_ kind: StoredObject.Kind, _ name: String, in database: String) throws(ToolError) -> [String] {
         // Other character sets are converted, and not shown as stored.
         try session.rows("SET character_set_results = utf8mb4")
-        let answer = try session.query("SHOW CREATE \(kind) \(TableName(database: database, table: name).quoted)")
+        let answer = try session.query("SHOW CREATE \(kind.rawValue) \(TableName(database: database, table: name).quoted)")
         try session.rows("SET character_set_results = binary")
         let titles = ["SQL Original Statement", "Create Procedure", "Create Function", "Create View", "Create Event"]
         guard let text = titles.lazy.compactMap({ answer.text(row: 0, column: $0) }).first else { return [] }
@@ -53,11 +88,10 @@ struct StoredObjects {
         }
         // The applier adds this mode of the private server.
         .map { $0.replacing(/NO_DIR_IN_CREATE,|,?NO_DIR_IN_CREATE/, with: "") }
-        let setting = settings.isEmpty ? [] : ["SET \(settings.joined(separator: ", "));"]
-        let isOfReplica = kind == "EVENT" && text.contains(/DISABLE ON (SLAVE|REPLICA)/)
-        let enabling = "-- A replica does not know whether this event ran. If it did: ALTER EVENT \(SQLText.identifier(name)) ENABLE;"
-        return [PastedSQL.characterSet, "USE \(SQLText.identifier(database));"] + setting
-            + (text.contains(";") ? ["DELIMITER ;;", text + ";;", "DELIMITER ;"] : [text + ";"])
-            + (isOfReplica ? [enabling] : [])
+        let setting = settings.isEmpty ? [] : ["SET \(settings.joined(separator: ", "))"]
+        let isOfReplica = kind == .event && text.contains(/DISABLE ON (SLAVE|REPLICA)/)
+        let enabling =
+            "-- A replica does not know whether this event ran. If it did: ALTER EVENT \(TableName(database: database, table: name).quoted) ENABLE;"
+        return ["USE \(SQLText.identifier(database))"] + setting + [text] + (isOfReplica ? [enabling] : [])
     }
 }

@@ -87,6 +87,34 @@ struct TableShape {
         dependsOnZone = hasExpression && all.contains { $0[1].hasPrefix("timestamp") }
     }
 
+    /// The definitions of its columns, indexes and checks, each with its name. A column's begins with that name.
+    var parts: [(name: String, isColumn: Bool, text: String)] {
+        String(decoding: body, as: UTF8.self).split(separator: "\n").dropFirst().prefix { $0.hasPrefix("  ") }.compactMap { line in
+            let text = String(line.dropFirst(2).dropLast(line.hasSuffix(",") ? 1 : 0))
+            var reader = SQLReader(Array(text.utf8))
+            guard !reader.take("PRIMARY") else { return ("PRIMARY", false, text) }
+            let isColumn = reader.word == nil
+            while reader.word != nil { reader.advance() }
+            return reader.takeName().map { ($0, isColumn, text) }
+        }
+    }
+
+    /// The number of its unique keys of any kind.
+    var uniqueKeyCount: Int { parts.count { $0.text.hasPrefix("PRIMARY ") || $0.text.hasPrefix("UNIQUE ") } }
+
+    /// The definitions of its partitions of RANGE or LIST, in their order.
+    var partitions: [(name: String, text: String)] {
+        String(decoding: body, as: UTF8.self).matches(of: /(?m)^[( ](PARTITION `?([^` ]+)`? VALUES .*? ENGINE = \w+)/).map {
+            (String($0.2), String($0.1))
+        }
+    }
+
+    /// The names of its CHECK constraints.
+    var checks: [String] { parts.filter { $0.text.hasPrefix("CONSTRAINT ") }.map(\.name) }
+
+    /// Its foreign keys.
+    var keys: [ForeignKeyClause] { foreignKeys.compactMap { ForeignKeyClause($0, in: name.database) } }
+
     var columnList: String { columns.map(\.quoted).joined(separator: ", ") }
 
     /// Its FLOAT columns, each with the table's name.

@@ -1,0 +1,40 @@
+import ClusterAPI
+import Common
+import Job
+import LogFormat
+
+extension LogSource {
+    /// Makes retention keep the transactions after a backup while `body` runs.
+    ///
+    /// If the cluster refuses that, this warns and goes on: a recovery that may fail is better than none. Releases before 0.7.0 have no holds.
+    ///
+    /// - Parameter command: `restore` or `pitr`.
+    package func holdingLog<Value>(
+        after backup: GTIDSet, for command: String, in dialogue: Dialogue, _ body: () async throws(ToolError) -> Value
+    ) async throws(ToolError) -> Value {
+        guard isCluster, !dialogue.isDryRun else { return try await body() }
+        let name = "\(command)-\(String(UInt32.random(in: 0 ... .max), radix: 16))"
+        let request = HoldRequest(name: name, gtidSet: backup.compactText)
+        do throws(ToolError) { try await client.request(API.holdLog, request) } catch {
+            if !error.has(.notFound, .membersTooOld, .leaderTooOld), !dialogue.isJSON {
+                dialogue.warn("retention may purge the log that this command needs, because the cluster does not hold it: \(error)")
+            }
+            return try await body()
+        }
+        let renewal = Task { [client] in
+            while await Deadline.pause(for: .seconds(RecoveryHold.lifeSeconds / 5)) { _ = try? await client.request(API.holdLog, request) }
+        }
+        // If this fails, the hold ends with its time.
+        let end: @Sendable () async -> Void = { [client] in
+            renewal.cancel()
+            await renewal.value
+            _ = try? await client.request(API.endHold(name))
+        }
+        StopCleanup.change { $0.lastWords[name] = end }
+        let result: Result<Value, ToolError>
+        do throws(ToolError) { result = .success(try await body()) } catch { result = .failure(error) }
+        StopCleanup.change { $0.lastWords[name] = nil }
+        await end()
+        return try result.get()
+    }
+}

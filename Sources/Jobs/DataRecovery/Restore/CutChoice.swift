@@ -1,0 +1,82 @@
+import BinlogInput
+import ClusterAPI
+import Common
+import Job
+
+/// Finds the cut of a restore for one backup after another, from the newest to the oldest.
+struct CutChoice {
+    /// More accidents than these are only counted.
+    private static let maxShownAccidents = 20
+
+    private let request: RestoreRequest
+    /// The search begins after these transactions, or earlier; nil for those of each backup.
+    private let start: GTIDSet?
+    /// The accident, once it is found. An older backup must lead to the same one.
+    private var found: RestoreLog.Cut?
+    /// The log has no accident after these transactions.
+    private var searched: GTIDSet?
+
+    /// - Parameter oldest: the transactions of the oldest backup; nil if they are not known.
+    init(for request: RestoreRequest, oldest: GTIDSet?) {
+        // In a whole database, a nightly TRUNCATE after the newest backup would hide an accident before it.
+        (self.request, start) = (request, request.tables.contains(where: \.table.isEmpty) ? oldest : nil)
+    }
+
+    /// - Throws: `failure` if an older backup may help, `conflict` if the user must name the accident.
+    mutating func cut(for replay: BackupReplay) async throws(ToolError) -> RestoreLog.Cut {
+        let (log, selection) = (replay.log, replay.selection)
+        if let gtid = request.before {
+            guard !replay.gtids.contains(gtid) else { throw .unusable(replay.path, "is too new: it has \(gtid)", "use an older backup") }
+            return try await log.cut(at: .gtid(gtid))
+        }
+        if let time = request.time {
+            let cut = try await log.cut(at: .time(time.microseconds), after: replay.gtids)
+            guard cut.next != nil else {
+                throw ToolError(
+                    .conflict, "nothing was changed: the log has no transaction at or after \(time.understood)",
+                    hint: "check --time-zone, or leave out --until to find the last accident")
+            }
+            return cut
+        }
+        if let found { return found }
+        // Transactions that the log lacks are an error only if they are before the accident.
+        let held = replay.gtids.intersection(start ?? replay.gtids).union(log.facts.purged)
+        let end = if let searched { try await log.cut(after: searched) } else { try await log.cut(at: .end) }
+        let search = try log.scan(after: held, to: end, with: AccidentSearch(selection, ignoresLetterCase: log.ignoresLetterCase))
+        if let accident = try choose(among: search.candidates, of: selection) {
+            var cut = try await log.cut(at: .gtid(accident.statement.gtid))
+            cut.accident = accident
+            found = cut
+            return cut
+        }
+        searched = searched?.intersection(held) ?? held
+        try replay.check(try await log.cut(at: .end))
+        throw ToolError(
+            search.renaming == nil ? .failure : .conflict,
+            "nothing was changed: the log has no DROP, TRUNCATE, dropped column or swap of \(selection.text) after this backup",
+            hint: search.renaming.map { "\($0.text) has renamed it; for the moment before that, add --before \($0.gtid)" }
+                ?? "check the spelling; if the accident was before the backup, it is too new; for another moment, give --before or --until")
+    }
+
+    /// Nil if there is none. Among several, only a person can choose.
+    private func choose(among accidents: [Accident], of selection: TableSelection) throws(ToolError) -> Accident? {
+        guard accidents.count > 1 else { return accidents.first }
+        let (dialogue, shown) = (request.dialogue, Array(accidents.suffix(Self.maxShownAccidents)))
+        let lines = shown.enumerated().map { index, accident in
+            "\(index + 1). \(request.zone.text(microseconds: accident.statement.microseconds))  \(accident.statement.gtid)  \(accident.text)"
+        }
+        let more = accidents.count > shown.count ? ", of which these are the last" : ""
+        dialogue.show(["The log has \(accidents.count) accidents of \(selection.text)\(more):"] + lines)
+        guard dialogue.asks, !dialogue.isJSON else {
+            let cuts = shown.map { "--before \($0.statement.gtid) (\($0.statement.text))" }
+            throw ToolError(
+                .conflict, "nothing was changed: the log does not show which of \(accidents.count) accidents is meant",
+                hint: "name the harmed tables, or give one of: \(cuts.joined(separator: "; "))")
+        }
+        let chosen = dialogue.ask("Cut before which? [1-\(shown.count)] ", help: "Type one of the numbers.") { text in
+            Int(text.filter { !$0.isWhitespace }).flatMap { shown.indices.contains($0 &- 1) ? shown[$0 - 1] : nil }
+        }
+        guard let chosen else { throw ToolError(.conflict, "nothing was changed") }
+        return chosen
+    }
+}

@@ -1,0 +1,113 @@
+import Common
+import Job
+
+/// What is loaded of a backup, and what is known about the result. Making it refuses a backup that cannot give the selected tables exactly.
+struct ReplayPlan {
+    let contents: BackupContents
+    let analysis: LogAnalysis
+    let scope: ReplayScope
+    let part: BackupPart
+
+    private let path: String
+    private let selection: TableSelection
+    private let claims: BackupClaims
+
+    /// - Parameter harmed: the tables that are known to exist at the cut.
+    init(
+        of path: String, _ contents: BackupContents, isSQL: Bool, _ selection: TableSelection, _ analysis: LogAnalysis,
+        harmed: Set<TableName>,
+        _ choices: BackupReplay.Choices
+    ) throws(ToolError) {
+        (self.path, self.contents, self.selection, self.analysis, claims) = (path, contents, selection, analysis, choices.claims)
+        scope = ReplayScope(of: selection, adding: choices.databases, contents, analysis)
+        part = BackupPart(
+            tables: scope.tables.filter { contents.tables[$0] != nil }, wholeDatabases: scope.wholeDatabases,
+            zone: contents.hasZone ? nil : claims.zone, definers: analysis.definers)
+        try checkTables(harmed: harmed, isSQL: isSQL)
+        try checkEngines()
+        guard isSQL else { return }
+        try checkZone()
+        // For a drill this would be each new table of most applications. Its comparison finds a wrong one.
+        if !choices.isDrill { try checkNewTables() }
+        try checkTriggers()
+    }
+
+    /// About how much the loaded rows need in a server.
+    var byteCount: UInt64 { part.tables.reduce(0) { $0 + (contents.tables[$1]?.byteCount ?? 0) } }
+
+    /// Whether the server needs a keyring.
+    var encrypts: Bool { analysis.encrypts || part.tables.contains { contents.tables[$0]?.isEncrypted == true } }
+
+    /// The kinds of objects of the selection that the backup may lack, such as `routines`.
+    var omitted: [String] {
+        let hasDatabase = contents.databases.contains(where: selection.hasAll)
+        let names: [(StoredObject.Kind, String)] = [(.trigger, "triggers"), (.procedure, "routines"), (.event, "events")]
+        return names.filter { contents.omitted.contains($0.0) && (hasDatabase || $0.0 == .trigger) }.map(\.1)
+    }
+
+    private func checkTables(harmed: Set<TableName>, isSQL: Bool) throws(ToolError) {
+        let present = Set(contents.tables.keys).union(analysis.created).union(analysis.dropped)
+        let unknown = selection.names.filter { name in !present.contains(where: TableSelection(names: [name]).contains) }
+        let absent = Set(unknown).union(harmed.subtracting(present)).union(scope.lacking.filter { $0.value == .selected }.keys)
+        guard absent.isEmpty else {
+            let excluding =
+                absent.isDisjoint(with: selection.names) && absent.count <= 3
+                ? absent.sorted().map { "--exclude \(ShellText.word(TableSelection.text(of: [$0])))" }.joined(separator: " ") : "--exclude"
+            let hint =
+                !isSQL && absent.contains { contents.tables[$0] != nil }
+                ? "a clone has only the rows of InnoDB tables, and no data directory has those of MEMORY tables; use a dump"
+                : !absent.isDisjoint(with: selection.names)
+                    ? "check the spelling, and use a backup of the whole database"
+                    : "if it leaves them out on purpose, add \(excluding)"
+                        + (selection.names.isEmpty ? "; or name the databases that it has, such as 'shop.*'" : "")
+            throw .unusable(path, "does not have \(Wording.list(absent.map(\.plain))), or not all of its rows", hint)
+        }
+        guard let (table, need) = scope.lacking.min(by: { $0.key < $1.key }) else { return }
+        let reason =
+            switch need {
+            case .parent(let child): "whose changes cascade to \(child.plain)"
+            case .linked(let other): "which a statement of the log connects with \(other.plain)"
+            case .selected: "which is selected"
+            }
+        throw .unusable(path, "does not have \(table.plain), \(reason)", "use a backup that has both tables")
+    }
+
+    private var written: [TableName] { analysis.mayHaveExisted.union(analysis.needed.keys).filter(selection.contains).sorted() }
+
+    private func checkEngines() throws(ToolError) {
+        for table in written where !contents.locksAllTables && scope.tables.contains(table) {
+            guard let engine = contents.tables[table]?.engine, engine != "InnoDB" else { continue }
+            try claims.require(
+                .engines, of: path,
+                "may not fit its GTIDs: \(table.plain) has the engine \(engine), which has no snapshots, and the log changes it",
+                if: "all tables were locked, or that one was not written while the backup was made",
+                or: selection.names.contains(table) ? nil : "or leave it out with --exclude")
+        }
+    }
+
+    private func checkZone() throws(ToolError) {
+        guard !contents.hasZone, claims.zone == nil,
+            let table = part.tables.sorted().first(where: { contents.tables[$0]?.hasTimestamp == true })
+        else { return }
+        throw .unusable(
+            path, "does not say in which time zone the TIMESTAMPs of \(table.plain) are, as after --skip-tz-utc",
+            "give the time_zone of the server from which it was made with --backup-time-zone, such as +08:00 or Europe/Berlin")
+    }
+
+    private func checkNewTables() throws(ToolError) {
+        guard let table = written.first(where: { analysis.mayHaveExisted.contains($0) && contents.tables[$0] == nil }) else { return }
+        try claims.require(
+            .newTables, of: path, "does not have \(table.plain), which the log creates with IF NOT EXISTS",
+            if: "that table is newer than the backup")
+    }
+
+    private func checkTriggers() throws(ToolError) {
+        for (name, statement) in analysis.rowStatements.sorted(by: { $0.key < $1.key }) {
+            let isNew = analysis.created.contains(TableName(database: name, table: "")) || SQLText.systemDatabases.contains(name)
+            guard !isNew, contents.omitted.contains(.trigger) || !contents.databases.contains(name) else { continue }
+            try claims.require(
+                .triggers, of: path, "may lack triggers of \(name), and \(statement.gtid) has no row events: \(statement.text)",
+                if: "no trigger or function there changes \(selection.text)")
+        }
+    }
+}

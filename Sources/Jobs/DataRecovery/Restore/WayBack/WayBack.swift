@@ -1,0 +1,232 @@
+import Common
+import Job
+import MySQLClient
+
+/// The one script that brings the restored tables back into production. The command never runs it there.
+///
+/// It has its own settings, so it does not depend on those of the server or the client. It destroys no row: a table that is replaced gets
+/// another name, and a merge leaves the present rows as they are.
+struct WayBack {
+    /// Zero dates as defaults, ids of 0, and parents that come later all need these.
+    private static let settings =
+        "SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES,NO_ENGINE_SUBSTITUTION', time_zone = DEFAULT, foreign_key_checks = 0,"
+        + " autocommit = 1, sql_safe_updates = 0"
+    /// From MySQL 8.4 on, a new key must refer to a unique one. The tables may be older.
+    private static let anyKeys = "/*!80400 SET restrict_fk_on_non_standard_key = 0 */"
+
+    let tables: [TableReturn]
+    /// These create the databases that production may lack.
+    let databases: [String]
+    /// The routines, views and events that production lacks, with their statements.
+    let objects: [(object: StoredObject, creating: [String])]
+    /// What the user of `--into` could not see.
+    let notes: [String]
+
+    /// The statements, without delimiters. One that begins with `--` is a comment. Empty if there is nothing to do.
+    ///
+    /// - Parameter copy: gives the name of a table's copy.
+    func statements(copy: (TableName) -> TableName) -> [String] {
+        let renamed = tables.filter { if case .rename = $0.way { true } else { false } }
+        let steps = [renaming(renamed, copy)] + tables.flatMap { changing($0, from: copy($0.name)) } + [objects.flatMap(\.creating)]
+        var script = steps.joined().isEmpty ? [] : databases
+        var hasSettings = true
+        for step in steps where !step.isEmpty {
+            script += (hasSettings ? [] : [Self.settings]) + step
+            hasSettings = !step.contains { $0.hasPrefix("SET ") }
+        }
+        guard !script.isEmpty else { return [] }
+        let addsKeys = script.contains { $0.hasPrefix("ALTER TABLE") && $0.contains(" FOREIGN KEY (") }
+        return ["SET NAMES utf8mb4", Self.settings] + (addsKeys ? [Self.anyKeys] : []) + probes(copy) + script
+    }
+
+    /// Triggers that are dropped must come back. These statements fail first if the copies are gone, or if the user may not create them.
+    private func probes(_ copy: (TableName) -> TableName) -> [String] {
+        tables.flatMap { table -> [String] in
+            let name = copy(table.name)
+            let isSwap = table.present != nil || table.moved != nil
+            let triggers = if case .rename = table.way { isSwap ? table.restored.triggers : [] } else { suspendedTriggers(of: table) }
+            let definers = Set(
+                triggers.compactMap { trigger in
+                    var reader = SQLReader(Array((trigger.creating.last ?? "").utf8))
+                    return reader.take("CREATE") ? reader.takeObjectHead().definer : nil
+                })
+            let probe = TableName(database: name.database, table: "kingbus_probe").quoted
+            guard definers.isEmpty else {
+                return definers.sorted().flatMap {
+                    ["CREATE DEFINER = \($0) TRIGGER \(probe) BEFORE DELETE ON \(name.quoted) FOR EACH ROW DO 0", "DROP TRIGGER \(probe)"]
+                }
+            }
+            if case .rename = table.way, isSwap { return ["DO (SELECT 1 FROM \(name.quoted) LIMIT 1)"] }
+            return []
+        }
+    }
+
+    /// Triggers and constraints stay with a table that is renamed, children follow it, and names cannot be used twice.
+    private func renaming(_ tables: [TableReturn], _ copy: (TableName) -> TableName) -> [String] {
+        guard !tables.isEmpty else { return [] }
+        let replaced = Set(tables.flatMap { [$0.present?.name, $0.moved?.name] })
+        var (before, renames, keys, triggers) = ([String](), [String](), [String](), [String]())
+        for table in tables {
+            for former in [table.present, table.moved].compactMap(\.self) {
+                let checks = former.shape.checks.filter(table.restored.shape.checks.contains).map { "DROP CHECK \(SQLText.identifier($0))" }
+                before += former.dropping(
+                    former.triggers.filter { trigger in table.restored.triggers.contains { $0.name == trigger.name } })
+                before += former.altering(former.keys.map { "DROP FOREIGN KEY \(SQLText.identifier($0.name))" } + checks)
+            }
+            for child in table.children where !replaced.contains(child.name) {
+                var tied = child.keys.filter { $0.parent == table.name || $0.parent == table.moved?.name }
+                before += child.altering(tied.map { "DROP FOREIGN KEY \(SQLText.identifier($0.name))" })
+                for index in tied.indices { tied[index].parent = table.name }
+                keys += child.adding(tied)
+            }
+            if case .rename(let aside?) = table.way { renames.append("\(table.name.quoted) TO \(aside.quoted)") }
+            renames.append("\(copy(table.name).quoted) TO \(table.name.quoted)")
+            keys += table.restored.adding(table.restored.keys)
+            triggers += table.restored.triggers.flatMap(\.creating)
+        }
+        return before + ["RENAME TABLE " + renames.joined(separator: ", ")] + keys + triggers
+    }
+
+    private func changing(_ table: TableReturn, from copy: TableName) -> [[String]] {
+        guard let present = table.present else { return [] }
+        var steps: [[String]] = []
+        if let columns = columnReturn(of: table, from: copy) {
+            let locks = ["\(table.name.quoted) p WRITE", "\(copy.quoted) r READ"]
+            steps = [
+                columns.adding, withoutTriggers(on: "UPDATE", of: table, columns.filling, locking: locks),
+                columns.completing,
+            ]
+        }
+        let columns = table.restored.columns.filter { present.columns.contains($0) || table.lostColumns.contains($0) }
+        switch table.way {
+        case .rename(let aside?):
+            guard let merge = RowMerge(columns, of: aside, into: table.name, keys: table.restored.uniqueKeys) else { break }
+            steps.append(["-- If \(aside.plain) has right rows, this adds those whose keys are free: \(merge.statement);"])
+        case .merge(let partitions):
+            guard
+                let merge = RowMerge(
+                    columns, of: copy, into: table.name, keys: present.uniqueKeys, keyCount: present.shape.uniqueKeyCount,
+                    partitions: partitions)
+            else { break }
+            steps += [adding(partitions, to: table), withoutTriggers(on: "INSERT", of: table, [merge.statement], locking: merge.locks)]
+        case .rename(nil), .none, .unknown: break
+        }
+        return steps
+    }
+
+    private func columnReturn(of table: TableReturn, from copy: TableName) -> ColumnReturn? {
+        guard let present = table.present, !table.lostColumns.isEmpty else { return nil }
+        return ColumnReturn(table.lostColumns, of: table.restored, in: present, from: copy, hasNewRows: table.hasNewRows)
+    }
+
+    /// The next partition of a range takes the rows of a dropped one. No other one takes those of a list, or of the last range.
+    private func adding(_ dropped: [String], to table: TableReturn) -> [String] {
+        let (former, present) = (table.restored.shape.partitions, table.present?.shape.partitions.map(\.name) ?? [])
+        let hasNewer = present.contains { name in !former.contains { $0.name == name } }
+        let lacking = former.indices.filter { index in
+            guard dropped.contains(former[index].name), !present.contains(former[index].name) else { return false }
+            return former[index].text.contains(" VALUES IN ") || !hasNewer && !former[index...].contains { present.contains($0.name) }
+        }
+        return table.restored.altering(
+            lacking.isEmpty ? [] : ["ADD PARTITION (\(lacking.map { former[$0].text }.joined(separator: ", ")))"])
+    }
+
+    /// The triggers that would change the restored values, or repeat their work in other tables.
+    private func suspendedTriggers(of table: TableReturn) -> [DefinedTable.Trigger] {
+        let isMerge = if case .merge = table.way { true } else { false }
+        return table.present?.triggers.filter { $0.event == "INSERT" && isMerge || $0.event == "UPDATE" && !table.lostColumns.isEmpty }
+            ?? []
+    }
+
+    /// The lock keeps the application out while the triggers are gone.
+    private func withoutTriggers(on event: String, of table: TableReturn, _ statements: [String], locking locks: [String]) -> [String] {
+        let triggers = suspendedTriggers(of: table).filter { $0.event == event }
+        guard !triggers.isEmpty, !statements.isEmpty else { return statements }
+        return ["LOCK TABLES " + (["\(table.name.quoted) WRITE"] + locks).joined(separator: ", ")] + table.restored.dropping(triggers)
+            + statements + triggers.flatMap(\.creating) + ["UNLOCK TABLES"]
+    }
+
+    // MARK: - For people
+
+    /// What the script does with each table, and what the user must know about that.
+    ///
+    /// - Parameter facts: what production has of each table, by its name.
+    func explanation(_ facts: [String: NextSteps]) -> [String] {
+        func names(_ tables: [TableReturn]) -> String { Wording.list(tables.map(\.name.plain)) }
+        var lines: [String] = []
+        let absent = tables.filter { $0.way == .rename(settingAside: nil) }
+        if !absent.isEmpty {
+            let (verb, pronoun) = absent.count == 1 ? ("does", "it") : ("do", "them")
+            lines.append("\(names(absent)) \(verb) not exist. The script puts \(pronoun) back.")
+        }
+        lines += tables.flatMap { explanation(of: $0, facts[$0.name.plain]) }
+        if case let whole = tables.filter({ $0.way == .none && !$0.isChanged }), !whole.isEmpty {
+            lines.append(
+                "No DROP, TRUNCATE or swap at the cut has harmed \(names(whole)). The script adds no rows there; for a merge, name a table"
+                    + " that has a unique key.")
+        }
+        let exposed = tables.filter { if case .rename = $0.way { !$0.restored.triggers.isEmpty } else { false } }
+        if !exposed.isEmpty { lines.append("Stop the writers of \(names(exposed)) meanwhile: triggers exist only after the RENAME.") }
+        if case let guessed = tables.filter({ !$0.isKnown && $0.isChanged }), !guessed.isEmpty {
+            lines.append("Production was not asked about \(names(guessed)). The script assumes the definitions that the log suggests.")
+        }
+        return lines + notes
+    }
+
+    private func explanation(of table: TableReturn, _ facts: NextSteps?) -> [String] {
+        guard let present = table.present else { return [] }
+        let name = table.name.plain
+        let exists = "\(name) exists" + (facts?.presentRows.map { ", and has \(Wording.count($0, "row", "rows"))" } ?? "") + "."
+        var lines: [String] = []
+        if let columns = columnReturn(of: table, from: table.name) {
+            let lost = "\(name) has lost \(Wording.list(table.lostColumns))."
+            if !columns.filling.isEmpty {
+                lines.append("\(lost) The script brings \(columns.unfit.isEmpty ? "the" : "some") values back, and keeps later changes.")
+            } else {
+                lines.append(
+                    "\(lost) The script brings no values back\(columns.unfit.isEmpty ? ", because no unique key leads to the restored rows" : "")."
+                )
+            }
+            if !columns.readded.isEmpty {
+                lines.append(
+                    "Added again since: \(Wording.list(columns.readded)). Only the rows with a column's most common value get the restored one."
+                )
+            }
+            lines += columns.unfit.map {
+                "A column has another type now, and gets no values. Change it to this, and run the command again: \($0)"
+            }
+        }
+        switch table.way {
+        case .rename(let aside?):
+            lines.append("\(exists) It is another table now. The script puts the copy in its place, and keeps it as \(aside.plain).")
+            let others = [present, table.moved].flatMap { $0?.triggers.map(\.name) ?? [] }.filter { name in
+                !table.restored.triggers.contains { $0.name == name }
+            }
+            if !others.isEmpty {
+                lines.append("The copy lacks the triggers \(Wording.list(others)). They stay with the tables that have them now.")
+            }
+        case .merge where present.uniqueKeys.isEmpty:
+            lines.append("\(exists) The script adds all restored rows. The table has no unique key, so run it only once.")
+        case .merge:
+            lines.append("\(exists) The script adds the restored rows\(facts?.collidingRows == 0 ? "" : " whose keys are free").")
+            guard let count = facts?.collidingRows, count > 0, let collisions = facts?.collisions else { break }
+            lines.append(
+                "\(Wording.count(count, "restored row has", "restored rows have")) the key of a present one. If both are right, give one a new key."
+                    + " To see them: \(collisions)")
+        case .unknown:
+            lines.append(
+                "Another table has the name \(name) now. For a script that swaps the two, add --into, with a user who may read it.")
+        case .rename(nil), .none: break
+        }
+        let changed = present.shape.parts.filter { now in
+            now.isColumn && table.restored.shape.parts.contains { $0.isColumn && $0.name == now.name && $0.text != now.text }
+        }
+        if case .merge = table.way, !changed.isEmpty {
+            lines.append(
+                "These columns of \(name) have other definitions now, so MySQL may cut or round restored values: \(Wording.list(changed.map(\.name)))"
+            )
+        }
+        guard table.isChanged, !suspendedTriggers(of: table).isEmpty else { return lines }
+        return lines + ["The script locks \(name) and drops its triggers for that. If it stops in between, run its CREATE TRIGGER at once."]
+    }
+}
