@@ -38,7 +38,8 @@ extension IntegrationTests {
                 try await waitForStatus("the last drill failed", isAlerting: true)
 
                 let passed = try await shop.restore(compare + ["--backup", dump]).text
-                #expect(passed.contains("The drill has passed") && !passed.contains("ot compared"), "\(passed)")
+                #expect(passed.contains("The drill has passed") && !passed.contains("Not compared, because they"), "\(passed)")
+                #expect(passed.contains("lacks the privileges TRIGGER or EVENT: triggers and events"), "\(passed)")
                 try await waitForStatus("recoverable from", isAlerting: false)
             }
 

@@ -36,6 +36,14 @@ struct DefinedTable {
     /// The statements that give a table with its name these foreign keys.
     func adding(_ keys: [ForeignKeyClause]) -> [String] { altering(keys.map { "ADD \($0.text)" }) }
 
+    /// The clauses that keep the indexes of foreign keys which are added again. MySQL would build those that it has made itself again,
+    /// under other names. It does not after a RENAME.
+    func keepingIndexes(of keys: [ForeignKeyClause]) -> [String] {
+        let lists = keys.map { " (\($0.columns.map(SQLText.identifier).joined(separator: ",")))" }
+        return shape.parts.filter { $0.text.hasPrefix("KEY ") && lists.contains(where: $0.text.hasSuffix) }
+            .map { SQLText.identifier($0.name) }.map { "RENAME INDEX \($0) TO \($0)" }
+    }
+
     /// An ALTER TABLE with these clauses; none without them.
     func altering(_ clauses: [String]) -> [String] {
         clauses.isEmpty ? [] : ["ALTER TABLE \(name.quoted) \(clauses.joined(separator: ", "))"]

@@ -75,7 +75,7 @@ struct WayBack {
             }
             for child in table.children where !replaced.contains(child.name) {
                 var tied = child.keys.filter { $0.parent == table.name || $0.parent == table.moved?.name }
-                before += child.altering(tied.map { "DROP FOREIGN KEY \(SQLText.identifier($0.name))" })
+                before += child.altering(tied.map { "DROP FOREIGN KEY \(SQLText.identifier($0.name))" } + child.keepingIndexes(of: tied))
                 for index in tied.indices { tied[index].parent = table.name }
                 keys += child.adding(tied)
             }
