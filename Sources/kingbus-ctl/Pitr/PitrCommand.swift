@@ -132,7 +132,7 @@ struct PitrCommand: LogCommand {
         let job = try await PitrJob(request, on: mysql, from: source, isByHand: !isRun, in: dialogue) { () throws(ToolError) in
             try login.account(at: connection)
         }
-        try await source.holdingLog(after: job.presentGTIDs, for: "pitr", in: dialogue) { () async throws(ToolError) in
+        try await source.holdingLog(after: job.presentGTIDs, as: job.holdName, in: dialogue) { () async throws(ToolError) in
             _ = try await job.run(in: dialogue)
         }
         return .success

@@ -8,12 +8,11 @@ extension LogSource {
     ///
     /// If the cluster refuses that, this warns and goes on: a recovery that may fail is better than none. Releases before 0.7.0 have no holds.
     ///
-    /// - Parameter command: `restore` or `pitr`.
+    /// - Parameter name: no other command that runs may have it. A hold that a killed command has left under it is replaced.
     package func holdingLog<Value>(
-        after backup: GTIDSet, for command: String, in dialogue: Dialogue, _ body: () async throws(ToolError) -> Value
+        after backup: GTIDSet, as name: String, in dialogue: Dialogue, _ body: () async throws(ToolError) -> Value
     ) async throws(ToolError) -> Value {
         guard isCluster, !dialogue.isDryRun else { return try await body() }
-        let name = "\(command)-\(String(UInt32.random(in: 0 ... .max), radix: 16))"
         let request = HoldRequest(name: name, gtidSet: backup.compactText)
         do throws(ToolError) { try await client.request(API.holdLog, request) } catch {
             if !error.has(.notFound, .membersTooOld, .leaderTooOld), !dialogue.isJSON {

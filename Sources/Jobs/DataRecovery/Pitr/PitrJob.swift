@@ -85,6 +85,9 @@ package struct PitrJob: PlannedJob {
     /// The transactions that the server had when the plan was made.
     package var presentGTIDs: GTIDSet { plan.server.facts.executed }
 
+    /// The name of its hold of the log. Only one recovery works on a server, so the next one ends the hold of a killed one.
+    package var holdName: String { "pitr-\(plan.server.facts.serverUUID)" }
+
     package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
         dialogue.show(text: report.cutText)
         guard let replay, !dialogue.isDryRun else {

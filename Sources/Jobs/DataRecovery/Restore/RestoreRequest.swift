@@ -125,7 +125,8 @@ package struct RestoreRequest {
                 claims: claims, databases: Set(added).union(keep ? selection.databases ?? [] : []), workers: self.server.workers,
                 isDrill: isDrill)
             func holding(after gtids: GTIDSet, _ work: () async throws(ToolError) -> Value) async throws(ToolError) -> Value {
-                try await log.source.holdingLog(after: gtids, for: "restore", in: dialogue, work)
+                try await log.source.holdingLog(
+                    after: gtids, as: "restore-\(String(UInt32.random(in: 0 ... .max), radix: 16))", in: dialogue, work)
             }
             // The GTIDs of a data directory are known only after its copy, which can take hours.
             guard try BackupFormat(of: path) != .dataDirectory else {
