@@ -73,6 +73,7 @@ enum StopCleanup {
             }
             while done.value.load(ordering: .sequentiallyConsistent) < tasks.count, deadline.pauseThread() {}
             let number = caught.load(ordering: .sequentiallyConsistent)
+            // The number was made from such a handler, and 0 is SIG_DFL.
             signal(number, unsafeBitCast(work.former[number] ?? 0, to: sig_t?.self))
             kill(getpid(), number)
             while true { pause() }
