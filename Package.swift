@@ -265,6 +265,8 @@ let package = Package(
 
         // Lets plain swift test run one test at a time.
         .target(name: "CQuickRun", path: "Tests/CQuickRun", cSettings: cSettings),
+        // Counts the allocations of a thread.
+        .target(name: "CAllocations", path: "Tests/CAllocations", cSettings: cSettings),
         // What several targets of tests need: sample events and logs, a simulated disk, and stores with faults.
         module("TestSupport", in: "Tests", ["Common", "LogFormat", "LogStore", "ObjectStore"]),
         // The layers of the sources, and the public declarations of the library.
@@ -288,7 +290,8 @@ let package = Package(
         tests(
             "NodeTests",
             [
-                "Archive", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Networking", "NodeAdmin",
+                "Archive", "CAllocations", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Networking",
+                "NodeAdmin",
                 "NodeArchive", "NodeBase", "NodeConsensus", "NodeFailover", "NodeOperations", "NodePeers", "NodeResources", "NodeServing",
                 "NodeStatus", "NodeUpstream", "ObjectStore", "Raft", "Terminal", "TestSupport", "kingbus-node", argumentParser, hummingbird,
                 hummingbirdTesting, logging, nioCore, nioEmbedded, nioPosix, nioSSL, lifecycle, yams,
@@ -344,6 +347,12 @@ let package = Package(
     ],
     swiftLanguageModes: [.v6]
 )
+
+// Each commit goes through these modules. Their checks of exclusive access stay in the builds of the tests, and cost time in a release.
+// NodeUpstream and NodeServing need them: without them, the compiler cannot prove the lifetimes of spans in classes.
+for target in package.targets where ["Raft", "LogStore", "NodeConsensus", "NodePeers"].contains(target.name) {
+    target.swiftSettings = (target.swiftSettings ?? []) + [.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))]
+}
 
 // scripts/test optimises the modules in which its tests spend their time ("hot"). Its long run checks times, and must meet what only an optimiser
 // does, so it optimises the whole product ("all"). Packages that depend on this one never see the flag.

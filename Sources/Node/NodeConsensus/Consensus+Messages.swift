@@ -10,6 +10,7 @@ extension Consensus {
     package func receive(_ incoming: IncomingMessage) {
         loop.preconditionInEventLoop()
         guard !isStopped else { return }
+        countSleptTicks()
         var message = incoming.message
         var firstNew: UInt64 = 0
         var snapshot: LogState?
@@ -44,6 +45,7 @@ extension Consensus {
     package func receivedBytes(from member: MemberID) {
         loop.preconditionInEventLoop()
         guard !isStopped else { return }
+        countSleptTicks()
         raft.receivedBytes(from: member)
     }
 
@@ -52,6 +54,7 @@ extension Consensus {
         guard !isStopped else { return }
         // A message that `pump` sends can end a connection, before `pump` has carried out the rest of the output.
         guard !isPumping else { return loop.execute { self.connectionClosed(with: member) } }
+        countSleptTicks()
         raft.connectionClosed(with: member)
         pump()
     }

@@ -13,7 +13,8 @@ extension Consensus {
         let epoch = factory.state.epoch
         // Events of an older epoch must not follow events of a newer one. A new epoch begins with a FORMAT_DESCRIPTION event.
         let isOfEpoch = contact.epoch == epoch || (contact.epoch > epoch && batch.newFormat != nil)
-        guard !isStopped, ingestTerm == term, !isIngestBroken, isOfEpoch, raft.role == .leader, !raft.isTransferring, raft.term == term
+        guard !isStopped, ingestTerm == term, !isIngestBroken, isOfEpoch, raft.role == .leader, raft.transferee == nil,
+            raft.hardState.term == term
         else {
             // Reject all later batches of this connection, too, even if the reason for this rejection ends before the connection does. Otherwise, the
             // log would have a gap.
@@ -224,7 +225,7 @@ extension Consensus {
     ///
     /// This does nothing until everything in the log is committed and applied, and the last entry is of this leader's term.
     func settle() {
-        guard raft.role == .leader, !raft.isTransferring, ingestTerm == nil, appliedIndex == raft.log.lastIndex,
+        guard ingestTerm == nil, raft.role == .leader, !raft.isTransferring, appliedIndex == raft.log.lastIndex,
             raft.log.term(at: appliedIndex) == raft.term
         else { return }
         if let run = factory.state.openRun {

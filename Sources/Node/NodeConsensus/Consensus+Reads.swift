@@ -24,6 +24,7 @@ extension Consensus {
     package func catchUp(timeout: Int = 10, answerTimeout: Int? = nil, completion: @escaping @Sendable (Bool) -> Void) {
         loop.preconditionInEventLoop()
         guard !isStopped else { return completion(false) }
+        countSleptTicks()
         func deadline(_ timeout: Int) -> UInt64 { ticks + UInt64(max(1, timeout) * raft.options.electionTimeoutTicks) }
         waitingReads.append(
             WaitingRead(

@@ -4,7 +4,7 @@ import LogStore
 import NIOCore
 import Raft
 
-extension Consensus: NIOScheduledCallbackHandler {
+extension Consensus {
     /// Notes whether readers wait for commits at another member. While this node leads, such a member learns of each commit as soon as possible.
     package func setHasReaders(_ hasReaders: Bool, at member: MemberID) {
         loop.preconditionInEventLoop()
@@ -21,16 +21,19 @@ extension Consensus: NIOScheduledCallbackHandler {
         send(due: due)
     }
 
-    /// Ends a pause of the pacer.
-    package func handleScheduledCallback(eventLoop: some EventLoop) {
-        isPausing = false
-        if !isStopped { send(due: pacer.endPause()) }
+    func connectPacer() {
+        pacerTimers.pause.action = { [weak self] in
+            if let self, !isStopped { send(due: pacer.endPause()) }
+        }
+        pacerTimers.check.action = { [weak self] in
+            if let self, !isStopped { send(due: pacer.endCheck(commitIndex: raft.commitIndex)) }
+        }
     }
 
     private func send(due: [OutgoingMessage]) {
         if !due.isEmpty { onMessages?(due) }
-        guard pacer.needsPause, !isPausing else { return }
-        isPausing = (try? loop.scheduleCallback(in: MessagePacer.pause, handler: self)) != nil
+        if !pacerTimers.pause.isSet, pacer.needsPause { pacerTimers.pause.set(in: MessagePacer.pause) }
+        if !pacerTimers.check.isSet, pacer.beginCheck(commitIndex: raft.commitIndex) { pacerTimers.check.set(in: MessagePacer.checkTime) }
     }
 
     private func need(of member: MemberID) -> MessagePacer.Need {

@@ -36,18 +36,19 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     var tail: UnappliedTail
     var appliedIndex: UInt64
     /// Ids of the writes that `Raft` does not know to be durable, oldest first.
-    private var writesInFlight: CircularBuffer<UInt64> = []
+    private(set) var writesInFlight: CircularBuffer<UInt64> = []
     private let completedWrites = CompletedWrites()
     var pacer = MessagePacer()
-    /// Whether the end of the pacer's pause is scheduled.
-    var isPausing = false
+    /// For the end of the pacer's pause, and for its check of the entries that it keeps back.
+    let pacerTimers: (pause: LoopTimer, check: LoopTimer)
     /// The index of the last entry without events that this process has written, and the tick from which messages may be kept back again after it.
     /// A client that has changed a setting may ask any member for it next.
     private var lastRecordIndex: UInt64 = 0
     private var pacedFrom: UInt64 = 0
     var membersWithReaders: [MemberID] = []
     private let role: Mutex<Role>
-    private var ticker: Scheduled<Void>?
+    let tickTimer: LoopTimer
+    var sleep = Sleep()
     /// Ticks since the start. The deadlines of reads and transfers count in them.
     var ticks: UInt64 = 0
     var waitingReads: [WaitingRead] = []
@@ -83,10 +84,12 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
         self.raft = raft
         self.committed = committed
         self.logger = logger
+        (tickTimer, pacerTimers) = (LoopTimer(on: loop), (LoopTimer(on: loop), LoopTimer(on: loop)))
         factory = EntryFactory(state: state)
         tail = UnappliedTail(firstIndex: state.index + 1)
         appliedIndex = committedState.index
         role = Mutex(Role(term: raft.term, lastIndex: state.index, durableIndex: state.index, commitIndex: raft.commitIndex))
+        connectPacer()
     }
 
     /// This node's role in the cluster. Any thread may read it.
@@ -114,14 +117,17 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     var openWriteCount: Int { writesInFlight.count - completedWrites.count }
 
     /// Whether messages may be kept back.
-    var isPacing: Bool { appliedIndex >= lastRecordIndex && ticks >= pacedFrom && !raft.isTransferring }
+    var isPacing: Bool { appliedIndex >= lastRecordIndex && ticks >= pacedFrom && raft.transferee == nil }
+
+    /// Reads from `raft` in place. Any other call of its getters from this module first copies all of it, which the way of a commit must avoid.
+    @inline(__always) func inRaft<Value>(_ read: (inout Raft) -> Value) -> Value { read(&raft) }
 
     // MARK: - Life
 
     /// - Parameter interval: the length of a tick. The options of `Raft` count in ticks.
     package func start(tick interval: TimeAmount) {
         loop.preconditionInEventLoop()
-        scheduleTicks(of: interval)
+        startTicks(of: interval)
         publishMembership()
         // A crash may have prevented the removal of purged files.
         purgeSegments()
@@ -132,8 +138,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
 
     package func stop() {
         loop.preconditionInEventLoop()
-        ticker?.cancel()
-        ticker = nil
+        tickTimer.cancel()
         isStopped = true
         let reads = waitingReads
         waitingReads.removeAll()
@@ -142,33 +147,6 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
         waitingTransfers.removeAll()
         for transfer in transfers { transfer.completion(.unknown) }
         for completion in tail.takeCompletions() { completion(.unknown) }
-    }
-
-    /// An idle leader only sends heartbeats, so it sleeps until the next one, and then counts the ticks. Work that begins meanwhile has up to one
-    /// heartbeat less time, so this is not done if the election timeout is only a few heartbeats.
-    private func scheduleTicks(of interval: TimeAmount) {
-        guard !isStopped else { return }
-        let options = raft.options
-        let isIdle = raft.role == .leader && writesInFlight.isEmpty && waitingReads.isEmpty && !raft.isTransferring
-        let count = isIdle && options.electionTimeoutTicks >= 8 * options.heartbeatTicks ? options.heartbeatTicks : 1
-        ticker = loop.scheduleTask(in: interval * count) { [self] in
-            for _ in 0..<count { tick() }
-            scheduleTicks(of: interval)
-        }
-    }
-
-    private func tick() {
-        guard !isStopped else { return }
-        ticks += 1
-        raft.tick()
-        repeatReads()
-        // A transfer of leadership may have delayed this, and then failed.
-        settle()
-        // Once in an election timeout, `Raft` forgets which members it has heard from. Check more often than that, because no member counts as caught
-        // up just after it.
-        if ticks % UInt64(raft.options.heartbeatTicks) == 0 { promoteLearners() }
-        pump()
-        reportMatches()
     }
 
     // MARK: - The output of Raft
@@ -182,28 +160,26 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
         while true {
             let output = raft.takeOutput()
             if output.isEmpty {
-                guard completedWrites.setAwaited(raft.awaitsWrites) else { break }
+                guard completedWrites.setAwaited(inRaft { $0.awaitsWrites }) else { break }
                 takeCompletedWrites()
                 continue
             }
             if let write = output.write { submit(write) }
             // Do this before the steps below. They could change the conditions that `Raft` has just checked.
-            if output.nextConfiguration != nil { leaveJoint() }
+            if case .some = output.nextConfiguration { leaveJoint() }
             if !output.messages.isEmpty { send(output.messages) }
             if let status = output.status { report(status) }
-            if output.configuration != nil { publishMembership() }
+            if case .some = output.configuration { publishMembership() }
             for read in output.reads { finish(read) }
             if let index = output.committedIndex {
                 if appliedIndex < lastRecordIndex { pacedFrom = ticks + 2 }
                 apply(through: index)
             }
         }
-        role.withLock {
-            $0.lastIndex = raft.log.lastIndex
-            $0.durableIndex = raft.durableIndex
-            $0.commitIndex = raft.commitIndex
-        }
+        let indexes = inRaft { ($0.log.lastIndex, $0.durableIndex, $0.commitIndex) }
+        role.withLock { ($0.lastIndex, $0.durableIndex, $0.commitIndex) = indexes }
         finishTransfers()
+        wakeIfNeeded()
     }
 
     private func submit(_ write: Write) {
@@ -265,7 +241,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     }
 
     /// Updates what this leader knows about the other members' logs, for its status.
-    private func reportMatches() {
+    func reportMatches() {
         let peers = raft.peers
         role.withLock { role in
             if role.matches.count != peers.count || peers.contains(where: { role.matches[$0.id] != $0.matchIndex }) {

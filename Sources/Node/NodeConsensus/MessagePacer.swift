@@ -4,8 +4,8 @@ import Raft
 /// Keeps back a leader's messages for which nothing waits, for one pause at most, and joins them. With a quick series of small commits, a member
 /// that is not needed for the quorum then writes and syncs once for several, and a member without readers learns of a commit with the next entry.
 ///
-/// For `Raft` this is only a network with a delay. If a member that was needed becomes slow, another one has the entries a pause later, answers
-/// first, and takes its place.
+/// For `Raft` this is only a network with a delay. Entries wait for a whole pause only if the others commit them. If a member that was needed
+/// becomes slow, another one has the entries after two checks at most, answers first, and takes its place.
 struct MessagePacer {
     /// What a member must get at once.
     enum Need {
@@ -16,7 +16,8 @@ struct MessagePacer {
         case nothing
     }
 
-    static let pause = TimeAmount.milliseconds(2)
+    static let pause = TimeAmount.milliseconds(25)
+    static let checkTime = TimeAmount.milliseconds(2)
     /// Joining saves nothing for more bytes or entries.
     private static let maxHeldBytes = 64 << 10
     private static let maxHeldEntries = 64
@@ -26,6 +27,9 @@ struct MessagePacer {
     /// Whether entries for which nothing waits were sent in this pause. The first ones after a quiet time go at once, so that all members race for
     /// the quorum, and the quickest is found.
     private var hasSentSpare = false
+
+    /// The last entry that was kept back when the present check began.
+    private var checkedIndex: LogIndex = 0
 
     /// Whether ``endPause()`` must be called, at most ``pause`` from now.
     var needsPause: Bool { hasSentSpare || !held.isEmpty }
@@ -50,6 +54,19 @@ struct MessagePacer {
         return held
     }
 
+    /// Returns whether an entry that is kept back is not committed. Then ``endCheck(commitIndex:)`` must be called after ``checkTime``.
+    mutating func beginCheck(commitIndex: LogIndex) -> Bool {
+        checkedIndex = held.reduce(0) { max($0, $1.lastIndex) }
+        return checkedIndex > commitIndex
+    }
+
+    /// Returns all entries that are kept back, if those of the check are still not committed.
+    mutating func endCheck(commitIndex: LogIndex) -> [OutgoingMessage] {
+        guard checkedIndex > commitIndex else { return [] }
+        defer { held.removeAll { $0.lastIndex > commitIndex } }
+        return held.filter { $0.lastIndex > commitIndex }
+    }
+
     private static func mayWait(_ outgoing: OutgoingMessage, need: Need) -> Bool {
         switch outgoing.message.body {
         case .commit: need != .entriesAndCommits
@@ -63,6 +80,12 @@ struct MessagePacer {
 }
 
 extension OutgoingMessage {
+    /// The index of an append's last entry; 0 for other messages.
+    fileprivate var lastIndex: LogIndex {
+        guard case .append(let append) = message.body else { return 0 }
+        return append.previous.index + LogIndex(append.entries.count)
+    }
+
     /// Adds what `earlier`, a message to the same member, says. Returns false, and changes nothing, if one message cannot say both.
     fileprivate mutating func join(after earlier: OutgoingMessage) -> Bool {
         guard earlier.message.term == message.term else { return false }

@@ -11,14 +11,15 @@ import Synchronization
 extension Upstream {
     /// Proposes batches: everything that is complete if nothing is in flight, otherwise only full batches, up to ``maxProposedBytes``.
     func pump() {
-        guard let connection, let term, connection.isTrusted else { return }
-        while !isPausedForSpace, let proposed = self.connection?.acknowledgement.proposedBytes, proposed < Self.maxProposedBytes {
-            guard let batch = connection.handler.takeBatch(eager: proposed == 0) else { break }
+        // A copy of the whole connection would cost more than the rest of this function, here and below.
+        guard let term, connection?.isTrusted == true, let handler = connection?.handler, let context = connection?.context else { return }
+        while !isPausedForSpace, let proposed = connection?.acknowledgement.proposedBytes, proposed < Self.maxProposedBytes {
+            guard let batch = handler.takeBatch(eager: proposed == 0) else { break }
             propose(batch, term)
         }
-        note(connection.handler)
+        note(handler)
         acknowledge()
-        if isPausedForSpace { connection.handler.pause() } else { connection.handler.resumeIfPossible(connection.context) }
+        if isPausedForSpace { handler.pause() } else { handler.resumeIfPossible(context) }
     }
 
     /// Proposes everything that is complete when the connection ends, even if much is in flight.
@@ -30,11 +31,9 @@ extension Upstream {
     private func propose(_ batch: Batch, _ term: UInt64) {
         // This is the connection's first batch, so everything that was proposed before is committed.
         if batch.beginsEpoch { connection?.contact.epoch = committed.snapshot.state.nextEpoch }
-        guard let connection else { return }
+        guard let handler = (connection?.handler).map(ObjectIdentifier.init), let contact = connection?.contact else { return }
         let (count, end) = (batch.byteCount, batch.end)
-        self.connection?.acknowledgement.propose(count)
-        let handler = ObjectIdentifier(connection.handler)
-        let contact = connection.contact
+        connection?.acknowledgement.propose(count)
         let began = NIODeadline.now()
         consensus.propose(batch, term: term, contact: contact) { [self] outcome in
             guard case .committed = outcome else {
@@ -45,11 +44,11 @@ extension Upstream {
                 }
             }
             commitTimes.add(nanoseconds: UInt64((NIODeadline.now() - began).nanoseconds))
-            guard let connection = self.connection, ObjectIdentifier(connection.handler) == handler else { return }
-            self.connection?.acknowledgement.commit(count, through: end)
+            guard let current = connection?.handler, ObjectIdentifier(current) == handler else { return }
+            connection?.acknowledgement.commit(count, through: end)
             acknowledge()
             let isFirst = source?.epoch != contact.epoch
-            source = (connection.handler.facts.serverUUID, contact.epoch)
+            source = (current.facts.serverUUID, contact.epoch)
             if isFirst {
                 rememberFacts()
                 publishStatus()
@@ -60,11 +59,10 @@ extension Upstream {
 
     /// Notes how far the connection has come.
     private func note(_ handler: UpstreamConnection) {
-        guard var connection else { return }
+        guard let counted = connection?.counted, let proposedBytes = connection?.acknowledgement.proposedBytes else { return }
         let progress = handler.progress
-        let counted = connection.counted
         shared.withLock {
-            $0.pendingBytes = connection.acknowledgement.proposedBytes + handler.assembledBytes
+            $0.pendingBytes = proposedBytes + handler.assembledBytes
             $0.neededBytes = progress.neededBytes
             $0.lastTimestamp = max($0.lastTimestamp, progress.lastTimestamp)
             if progress.events > counted.events { $0.lastArrival = .now() }
@@ -72,16 +70,16 @@ extension Upstream {
             $0.events += progress.events - counted.events
             $0.bytes += progress.bytes - counted.bytes
         }
-        connection.counted = (progress.transactions, progress.events, progress.bytes)
-        let (begins, serves) = (progress.hasBegun && !connection.hasBegun, progress.hasServed && !connection.hasServed)
-        connection.hasBegun = progress.hasBegun
-        connection.hasServed = progress.hasServed
+        connection?.counted = (progress.transactions, progress.events, progress.bytes)
         // A person has switched semi-synchronous replication on. The next regular check may be a minute away.
-        if !connection.wasAwaited, progress.awaitedEnd != nil {
-            connection.wasAwaited = true
-            if connection.semiSync?.isEnabled == false { checkServerInUse() }
+        if connection?.wasAwaited == false, progress.awaitedEnd != nil {
+            connection?.wasAwaited = true
+            if connection?.semiSync?.isEnabled == false { checkServerInUse() }
         }
-        self.connection = connection
+        let (begins, serves) = (progress.hasBegun && connection?.hasBegun == false, progress.hasServed && connection?.hasServed == false)
+        connection?.hasBegun = progress.hasBegun
+        connection?.hasServed = progress.hasServed
+        guard begins || serves, let connection else { return }
         if serves {
             choice.served(connection.candidate, at: .now())
             mayResume = true
@@ -90,13 +88,15 @@ extension Upstream {
             dumpBegan(connection)
             rememberFacts()
         }
-        if begins || serves { publishStatus() }
+        publishStatus()
     }
 
     /// Sends a semi-synchronous source the ACK that is due, if there is one.
     private func acknowledge() {
-        guard let connection, let end = self.connection?.acknowledgement.next(after: connection.handler.progress) else { return }
-        connection.handler.acknowledge(end, connection.context)
+        guard let handler = connection?.handler, let end = connection?.acknowledgement.next(after: handler.progress),
+            let context = connection?.context
+        else { return }
+        handler.acknowledge(end, context)
     }
 
     /// The failure to show if the source's settings allow it to report commits to clients that can still be lost; nil if they do not.

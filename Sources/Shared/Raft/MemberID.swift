@@ -24,6 +24,10 @@ package struct MemberID: RawRepresentable, Hashable, Comparable, Sendable {
         self.rawValue = hash == 0 ? 1 : hash
     }
 
+    // The defaults of `RawRepresentable` are generic code, and each message is compared and looked up by its member.
+    package static func == (left: MemberID, right: MemberID) -> Bool { left.rawValue == right.rawValue }
+    package func hash(into hasher: inout Hasher) { hasher.combine(rawValue) }
+
     package static func < (left: MemberID, right: MemberID) -> Bool { left.rawValue < right.rawValue }
 }
 

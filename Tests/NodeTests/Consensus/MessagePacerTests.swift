@@ -64,6 +64,20 @@ import Testing
         #expect(leader.endPause() == [.commit(commitIndex: 5)] && !leader.pacer.needsPause)
     }
 
+    @Test func `entries are kept back beyond a check only if the others have committed them`() {
+        var leader = Leader()
+        _ = leader.pass(append(5...5), .nothing)
+        _ = leader.pass(append(6...6), .nothing)
+        _ = leader.pass(message(.commit(commitIndex: 5), to: 3), .entries)
+        var needsCheck = leader.pacer.beginCheck(commitIndex: 5)
+        _ = leader.pass(append(7...7), .nothing)
+        #expect(needsCheck && leader.pacer.endCheck(commitIndex: 6).isEmpty)
+        needsCheck = leader.pacer.beginCheck(commitIndex: 6)
+        #expect(needsCheck && leader.pacer.endCheck(commitIndex: 6).map(\.message.body) == [append(6...7).message.body])
+        needsCheck = leader.pacer.beginCheck(commitIndex: 6)
+        #expect(!needsCheck && leader.endPause() == [.commit(commitIndex: 5)])
+    }
+
     @Test func `a member with readers gets everything at once`() {
         var leader = Leader()
         for next in [append(5...5), message(.commit(commitIndex: 5)), append(6...6)] {

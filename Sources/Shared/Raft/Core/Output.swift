@@ -16,8 +16,8 @@ package struct Output: Hashable, Sendable {
     package var nextConfiguration: Configuration?
 
     package var isEmpty: Bool {
-        write == nil && messages.isEmpty && committedIndex == nil && reads.isEmpty && status == nil && configuration == nil
-            && nextConfiguration == nil
+        guard case .none = write, case .none = status, case .none = configuration, case .none = nextConfiguration else { return false }
+        return messages.isEmpty && committedIndex == nil && reads.isEmpty
     }
 }
 

@@ -90,7 +90,7 @@ extension Raft {
 
     /// Commits the entries that are durable on a quorum.
     mutating func advanceCommit() {
-        let index = configuration.committedIndex(matchIndex(of:))
+        let index = configuration.committedIndex { matchIndex(of: $0) }
         // A majority commits only entries of this term directly. An entry of an older term can be on a majority, and a leader whose log ends with a
         // later term can still replace it (Raft paper, figure 8). It is committed together with a later entry of this term.
         guard index > commitIndex, index <= log.lastIndex, log.term(at: index) == term else { return }

@@ -40,11 +40,11 @@ package struct Raft: Sendable {
     var reads = ReadQueue()
     var ballots: [(member: MemberID, isGranted: Bool)] = []
     /// Ticks since this member last heard the leader. At the leader: ticks since it last checked that it hears a quorum.
-    var electionElapsed = 0
+    package internal(set) var electionElapsed: Int = 0
     var electionTimeout = 0
     var heartbeatElapsed = 0
     /// The target of a leadership transfer. While it is set, proposals are refused.
-    var transferee: MemberID?
+    package internal(set) var transferee: MemberID?
     var isTransferSent = false
     var noOpIndex: LogIndex?
     /// The highest index that this term's leader has offered: to any peer if it is this member, otherwise to this member.
@@ -132,7 +132,7 @@ package struct Raft: Sendable {
         var output = Output()
         output.write = writes.issue(hardState: hardState, log: log, sizes: sizes, noOpIndex: noOpIndex)
         noOpIndex = nil
-        if output.write == nil { deliver(writes.releaseUnattached()) }
+        if case .none = output.write { deliver(writes.releaseUnattached()) }
         if role == .leader { output.nextConfiguration = takeNextConfiguration() }
         swap(&output.messages, &outbox)
         swap(&output.reads, &readStates)
@@ -153,8 +153,9 @@ package struct Raft: Sendable {
 
     /// The leader ends a joint configuration as soon as it is committed. If this leader fails before that, the next one does it.
     private mutating func takeNextConfiguration() -> Configuration? {
+        guard configuration.isJoint else { return nil }
         let current = configurations.current
-        guard transferee == nil, current.configuration.isJoint, current.index <= commitIndex, hasCommittedInTerm,
+        guard transferee == nil, current.index <= commitIndex, hasCommittedInTerm,
             proposedConfigurationIndex != current.index
         else { return nil }
         proposedConfigurationIndex = current.index

@@ -109,7 +109,7 @@ struct WritePipeline: Sendable {
         while let write = inFlight.first, write.id <= id {
             inFlight.removeFirst()
             oldestSince = ticks
-            messages += write.messages
+            messages = messages.isEmpty ? write.messages : messages + write.messages
             if let lastIndex = write.lastIndex { durableIndex = max(durableIndex, survivingIndex(upTo: lastIndex)) }
         }
         return messages
