@@ -4,6 +4,9 @@ import Job
 import LogFormat
 
 extension LogSource {
+    /// How often a hold is renewed in the time for which it lasts.
+    private static let renewalsInLife: UInt64 = 5
+
     /// Makes retention keep the transactions after a backup while `body` runs.
     ///
     /// If the cluster refuses that, this warns and goes on: a recovery that may fail is better than none. Releases before 0.7.0 have no holds.
@@ -14,14 +17,25 @@ extension LogSource {
     ) async throws(ToolError) -> Value {
         guard isCluster, !dialogue.isDryRun else { return try await body() }
         let request = HoldRequest(name: name, gtidSet: backup.compactText)
+        let warn: @Sendable (ToolError) -> Void = {
+            dialogue.warn("retention may purge the log that this command needs, because the cluster does not hold it: \($0)")
+        }
         do throws(ToolError) { try await client.request(API.holdLog, request) } catch {
-            if !error.has(.notFound, .membersTooOld, .leaderTooOld), !dialogue.isJSON {
-                dialogue.warn("retention may purge the log that this command needs, because the cluster does not hold it: \(error)")
-            }
+            if !error.has(.notFound, .membersTooOld, .leaderTooOld) { warn(error) }
             return try await body()
         }
         let renewal = Task { [client] in
-            while await Deadline.pause(for: .seconds(RecoveryHold.lifeSeconds / 5)) { _ = try? await client.request(API.holdLog, request) }
+            var failures = 0
+            while await Deadline.pause(for: .seconds(RecoveryHold.lifeSeconds / Self.renewalsInLife)) {
+                do throws(ToolError) {
+                    try await client.request(API.holdLog, request)
+                    failures = 0
+                } catch {
+                    failures += 1
+                    // The hold ends before the next attempt.
+                    if failures == Self.renewalsInLife - 1, !Task.isCancelled { warn(error) }
+                }
+            }
         }
         // If this fails, the hold ends with its time.
         let end: @Sendable () async -> Void = { [client] in
