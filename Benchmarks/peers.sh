@@ -6,6 +6,9 @@
 
 peer_clients=(1 32)
 peer_turn_seconds=2
+# Transactions a second. At different rates, a server needs a different time for each.
+peer_equal_rate=100
+peer_idle_seconds=10
 
 start_kingbus_site() {
     start_site_servers
@@ -60,26 +63,68 @@ check_contender() {
     [ "$(site_sql db1 "$unacknowledged")" = 0 ] || fail "$site: some commits have not waited for an ACK"
 }
 
-# measure_peer_turn CONTENDER CLIENTS: a turn ends when all servers have applied its transactions, so that it does not disturb the next one.
+# The parts of a site whose processor time is measured: the beginning of their names, and the word in the keys.
+declare -A peer_parts=([db]=servers [n]=nodes)
+
+# begin_peer_usage KEY, end_peer_usage KEY COUNT: records the processor time of the site's servers and of its nodes, divided by the count. Sets
+# peer_ms to each of them, and to their sum.
+begin_peer_usage() {
+    local part pids
+    for part in "${!peer_parts[@]}"; do
+        mapfile -t pids < <(site_processes "$part")
+        [ "${#pids[@]}" -eq 0 ] || begin_usage "$1.${peer_parts[$part]}" "${pids[@]}"
+    done
+}
+end_peer_usage() {
+    local part
+    peer_ms[$site.all]=0
+    for part in "${peer_parts[@]}"; do
+        [ -n "${usage_pids[$1.$part]:-}" ] || continue
+        end_usage "$1.$part" "$2"
+        record_turn "$1.$part.processor_ms" "$processor_ms" "$1.$part.switches" "$switches"
+        peer_ms[$site.$part]=$processor_ms peer_ms[$site.all]=$(calculate "${peer_ms[$site.all]} + $processor_ms")
+    done
+}
+
+# measure_peer_turn CONTENDER CLIENTS [RATE]: a turn ends when all servers have applied its transactions, so that it does not disturb the next one.
 measure_peer_turn() {
-    local site=${1/synced/semi_sync} key=$1.peers.$2 server transactions pace p99
+    local site=${1/synced/semi_sync} key=$1.peers.$2${3:+.paced} server transactions pace p99
     if [ "$site" = semi_sync ]; then
         for server in db2 db3; do site_sql $server "SET GLOBAL sync_relay_log = $([ "$1" = synced ] && echo 1 || echo DEFAULT)"; done
     fi
-    # shellcheck disable=SC2046 # a list
-    begin_usage "$key" $(site_processes)
-    run_sysbench --threads="$2" --time="$peer_turn_seconds" run
+    begin_peer_usage "$key"
+    run_sysbench --threads="$2" --rate="${3:-0}" --time="$peer_turn_seconds" run
     wait_for_replicas db1
     read -r transactions pace p99 < <(tr -d '(' <"$folder/sysbench.log" |
         awk '$1 == "transactions:" { counts = $2 " " $3 } $1 == "99th" { print counts, $3 }')
-    end_usage "$key" "$transactions"
+    end_peer_usage "$key" "$transactions"
     record_turn "$key.per_second" "$pace" "$key.applied_per_second" "$(calculate "$transactions / $usage_seconds")" "$key.p99_ms" "$p99" \
-        "$key.processor_ms" "$processor_ms"
+        "$key.processor_ms" "${peer_ms[$site.all]}"
     check_contender
+}
+
+# measure_peer_pairs: records the servers' processor time at each side, divided by that with semi-sync just before or after it.
+measure_peer_pairs() {
+    local turn index side contenders=("${sides[@]}" semi_sync)
+    for ((turn = 0; turn < turns; turn++)); do
+        for index in "${!contenders[@]}"; do measure_peer_turn "${contenders[(index + turn) % ${#contenders[@]}]}" 1 "$peer_equal_rate"; done
+        for side in "${sides[@]}"; do record "$side.peers.pairs" "$(calculate "${peer_ms[$side.servers]} / ${peer_ms[semi_sync.servers]}")"; done
+    done
+    end_turns
+}
+
+# measure_idle_peers: records the processor time of each second without clients.
+measure_idle_peers() {
+    local site
+    for site in "${sides[@]}" semi_sync; do begin_peer_usage "$site.peers.idle"; done
+    pause "$peer_idle_seconds"
+    for site in "${sides[@]}" semi_sync; do end_peer_usage "$site.peers.idle" "$peer_idle_seconds"; done
+    end_turns
 }
 
 measure_peers() {
     local site side run turn index clients sites=("${sides[@]}" group semi_sync) contenders=("${sides[@]}" group semi_sync synced)
+    local -A peer_ms=()
     say "sysbench beside Group Replication and MySQL's semi-sync"
     prepare_programs kingbus-ctl
     record_setting "peers: load" "$(sysbench --version), oltp_write_only"
@@ -91,6 +136,8 @@ measure_peers() {
         wait_for_replicas db1
     done
     for ((run = 1; run <= runs; run++)); do
+        measure_peer_pairs
+        measure_idle_peers
         for clients in "${peer_clients[@]}"; do
             for ((turn = 0; turn < turns; turn++)); do
                 for index in "${!contenders[@]}"; do measure_peer_turn "${contenders[(index + turn) % ${#contenders[@]}]}" "$clients"; done
@@ -114,4 +161,16 @@ print_peers() {
             row "processor time of all servers and nodes for one, ms" "$key.processor_ms" "${other%|*}.$key.processor_ms"
         done
     done
+    heading "Processor time, ms. Other: semi-sync"
+    for key in "1|a transaction of 1 client" "32|a transaction of 32 clients" "1.paced|one of $peer_equal_rate a second" "idle|an idle second"; do
+        row "${key#*|}: the servers" "peers.${key%|*}.servers.processor_ms" "semi_sync.peers.${key%|*}.servers.processor_ms"
+        row "  the nodes" "peers.${key%|*}.nodes.processor_ms"
+        row "  context switches of the nodes" "peers.${key%|*}.nodes.switches"
+    done
+}
+
+peer_aims() {
+    aim "processor time of the servers for a transaction, divided by that with semi-sync at the same rate" "$(value today.peers.pairs)" at_most 1.03
+    aim "transactions of 32 clients that all servers have applied, divided by Group Replication's" \
+        "$(ratio {today,group}.peers.32.applied_per_second)" at_least 1
 }

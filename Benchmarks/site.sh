@@ -49,10 +49,10 @@ wait_for_replicas() {
     done
 }
 
-# site_processes: prints the ids of its processes.
+# site_processes BEGINNING: prints the ids of its processes whose names begin so.
 site_processes() {
     local key
-    for key in "${!site_pids[@]}"; do [[ $key != "$site".* ]] || echo "${site_pids[$key]}"; done
+    for key in "${!site_pids[@]}"; do [[ $key != "$site.$1"* ]] || echo "${site_pids[$key]}"; done
 }
 
 # kill_in_site PROCESS
