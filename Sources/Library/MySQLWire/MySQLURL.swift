@@ -87,7 +87,7 @@ public struct MySQLURL: Hashable, Sendable {
             let value = parts.count == 2 ? try Self.percentDecoded(parts[1]) : ""
             switch parts[0] {
             case "ssl-mode":
-                mode = SSLMode(rawValue: value.lowercased().replacing("_", with: "-"))
+                mode = SSLMode(rawValue: value) ?? SSLMode(rawValue: value.lowercased().replacing("_", with: "-"))
                 guard mode != nil else {
                     let known = SSLMode.allCases.map(\.rawValue).joined(separator: ", ")
                     throw CodecError(.invalid, at: 0, "the ssl-mode in a MySQL URL is unknown; it is one of \(known)")

@@ -37,6 +37,8 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         var requested: [String] = []
         /// See ``HookSchedule/waivedEpoch``.
         var waivedEpoch: UInt64?
+        /// The ``FailoverReport/news`` that the members have got, or are about to get.
+        var news: FailoverReport?
     }
 
     private struct EndedTask {
@@ -50,6 +52,8 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
 
     /// The longest pause between two decisions, in milliseconds.
     private static let interval: UInt64 = 250
+    /// The same at a follower, and while nothing waits for time to pass. Each event wakes the thread.
+    private static let quietInterval: UInt64 = 1000
 
     let consensus: Consensus
     private let committed: CommittedLog
@@ -76,6 +80,8 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     package let hookTrial: HookTrial?
     /// The term to which ``memory`` belongs; nil if this node does not lead.
     private var memoryTerm: UInt64?
+    /// Whether the last decision had nothing to wait for.
+    private var isQuiet = false
     private var wasPrimarySilent = false
     private var wasDumpSuspect = false
     private var thread: WorkerThread?
@@ -97,7 +103,9 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         self.sealer = sealer
         (self.address, self.authority) = (address, authority)
         self.logger = logger
-        watch = ServerMonitor(logger: logger) { [committed = consensus.committed] in times.moment(of: committed.snapshot.state) }
+        watch = ServerMonitor(logger: logger) {
+            times.moment(of: consensus.committed.snapshot.state, isLeader: consensus.currentRole.isLeader)
+        }
         tools = ServerTools(
             folder: Self.absolute(consensus.log.directory) + "/surplus", node: consensus.log.recovered.identity.name, logger: logger)
     }
@@ -112,27 +120,32 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     /// What this node reports to the others.
     package var report: FailoverReport {
         let status = monitor.locked { shared.status }
-        return FailoverReport(
+        var report = FailoverReport(
             silent: watch.silent.sorted(), waitsFor: status.waitsFor, problems: status.problems, quietSeconds: watch.quietSeconds,
             primary: primaryReport, denied: status.denied, refusing: watch.refusing.sorted())
+        if consensus.currentRole.isLeader { report.digests = watch.digests }
+        return report
     }
 
+    /// Notes a ``report`` that goes to the other members, so that the next change of it follows at once.
+    package func noteSent(_ report: FailoverReport?) { monitor.locked { shared.news = report?.news } }
+
     private var primaryReport: FailoverReport.Primary? {
-        // Read the answers before the log. Otherwise a transaction that arrives in between would look like a surplus.
-        let (last, recent) = (watch.lastAnswers, watch.answers)
+        // Read the answer before the log. Otherwise a transaction that arrives in between would look like a surplus.
+        guard let name = openPrimary, let (answer, isRecent) = watch.lastAnswer(of: name) else { return nil }
         let state = committed.snapshot.state
-        guard let server = state.settings.failover.openPrimary, let answer = last[server.name] else { return nil }
+        guard let server = state.settings.failover.openPrimary, server.name == name else { return nil }
         return FailoverReport.Primary(
             name: server.name, ageSeconds: Double((NIODeadline.now() - answer.askedAt).nanoseconds) / 1e9,
             lossRisk: server.reasonToLeaveAlone(answer.facts) ?? answer.facts.weaknesses.first,
             unstored: "\(answer.facts.executed.subtracting(state.executed))",
-            isWritable: recent[server.name].map { server.reasonNotToWrite($0) == nil } ?? false, answeredAt: answer.facts.time)
+            isWritable: isRecent && server.reasonNotToWrite(answer) == nil, answeredAt: answer.facts.time)
     }
 
     private var openPrimary: String? { committed.snapshot.state.settings.failover.openPrimary?.name }
 
     /// Whether commits at the primary wait for an ACK, or will as soon as the cluster has caught up. The nodes need their connections before that.
-    package var isAwaited: Bool { openPrimary.flatMap { watch.lastAnswers[$0] } != nil }
+    package var isAwaited: Bool { openPrimary.flatMap(watch.lastAnswer) != nil }
 
     /// Whether SHOW REPLICAS at the primary lacks this node. Each new standby of another node takes the cluster's row, and removes it when it ends.
     package var isUnlisted: Bool {
@@ -168,14 +181,23 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
 
     /// - Parameters:
     ///   - cluster: returns what the members report.
-    ///   - onChange: called on any thread if ``report`` may have changed.
-    package func start(cluster: @escaping @Sendable () -> any PrimaryWitnesses, onChange: @escaping @Sendable () -> Void) {
+    ///   - onAnswer: called on any thread if a server's answer differs from its last one.
+    ///   - onChange: called on any thread if ``report`` has changed in a way that the other members must know at once.
+    package func start(
+        cluster: @escaping @Sendable () -> any PrimaryWitnesses, onAnswer: @escaping @Sendable () -> Void,
+        onChange: @escaping @Sendable () -> Void
+    ) {
         self.cluster = cluster
         self.onChange = onChange
         settingsChanged(committed.snapshot.state.settings.failover)
         watch.onChange { [weak self] in
-            onChange()
-            self?.wake()
+            guard let self else { return }
+            onAnswer()
+            let news = report.news
+            // After a crash, the leader needs this node's last answer of the primary before it decides.
+            let mayHaveCrashed = openPrimary.map(watch.isPortClosed) == true
+            if monitor.locked({ exchange(&shared.news, with: news) }) != news || mayHaveCrashed { onChange() }
+            if consensus.currentRole.isLeader { wake() }
         }
         // The connections of the monitor are idle for most of a second, and would notice a crash only then.
         upstream.onConnectionCut { [weak self] in
@@ -203,7 +225,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         }
     }
 
-    /// The cluster's settings have changed, or a server has answered this node or another one differently.
+    /// The cluster's settings or this node's role have changed, or a server has answered this node or another one differently.
     package func wake() {
         monitor.locked {
             shared.isWoken = true
@@ -263,7 +285,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     private func run() {
         while true {
             let isStopped = monitor.locked {
-                let deadline = MonotonicTime.inMilliseconds(Self.interval)
+                let deadline = MonotonicTime.inMilliseconds(isQuiet ? Self.quietInterval : Self.interval)
                 while !shared.isWoken, !shared.isStopped, monitor.wait(until: deadline) {}
                 shared.isWoken = false
                 return shared.isStopped
@@ -279,11 +301,13 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
                 watch.hurry(false)
                 monitor.locked { (shared.status, shared.lacksCandidate, shared.evidence) = (FailoverStatus(), false, [:]) }
             }
+            isQuiet = !role.isLeader && role.leader != nil
             guard role.isLeader else { continue }
             // One decision often allows the next at once.
             while decide(in: role.term) || tendHooks(in: role.term) {}
             let step = committed.snapshot.state.settings.failover.primary?.step ?? .open
             let isChanging = step != .open || hooks.wanted.contains { hookRunner?.isRunning($0) == true }
+            isQuiet = isQuiet && !isChanging && hooks.wanted.isEmpty
             monitor.locked { shared.isChanging = isChanging }
         }
     }
@@ -297,6 +321,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         guard !monitor.locked({ shared.isStopped }) else { return false }
         guard let epoch = view.settings.primary?.epoch else {
             monitor.locked { shared.status = FailoverStatus() }
+            isQuiet = true
             return false
         }
         // After a crash, the candidates' answers must show soon whether they have caught up.
@@ -307,6 +332,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         let decision = FailoverDecision(view)
         let (action, lacksCandidate) = (decision.next, decision.lacksCandidate)
         memory.decided(action)
+        isQuiet = action == .wait(for: "") && view.isQuiet
         monitor.locked { (shared.lacksCandidate, shared.evidence) = (lacksCandidate, view.evidence) }
         note {
             $0.keep(only: view.settings.servers.map(\.name))
@@ -616,6 +642,16 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         let waiter = Waiter<Answer>()
         ask { waiter.answer($0) }
         return waiter.wait(until: .inMilliseconds(10_000))
+    }
+}
+
+extension FailoverDecision.View {
+    /// Whether all servers answer, commits end, and no task runs or is to be repeated.
+    fileprivate var isQuiet: Bool {
+        isPulling && !isDumpCut && facts.count == settings.servers.count && running.isEmpty && backingOff.isEmpty && restored.isEmpty
+            && !areEventsBackingOff
+            && facts.values.allSatisfy { !$0.isAwaitingACK && $0.slowCommits.isEmpty && !$0.isLocked && $0.bypass == nil }
+            && progress.values.allSatisfy { $0.starvedSeconds == 0 && $0.stalledSeconds == 0 }
     }
 }
 

@@ -36,6 +36,8 @@ package struct FailoverReport: Codable, Hashable, Sendable {
     package var quietSeconds: [String: Double]?
     /// Nil if the primary has never answered the node. Release 0.4.0 does not report it.
     package var primary: Primary?
+    /// From a leader: see ``LeaderDigest``. Releases before 0.7.0 do not report it.
+    package var digests: [String: UInt32]?
 
     package init(
         silent: [String] = [], waitsFor: String = "", problems: [String: String] = [:], quietSeconds: [String: Double]? = nil,
@@ -48,6 +50,16 @@ package struct FailoverReport: Codable, Hashable, Sendable {
         self.quietSeconds = quietSeconds
         self.primary = primary
         self.denied = denied
+    }
+
+    /// The report without what changes with each answer or commit. If this part changes, the members must not wait for the next regular report.
+    var news: FailoverReport {
+        var report = self
+        report.quietSeconds = nil
+        report.primary?.ageSeconds = 0
+        report.primary?.unstored = ""
+        report.primary?.answeredAt = nil
+        return report
     }
 
     /// Whether the last task at a server has failed for a missing privilege.

@@ -39,6 +39,11 @@ package final class DiskGuard: @unchecked Sendable {  // Only `loop` uses the va
     package static let alertNanoseconds: UInt64 = 3_000_000_000
     /// Short, because a fast upstream can fill the rest of the disk between two checks.
     private static let interval = TimeAmount.milliseconds(100)
+    /// The pause while the disk is idle or quick, and has ``ampleBytes`` above its minimum. It is shorter than ``slowNanoseconds``, so a slow write
+    /// is reported just as soon.
+    private static let relaxedInterval = TimeAmount.milliseconds(450)
+    /// More than can be written in that pause.
+    private static let ampleBytes: UInt64 = 4 << 30
 
     private let log: Log
     private let minimum: @Sendable (UInt64) -> UInt64
@@ -46,7 +51,7 @@ package final class DiskGuard: @unchecked Sendable {  // Only `loop` uses the va
     private let loop: any EventLoop
     private let logger: Logger
     private let shared = Mutex(Space(freeBytes: 0, minimumBytes: 0))
-    private var task: RepeatedTask?
+    private var task: Scheduled<Void>?
     /// Whether the disk has not finished a write for ``slowNanoseconds``, and for ``alertNanoseconds``.
     private var isSlow = false
     private var isStalled = false
@@ -80,8 +85,20 @@ package final class DiskGuard: @unchecked Sendable {  // Only `loop` uses the va
     package var space: Space { shared.withLock { $0 } }
 
     package func start() {
-        loop.execute { [self] in
-            task = loop.scheduleRepeatedTask(initialDelay: Self.interval, delay: Self.interval) { [self] _ in check() }
+        loop.execute { [self] in scheduleCheck() }
+    }
+
+    /// The time until the next check.
+    ///
+    /// - Parameter stalledNanoseconds: how long the present write has taken.
+    static func pause(with space: Space, stalledNanoseconds: UInt64) -> TimeAmount {
+        space.hasRoom(for: ampleBytes) ? max(relaxedInterval - .nanoseconds(Int64(clamping: stalledNanoseconds)), interval) : interval
+    }
+
+    private func scheduleCheck() {
+        task = loop.scheduleTask(in: Self.pause(with: space, stalledNanoseconds: log.stalledNanoseconds)) { [self] in
+            check()
+            scheduleCheck()
         }
     }
 

@@ -352,8 +352,8 @@ extension UpstreamStatusAnswer {
     init(_ status: Upstream.Status, _ settings: UpstreamSettings, at now: NIODeadline, time: UInt64) {
         let isRunning = status.state == .running
         // While nothing is pulled, show the address of the first candidate. The reason names all of them.
-        let first = settings.urls.first.flatMap { try? MySQLURL(parsing: $0) }.map { HostPort(host: $0.host, port: $0.port) }
-        let server = status.server ?? first
+        let server =
+            status.server ?? settings.urls.first.flatMap { try? MySQLURL(parsing: $0) }.map { HostPort(host: $0.host, port: $0.port) }
         let isTakingOver = status.state == .stopped && settings.isStarted && !settings.urls.isEmpty
         let isConnecting = status.state == .connecting && status.failures.isEmpty
         let progress = isTakingOver ? "a new leader is taking over" : isConnecting ? "the leader is connecting to it" : nil
@@ -363,8 +363,8 @@ extension UpstreamStatusAnswer {
             missingGTIDSet: "\(status.failure?.missing ?? GTIDSet())",
             errantGTIDSet: "\(status.failure?.errant ?? GTIDSet())", lagBytes: isRunning ? UInt64(status.pendingBytes) : nil,
             lagSeconds: isRunning ? status.lagSeconds(at: now, time: time) : nil)
-        serverID = settings.reportedFacts["server_id"].flatMap { UInt32($0) }
-        serverUUID = settings.reportedFacts["server_uuid"]
+        serverID = settings.facts["server_id"].flatMap { UInt32($0) }
+        serverUUID = settings.facts["server_uuid"]
         listens = settings.acknowledging == .off ? true : nil
     }
 }

@@ -114,6 +114,7 @@ package final class Log: Sendable {
     ) {
         state.withLock { state in
             precondition(state.thread == nil && state.lock != nil, "the log is started once")
+            catalog.reaper.onRemoval { [queue] in queue.noteIdleWork() }
             state.thread = WorkerThread { [self] in run(completion, failure) }
         }
     }

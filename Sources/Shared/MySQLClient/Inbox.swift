@@ -96,8 +96,9 @@ final class Inbox: ChannelDuplexHandler, @unchecked Sendable {  // All mutable s
         monitor.locked {
             byteCount += chunk.readableBytes
             chunks.append(chunk)
-            monitor.changed()
         }
+        // Inside the lock, the thread would be woken only to wait for the lock.
+        monitor.changed()
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {

@@ -43,10 +43,10 @@ final class LeadershipPolicy: Sendable {
     }
 
     /// Transfers leadership to ``ClusterView/preferredLeader(primaryZone:)``, once its log is complete.
-    func preferLeader() {
+    func preferLeader(_ view: ClusterView) {
         let role = consensus.currentRole
         guard role.isLeader, !failover.isBusy, leaderPreference.withLock({ $0.isDue(inTerm: role.term, at: .now()) }),
-            let target = observer.clusterView().preferredLeader(
+            let target = view.preferredLeader(
                 primaryZone: consensus.committed.snapshot.state.settings.failover.openPrimary?.zone ?? "")
         else { return }
         consensus.loop.execute { [consensus, upstream, logger] in

@@ -65,8 +65,7 @@ final class SecretRotation: Sendable {
 
     /// Logs alerts about the secret files. If this node leads, it encrypts the passwords again once all members have the same new secret. Call this
     /// once a second.
-    func keepSecret() {
-        let view = observer.clusterView()
+    func keepSecret(_ view: ClusterView) {
         let (alerts, logged) = (view.secretAlerts, loggedSecretAlerts.value)
         loggedSecretAlerts.set(alerts)
         for alert in alerts where !logged.contains(alert) { logger.warning("\(alert.message)", metadata: ["hint": "\(alert.hint)"]) }

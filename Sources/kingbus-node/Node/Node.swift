@@ -274,6 +274,7 @@ final class Node: Sendable {
             consensus.setHasReaders(!report.replicas.isEmpty, at: member)
             // This report may complete the majority that a failover waits for.
             if let seen = report.failover, !seen.silent.isEmpty || seen.refusing?.isEmpty == false { failover.wake() }
+            if member == consensus.leader { failover.watch.take(leaderDigests: report.failover?.digests) }
             proxies.take(report.proxies ?? [])
         }
         handlers.segment = { [repair] in repair.offer($0) }
@@ -297,7 +298,7 @@ final class Node: Sendable {
                 host: host, port: port, isRunning: status.state == .running, isConnecting: status.state == .connecting,
                 error: status.reason ?? "", secondsBehind: status.lagSeconds.flatMap { $0 >= 0 && $0 < 1e15 ? UInt64($0) : nil })
         }
-        mysql.setClusterReplicas({ [self] in observer.clusterView().registeredReplicas }, onRegistration: { reporter.reportSoon() })
+        mysql.setClusterReplicas({ [self] in observer.clusterView().registeredReplicas }, onArrival: { reporter.reportSoon() })
         mysql.definitions.setSource { [self] () throws(DefinitionSource.Absence) in
             try DefinitionSource(
                 committed.snapshot.state.settings, isRead: observer.clusterView().upstream.state == .running, isCutOff: mysql.isCutOff,
@@ -314,6 +315,7 @@ final class Node: Sendable {
                     seeder.seedIfEmpty()
                 }
                 upstream.ingestTermChanged(term)
+                failover.wake()
                 reporter.reportNow()
             }
             consensus.onSettingsChange = { [self] settings in
@@ -345,7 +347,7 @@ final class Node: Sendable {
         archiver.start()
         reporter.start()
         failover.start(
-            cluster: { [self] in observer.clusterView() },
+            cluster: { [self] in observer.clusterView() }, onAnswer: { [changes = observer.serverChanges] in changes.announce() },
             onChange: { [changes = observer.serverChanges] in
                 changes.announce()
                 reporter.reportNow()
@@ -364,13 +366,15 @@ final class Node: Sendable {
         }
         membership.checkMembership()
         membership.disconnectReplicasIfCutOff()
-        secretRotation.keepSecret()
+        let view = observer.clusterView()
+        secretRotation.keepSecret(view)
         mysql.endRevokedConnections(requiringTLS: committed.snapshot.state.settings.tls.isRequired)
         let isAlone = committed.snapshot.state.membership.members.count < 2
-        upstream.setLacksSpace(!isAlone && observer.clusterView().isFullElsewhere, on: .others)
+        upstream.setLacksSpace(!isAlone && view.isFullElsewhere, on: .others)
         guard !isAlone else { return }
-        peers.broadcast(report: observer.report().encoded())
-        leadership.preferLeader()
+        failover.noteSent(view.own.failover)
+        peers.broadcast(report: view.own.encoded())
+        leadership.preferLeader(view)
         leadership.leaveIfCutOff()
         membership.noteMovedMembers()
     }

@@ -1,10 +1,8 @@
+import NodeBase
 import ServiceLifecycle
 
-/// Repeats its work, with a pause after each run, until the node stops.
+/// Repeats its work at each ``Beat``, until the node stops.
 struct RepeatingService: Service {
-    /// The pause between two runs.
-    private static let interval = Duration.seconds(1)
-
     let work: @Sendable () async -> Void
 
     func run() async throws {
@@ -12,7 +10,7 @@ struct RepeatingService: Service {
             while !Task.isCancelled {
                 await work()
                 // This throws only if the task is cancelled. Then the loop ends.
-                try? await Task.sleep(for: Self.interval)
+                try? await Task.sleep(for: .milliseconds(Beat.pause))
             }
         }
         try? await gracefulShutdown()

@@ -19,9 +19,13 @@ public struct ResultSet: Hashable, Sendable {
 
     /// A value by its column's name, in upper or lower case; nil for NULL and outside the result.
     public func text(row: Int, column name: String) -> String? {
-        let wanted = name.lowercased()
-        guard let column = columns.firstIndex(where: { $0.name.lowercased() == wanted }) else { return nil }
-        return text(row: row, column: column)
+        // The status of a replica is searched for dozens of columns every second, so few names are compared.
+        let (wanted, isASCII) = (name.lowercased(), name.utf8.allSatisfy { $0 < 0x80 })
+        let column = columns.indices.first { index in
+            let own = columns[index].name
+            return (!isASCII || own.utf8.count == name.utf8.count) && (own == name || own.lowercased() == wanted)
+        }
+        return column.flatMap { text(row: row, column: $0) }
     }
 }
 

@@ -63,9 +63,8 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
     func ask() -> (facts: ObservedServer, hasTask: Bool)? {
         monitor.locked {
             guard isAnswering(), var last = kept.popLast(), let hasTask = try? TaskLock.isHeld(at: last.connection),
-                (try? last.facts.refresh(over: last.connection)) != nil
+                (try? last.facts.poll(over: last.connection, .all)) != nil
             else { return nil }
-            do { last.facts.bypass = try BypassMark.read(at: last.connection) } catch { return nil }
             kept = last.facts.waitsForACK ? kept + [last] : []
             return (last.facts, hasTask)
         }

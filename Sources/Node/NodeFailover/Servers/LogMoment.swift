@@ -13,6 +13,8 @@ struct LogMoment: Sendable {
     var index: UInt64 = 0
     /// Whether it has all that the cluster had a moment ago.
     var isCurrent = true
+    /// Whether this node leads.
+    var isLeader = true
     /// Whether the cluster is meant to pull.
     var isStarted = true
     /// Returns the time since the first of some transactions was committed, in seconds; nil if that is not known. It may wait for the disk.
@@ -40,10 +42,10 @@ package struct LogTimes: Sendable {
         self.firstCommit = firstCommit
     }
 
-    func moment(of state: LogState) -> LogMoment {
+    func moment(of state: LogState, isLeader: Bool) -> LogMoment {
         LogMoment(
             required: state.requiredOfServers, index: state.index, isCurrent: ageSeconds() < LogMoment.currentSeconds,
-            isStarted: state.settings.upstream.isStarted
+            isLeader: isLeader, isStarted: state.settings.upstream.isStarted
         ) { gtids in
             let (waiter, deadline) = (Waiter<UInt64?>(), MonotonicTime.inMilliseconds(Self.searchTimeout))
             Task { waiter.answer(await firstCommit(gtids, deadline)) }

@@ -19,19 +19,61 @@ struct ServerLogin {
     /// Ends the thread's wait.
     let stopper = Stopper()
     private var rateLimiter = LoginRateLimiter()
+    /// The plugins that the last login has found, and the names of the variables.
+    private var plugins: [String]?
+    private var variableNames: Set<String> = []
 
     init(to target: ServerTarget) { self.target = target }
 
     /// Whether the pause after a refusal is over.
     var isDue: Bool { .now() >= rateLimiter.next }
 
-    /// Logs in, and asks for everything. These questions can wait at the server as a login can, and get as much time.
+    /// Logs in, and asks for everything.
     ///
-    /// - Parameter onGreeting: called if the server sends its first packet.
+    /// - Parameters:
+    ///   - known: the last answer over a connection that is still open; nil if there is none.
+    ///   - onGreeting: called if the server sends its first packet.
     /// - Returns: `hasTask` is ``ServerMonitor/Answer/hasTask``.
-    mutating func connect(isUnattended: Bool, onGreeting: @escaping @Sendable () -> Void) throws(ClientError) -> (
+    mutating func connect(isUnattended: Bool, known: ObservedServer?, onGreeting: @escaping @Sendable () -> Void) throws(ClientError) -> (
         connection: MySQLConnection, facts: ObservedServer, hasTask: Bool
     ) {
+        // The answer may not have the variables of the last login yet.
+        let last = known.map { Set($0.variables.keys) } == variableNames ? plugins : nil
+        var (hasTask, found) = (false, last)
+        let (connection, facts) = try logIn(onGreeting: onGreeting) { connection throws(ClientError) in
+            hasTask = try TaskLock.isHeld(at: connection)
+            if let known { found = try Self.plugins(at: connection, of: known) } else { found = nil }
+            var facts = try ObservedServer(of: connection, isUnattended: isUnattended, known: found != nil && found == last ? known : nil)
+            (facts.bypass, facts.readers) = (try BypassMark.read(at: connection), try DirectReader.all(at: connection))
+            return facts
+        }
+        (plugins, variableNames) = (found, Set(facts.variables.keys))
+        return (connection, facts, hasTask)
+    }
+
+    /// Logs in, and asks only for what ``ObservedServer/init(loginOf:known:)`` does.
+    mutating func connectBriefly(known: ObservedServer) throws(ClientError) -> (connection: MySQLConnection, facts: ObservedServer) {
+        // They may change meanwhile.
+        plugins = nil
+        return try logIn(onGreeting: {}) { connection throws(ClientError) in try ObservedServer(loginOf: connection, known: known) }
+    }
+
+    /// The names of the plugins that were loaded from files. Only they add variables while a server runs.
+    ///
+    /// - Returns: nil if another server answers than the known one.
+    private static func plugins(at connection: MySQLConnection, of known: ObservedServer) throws(ClientError) -> [String]? {
+        // The LIMIT overrides the server's sql_select_limit.
+        let rows = try connection.query(
+            "SELECT PLUGIN_NAME, @@GLOBAL.server_uuid FROM information_schema.PLUGINS "
+                + "WHERE PLUGIN_LIBRARY IS NOT NULL OR PLUGIN_NAME = 'InnoDB' LIMIT 1000")
+        guard rows.text(row: 0, column: 1) == known.serverUUID else { return nil }
+        return rows.rows.indices.compactMap { rows.text(row: $0, column: 0) }.sorted()
+    }
+
+    /// - Parameter ask: its questions can wait at the server as a login can, and get as much time.
+    private mutating func logIn(
+        onGreeting: @escaping @Sendable () -> Void, _ ask: (MySQLConnection) throws(ClientError) -> ObservedServer
+    ) throws(ClientError) -> (connection: MySQLConnection, facts: ObservedServer) {
         let wasGreeted = Mutex(false)
         var options = MySQLConnection.Options()
         options.connectTimeoutMilliseconds = Self.timeout
@@ -46,15 +88,14 @@ struct ServerLogin {
         }
         do throws(ClientError) {
             let connection = try MySQLConnection(to: target.url, password: target.password, options: options)
-            let hasTask = try TaskLock.isHeld(at: connection)
-            var facts = try ObservedServer(of: connection, isUnattended: isUnattended)
-            (facts.bypass, facts.readers) = (try BypassMark.read(at: connection), try DirectReader.all(at: connection))
+            let facts = try ask(connection)
             // If this node's machine fails, the server would keep the session for hours.
             try connection.query("SET SESSION wait_timeout = 60")
             connection.answerTimeoutMilliseconds = Self.timeout
             rateLimiter = LoginRateLimiter()
-            return (connection, facts, hasTask)
+            return (connection, facts)
         } catch {
+            plugins = nil
             rateLimiter.failed(error, wasGreeted: wasGreeted.withLock { $0 }, at: .now())
             throw error
         }

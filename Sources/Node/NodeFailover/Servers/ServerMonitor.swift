@@ -36,7 +36,7 @@ package final class ServerMonitor: Sendable {
         /// When the question was sent.
         var askedAt: NIODeadline
         package var progress = ServerProgress()
-        /// Whether a session held the ``TaskLock`` before these facts were read.
+        /// Whether a session held the ``TaskLock`` before these facts were read. A follower does not always ask for that.
         var hasTask = false
     }
 
@@ -69,6 +69,20 @@ package final class ServerMonitor: Sendable {
     /// The last answer of each server that has ever answered this node, however old.
     package var lastAnswers: [String: Answer] { watchers.compactMapValues(\.lastAnswer) }
 
+    /// The ``ObservedServer/digest`` of each server that has answered just now, by name.
+    var digests: [String: UInt32] { watchers.compactMapValues(\.digest) }
+
+    /// Takes the ``digests`` in a report of the leader; nil if it has none.
+    package func take(leaderDigests digests: [String: UInt32]?) {
+        for (name, watcher) in watchers { watcher.take(leaderDigest: digests?[name]) }
+    }
+
+    /// The entry of one server in ``lastAnswers``, and whether it is in ``answers``, too.
+    func lastAnswer(of name: String) -> (answer: Answer, isRecent: Bool)? {
+        guard let watcher = watchers[name] else { return nil }
+        return watcher.answer.map { ($0, true) } ?? watcher.lastAnswer.map { ($0, false) }
+    }
+
     /// The readers of each server when it last accepted writes.
     var formerReaders: [String: [DirectReader]] { watchers.mapValues(\.formerReaders) }
 
@@ -90,7 +104,7 @@ package final class ServerMonitor: Sendable {
     /// `action` is called on any thread if an answer differs from the last one, or a server refuses connections, becomes silent or is back.
     func onChange(_ action: @escaping @Sendable () -> Void) { state.withLock { $0.onChange = action } }
 
-    /// `action` is called about every five seconds for each server that lets this node in, on a thread of that server.
+    /// At the leader, `action` is called about every five seconds for each server that lets it in, on a thread of that server.
     func onLogin(_ action: @escaping LoginAction) { state.withLock { $0.onLogin = action } }
 
     private func changed() {

@@ -3,11 +3,14 @@ import Logging
 import MySQLClient
 import MySQLWire
 import NIOCore
+import NodeBase
 
 /// Asks one server for its state at regular intervals.
 ///
 /// One thread keeps a connection, and asks for what can change at any moment. Another one logs in from time to time, because every task needs a new
 /// login, and asks for everything. That can take long: while a CREATE USER or GRANT waits for its ACK, nobody can log in.
+///
+/// At a follower, both ask less while the ``LeaderDigest`` shows that nothing else has changed.
 final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`; only the first thread uses the other variables.
     private struct Shared {
         var target: ServerTarget
@@ -27,7 +30,9 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         /// When the connection of the first thread began; nil if there is none.
         var connectedAt: NIODeadline?
         /// The answer over a new login, until the first thread takes it.
-        var complete: ServerMonitor.Answer?
+        var newLogin: (facts: ObservedServer, askedAt: NIODeadline, scope: ObservedServer.Scope)?
+        var digest = LeaderDigest()
+        var isLoginAsked = false
         /// Why a new login or its questions fail.
         var failure: ClientError?
         var outages = LinkOutages()
@@ -55,8 +60,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     private static let timeout = TimeAmount.seconds(3)
     /// A login that waits is a sign of life for this long. A server that stands still in the middle of it looks the same.
     private static let loginTimeout = TimeAmount.seconds(70)
-    /// The pause between two questions, in milliseconds.
-    private static let interval: UInt64 = 1000
+    /// The usual pause between two questions, in milliseconds.
+    private static var interval: UInt64 { Beat.pause }
     private static let hurriedInterval: UInt64 = 100
     /// A primary that refuses writes for longer than this probably waits for a person, so it is asked at the usual interval again.
     private static let openingTime = TimeAmount.seconds(30)
@@ -77,6 +82,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
 
     private var login: ServerLogin
     private var session: (connection: MySQLConnection, facts: ObservedServer)?
+    /// The ``ObservedServer/steady`` facts from which this node's digest was made.
+    private var digested: (facts: ObservedServer, digest: UInt32)?
     private var progress = ServerProgress()
     private var replicaCount = SemiSyncReplicaCount()
     private var lastState = (isSilent: false, isPortClosed: false, isRefusing: false)
@@ -131,6 +138,12 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             return isRecent && shared.outages.flappingSince == nil && !shared.closedPort.isLasting ? shared.answer : nil
         }
     }
+
+    /// See ``LeaderDigest/toReport(answeredAt:at:)``.
+    var digest: UInt32? { monitor.locked { shared.digest.toReport(answeredAt: shared.answeredAt, at: .now()) } }
+
+    /// - Parameter digest: see ``LeaderDigest/take(_:at:)``.
+    func take(leaderDigest digest: UInt32?) { if monitor.locked({ shared.digest.take(digest, at: .now()) }) { ask() } }
 
     var isPortClosed: Bool { monitor.locked { shared.closedPort.isClosed } }
 
@@ -221,8 +234,9 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         guard session != nil || login.isDue else { return (Self.interval, false) }
         let begin = NIODeadline.now()
         do throws(ClientError) {
-            let (facts, hasTask) = try question()
-            let hasNews = take(facts, hasTask: hasTask, askedAt: begin)
+            let scope = scope(in: log())
+            let (facts, hasTask) = try question(scope)
+            let hasNews = take(facts, hasTask: hasTask, askedAt: begin, scope)
             if problem != nil { logger.notice("the MySQL server \(name) answers again") }
             problem = nil
             let isUrgent = monitor.locked { shared.isHurried || shared.mayOpenSoon }
@@ -234,7 +248,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
                 if case .server = error.code { shared.see() }
                 if error.code == .unreachable { shared.outages.lost(at: .now()) }
                 if error.isPortClosed { shared.closedPort.refused(at: .now()) } else { shared.closedPort.end() }
-                (shared.connectedAt, shared.isLoggingIn) = (nil, !login.isDue)
+                (shared.connectedAt, shared.isLoggingIn, shared.digest.own) = (nil, !login.isDue, nil)
                 if !wasConnected { shared.failure = shared.seenAt >= begin ? error : nil }
                 return shared.seenAt >= begin
             }
@@ -249,17 +263,22 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         }
     }
 
-    private func question() throws(ClientError) -> (facts: ObservedServer, hasTask: Bool) {
+    /// Both threads call this, after they have noted the time of their question. A leader uses no answer that was asked for before it led, so it
+    /// uses no brief poll. It logs in again at once if its last login was brief.
+    private func scope(in log: LogMoment) -> ObservedServer.Scope {
+        !log.isLeader && monitor.locked { shared.digest.isConfirmed(at: .now()) } ? .brief : .all
+    }
+
+    private func question(_ scope: ObservedServer.Scope) throws(ClientError) -> (facts: ObservedServer, hasTask: Bool) {
         if case (let connection, var facts)? = session {
-            let hasTask = try TaskLock.isHeld(at: connection)
-            let newer = monitor.locked { shared.complete.take().flatMap { $0.askedAt > shared.connectedAt ?? .distantFuture ? $0 : nil } }
+            let hasTask = scope == .all ? try TaskLock.isHeld(at: connection) : false
+            let newer = monitor.locked { shared.newLogin.take().flatMap { $0.askedAt > shared.connectedAt ?? .distantFuture ? $0 : nil } }
             if let newer, newer.facts.serverUUID == facts.serverUUID {
-                facts.adopt(newer.facts)
+                if newer.scope == .all { facts.adopt(newer.facts) } else { facts.adopt(loginOf: newer.facts) }
                 eventsReadAt = GTIDSet()
             }
             facts.isUnattended = log().isUnattended
-            try facts.refresh(over: connection)
-            facts.bypass = try BypassMark.read(at: connection)
+            try facts.poll(over: connection, scope)
             // A person may have disabled an event just before a planned change.
             if monitor.locked({ shared.isHurried }), facts.waitsForACK, facts.executed != eventsReadAt {
                 try facts.readEvents(over: connection)
@@ -272,7 +291,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         }
         // Without an answer, a former primary that lets nobody in would never be fenced.
         if isLockedOut, !monitor.locked({ shared.isPrimary }), let answer = reserve.ask() { return answer }
-        let (connection, facts, hasTask) = try login.connect(isUnattended: log().isUnattended) { [weak self] in
+        let (connection, facts, hasTask) = try login.connect(isUnattended: log().isUnattended, known: nil) { [weak self] in
             guard let self else { return }
             monitor.locked {
                 shared.isLoggingIn = true
@@ -280,6 +299,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             }
         }
         isLockedOut = false
+        monitor.locked { shared.digest.loggedIn(.all, at: .now()) }
         // The spare connection of a full server is for the work that frees the others: the dump, or the fence.
         if !facts.isFull { session = (connection, facts) }
         monitor.locked { (shared.connectedAt, shared.failure, shared.isLoggingIn) = (facts.isFull ? nil : .now(), nil, false) }
@@ -287,7 +307,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     }
 
     /// - Returns: whether the answer differs from the last one.
-    private func take(_ facts: ObservedServer, hasTask: Bool, askedAt: NIODeadline) -> Bool {
+    private func take(_ facts: ObservedServer, hasTask: Bool, askedAt: NIODeadline, _ scope: ObservedServer.Scope) -> Bool {
+        if case let steady = facts.steady, steady != digested?.facts { digested = (steady, LeaderDigest.of(steady)) }
         var facts = facts
         facts.semiSyncReplicas = replicaCount.value(after: facts.semiSyncReplicas, at: askedAt)
         progress.take(facts, log: log(), at: .now())
@@ -300,27 +321,52 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             if !facts.isReadOnly, !facts.isOffline { shared.formerReaders = facts.readers }
             shared.refusesSince = shared.isPrimary && (facts.isReadOnly || facts.isOffline) ? shared.refusesSince ?? askedAt : nil
             shared.see()
+            shared.digest.own = session == nil ? nil : digested?.digest
+            if scope == .all, shared.digest.needsLogin() {
+                shared.isLoginAsked = true
+                monitor.changed()
+            }
             return facts != last?.facts || hasTask != last?.hasTask
         }
     }
 
     // MARK: - The thread that logs in
 
+    /// - Returns: whether the login was asked for; nil if the server is not to be asked any more.
+    private func waitForLogin(_ milliseconds: UInt64) -> Bool? {
+        monitor.locked {
+            let deadline = MonotonicTime.inMilliseconds(milliseconds)
+            while !shared.isLoginAsked, !shared.isStopped, monitor.wait(until: deadline) {}
+            return shared.isStopped ? nil : exchange(&shared.isLoginAsked, with: false)
+        }
+    }
+
     private func checkLogins(_ login: ServerLogin) {
         var login = login
         var failures = 0
-        while login.stopper.pause(milliseconds: (1...2).contains(failures) ? Self.loginIntervals.retry : Self.loginIntervals.usual) {
+        while let wasAsked = waitForLogin((1...2).contains(failures) ? Self.loginIntervals.retry : Self.loginIntervals.usual) {
             let isOutdated: Bool
             (login.target, isOutdated) = monitor.locked { (shared.target, shared.isOutdated) }
             // Without a connection, the other thread logs in all the time.
-            guard let connectedAt = monitor.locked({ shared.connectedAt }), login.isDue else { continue }
+            guard case (let connectedAt?, let last?) = monitor.locked({ (shared.connectedAt, shared.answer) }), login.isDue else {
+                continue
+            }
             let askedAt = NIODeadline.now()
-            var answer: ServerMonitor.Answer?
+            let log = log()
+            let scope = isOutdated ? .all : scope(in: log)
+            var answer: ObservedServer?
             var failure: ClientError?
             var unused: MySQLConnection?
             do throws(ClientError) {
-                let (connection, facts, _) = try login.connect(isUnattended: log().isUnattended) {}
-                answer = ServerMonitor.Answer(facts: facts, askedAt: askedAt)
+                let (connection, facts): (MySQLConnection, ObservedServer)
+                if scope == .brief {
+                    (connection, facts) = try login.connectBriefly(known: last.facts)
+                } else {
+                    // An answer from before the open connection may be from before a restart.
+                    let known = monitor.locked { shared.answeredAt > connectedAt ? shared.answer?.facts : nil }
+                    (connection, facts, _) = try login.connect(isUnattended: log.isUnattended, known: known) {}
+                }
+                answer = facts
                 if isOutdated, facts.hasFreeConnection {
                     monitor.locked {
                         (shared.replacement, shared.isOutdated) = ((connection, facts), shared.target.url != login.target.url)
@@ -332,12 +378,14 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             failures = failure == nil ? 0 : failures + 1
             monitor.locked {
                 guard shared.connectedAt == connectedAt, shared.target.hasLogin(of: login.target) else { return }
-                shared.complete = answer
+                if answer != nil { shared.digest.loggedIn(scope, at: askedAt) }
+                shared.newLogin = answer.map { ($0, askedAt, scope) }
                 // A busy server is slow or full for a moment. If the fence ends a login in the middle, TLS fails.
                 let mayPass = failure.map { $0.isTransient || $0.code == .tls } ?? false
                 shared.failure = mayPass && failures < 3 ? shared.failure : failure
             }
-            if let unused, let answer { onLogin(name, unused, answer.facts) }
+            if wasAsked { ask() }
+            if let unused, let answer, scope == .all { onLogin(name, unused, answer) }
         }
     }
 }

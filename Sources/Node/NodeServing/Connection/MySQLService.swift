@@ -44,7 +44,7 @@ package final class MySQLService: Sendable {
     private let isolation = Mutex(Isolation())
     private static let maxSentOn = 8
     private let source = Mutex<(@Sendable () -> SourceFacts?)?>(nil)
-    private let clusterReplicas = Mutex<(all: @Sendable () -> [ReplicaFacts], onRegistration: @Sendable () -> Void)?>(nil)
+    private let clusterReplicas = Mutex<(all: @Sendable () -> [ReplicaFacts], onArrival: @Sendable () -> Void)?>(nil)
     private let opener = Mutex<ArchiveOpener?>(nil)
     /// The longest part of a statement in the process list.
     private static let maxShownStatementBytes = 1 << 10
@@ -240,12 +240,12 @@ package final class MySQLService: Sendable {
 
     /// - Parameters:
     ///   - all: the replicas of all nodes.
-    ///   - onRegistration: called when a replica has registered at this node.
-    package func setClusterReplicas(_ all: @escaping @Sendable () -> [ReplicaFacts], onRegistration: @escaping @Sendable () -> Void) {
-        clusterReplicas.withLock { $0 = (all, onRegistration) }
+    ///   - onArrival: called when a replica has registered at this node, and when a dump has begun.
+    package func setClusterReplicas(_ all: @escaping @Sendable () -> [ReplicaFacts], onArrival: @escaping @Sendable () -> Void) {
+        clusterReplicas.withLock { $0 = (all, onArrival) }
     }
 
-    func replicaHasRegistered() { clusterReplicas.withLock { $0 }?.onRegistration() }
+    func replicaHasArrived() { clusterReplicas.withLock { $0 }?.onArrival() }
 
     /// All nodes have one `server_id`, so the primary lists only one of them. Tools that go on from there must find every replica.
     func addingReplicas(to facts: SQLFacts) -> SQLFacts {

@@ -21,7 +21,7 @@ extension ReplicaConnection {
             $0.serverUUID = session.replicaUUID ?? ""
             $0.isRegistered = true
         }
-        service.replicaHasRegistered()
+        service.replicaHasArrived()
         sendOK(context)
     }
 

@@ -91,6 +91,7 @@ final class ReplicaDump {
         group.add(self)
         compression?.isStreaming = true
         register(stream)
+        service.replicaHasArrived()
         if request.bounds == nil {
             service.registry.closeOtherDumps(of: request.replicaUUID, serverID: request.serverID, as: client.user, than: client.id)
         }

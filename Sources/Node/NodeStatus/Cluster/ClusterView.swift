@@ -11,7 +11,7 @@ import Raft
 /// The cluster as one node sees it, from its own state and the other members' reports.
 package struct ClusterView: Sendable {
     /// The report that this node would send now.
-    var own: ClusterReport
+    package var own: ClusterReport
     package var membership: Membership
     /// The level of the cluster's log.
     var featureLevel: FeatureLevel

@@ -113,7 +113,15 @@ extension SegmentCatalog {
 final class SegmentReaper: Sendable {
     private let paths = Mutex<[String]>([])
 
-    func remove(_ path: String) { paths.withLock { $0.append(path) } }
+    private let onRemoval = Mutex<(@Sendable () -> Void)?>(nil)
+
+    /// `action` is called on any thread when there is a new file to delete.
+    func onRemoval(_ action: @escaping @Sendable () -> Void) { onRemoval.withLock { $0 = action } }
+
+    func remove(_ path: String) {
+        paths.withLock { $0.append(path) }
+        onRemoval.withLock { $0 }?()
+    }
 
     /// The file to remove next, in the order of the log; nil for none.
     func take() -> String? { paths.withLock { $0.isEmpty ? nil : $0.removeFirst() } }

@@ -15,9 +15,14 @@ final class AppendQueue: @unchecked Sendable {  // The monitor guards what chang
     /// would have nothing to do for a round trip after each sync.
     static let groupBytes: UInt64 = 4 << 20
 
+    /// After the work for idle times, only a commit without a write makes more. That is checked after this many milliseconds.
+    private static let restMilliseconds: UInt64 = 1000
+
     private let monitor = Monitor()
     private var writes: [LogWrite] = []
     private var isClosed = false
+    /// Whether there may be work for idle times.
+    private var hasIdleWork = true
     private let bytes = Atomic<UInt64>(0)
 
     /// Bytes of payload that were put in and are not yet durable.
@@ -35,6 +40,12 @@ final class AppendQueue: @unchecked Sendable {  // The monitor guards what chang
         monitor.changed()
     }
 
+    /// Notes that there is work for idle times, although nothing was written.
+    func noteIdleWork() {
+        monitor.locked { hasIdleWork = true }
+        monitor.changed()
+    }
+
     func close() {
         monitor.locked { isClosed = true }
         monitor.changed()
@@ -48,12 +59,15 @@ final class AppendQueue: @unchecked Sendable {  // The monitor guards what chang
     func take(upTo limit: UInt64 = groupBytes, idleMilliseconds: UInt64) -> Wake {
         monitor.locked {
             if idleMilliseconds > 0, writes.isEmpty, !isClosed {
-                let deadline = MonotonicTime.inMilliseconds(idleMilliseconds)
-                while writes.isEmpty, !isClosed, monitor.wait(until: deadline) {}
+                let isResting = !hasIdleWork
+                let deadline = MonotonicTime.inMilliseconds(isResting ? max(idleMilliseconds, Self.restMilliseconds) : idleMilliseconds)
+                while writes.isEmpty, !isClosed, !(isResting && hasIdleWork), monitor.wait(until: deadline) {}
             }
+            hasIdleWork = !writes.isEmpty
             guard !writes.isEmpty else { return isClosed ? .closed : .idle }
             var (count, total) = (0, UInt64(0))
             while count < writes.count, total < limit { (count, total) = (count + 1, total + writes[count].byteCount) }
+            guard count < writes.count else { return .writes(exchange(&writes, with: [])) }
             var group = writes
             writes = Array(group[count...])
             group.removeLast(writes.count)

@@ -10,7 +10,9 @@ import MySQLWire
 package struct BypassMark: Hashable, Sendable {
     /// A mark begins with this, also in the file `mysqld-auto.cnf` of a server that does not run.
     package static let word: String = "kingbus_bypass"
-    private static let variable = "init_replica"
+    static let variable = "init_replica"
+    /// An older server has no mark.
+    static let firstRelease = ServerVersion(8, 0, 26)
     private static let (beginning, end) = ("/* \(word) ", " */")
 
     package var record: BypassRecord
@@ -23,7 +25,8 @@ package struct BypassMark: Hashable, Sendable {
 
     /// Nil if the value of the variable has no mark.
     package init?(parsing text: String) {
-        guard let start = text.firstRange(of: Self.beginning), let end = text[start.upperBound...].firstRange(of: Self.end) else {
+        guard !text.isEmpty, let start = text.firstRange(of: Self.beginning), let end = text[start.upperBound...].firstRange(of: Self.end)
+        else {
             return nil
         }
         var fields: [Substring: Substring] = [:]
@@ -63,7 +66,7 @@ package struct BypassMark: Hashable, Sendable {
 
     private static func value(at connection: MySQLConnection) throws(ClientError) -> String {
         let release = ServerVersion(parsing: connection.serverVersion)
-        guard !release.isMariaDB, release >= ServerVersion(8, 0, 26) else { return "" }
+        guard !release.isMariaDB, release >= firstRelease else { return "" }
         let rows = try connection.query("SELECT @@GLOBAL.\(variable) LIMIT 1")
         return rows.rows.isEmpty ? "" : rows.text(row: 0, column: 0) ?? ""
     }

@@ -8,10 +8,12 @@ extension ObservedServer {
     /// While a CREATE USER or GRANT waits for its ACK, MySQL looks up no privileges, and these questions wait.
     ///
     /// - Throws: ``ClientError`` if an answer does not come or cannot be read. A missing privilege is a finding, not an error.
-    package init(of connection: MySQLConnection) throws(ClientError) { try self.init(of: connection, isUnattended: false) }
+    package init(of connection: MySQLConnection) throws(ClientError) { try self.init(of: connection, isUnattended: false, known: nil) }
 
     /// The same, with a value for ``isUnattended``.
-    package init(of connection: MySQLConnection, isUnattended: Bool) throws(ClientError) {
+    ///
+    /// - Parameter known: an earlier answer since the server's start, with the same plugins. It saves the two most expensive questions.
+    package init(of connection: MySQLConnection, isUnattended: Bool, known: ObservedServer?) throws(ClientError) {
         self.init()
         (version, self.isUnattended) = (connection.serverVersion, isUnattended)
         var refusal: ClientError?
@@ -20,20 +22,16 @@ extension ObservedServer {
             guard error.code == .server(.unknownSystemVariable) else { throw error }
             refusal = error
         }
-        let names = Requirement.variables.flatMap { [$0, ReplicationWords.oldName(of: $0)] } + Self.stateVariables
-        variables = try connection.query("SHOW GLOBAL VARIABLES WHERE Variable_name IN (\(Self.list(Set(names))))").namedValues
+        if let known { variables = known.variables } else { variables = try connection.query(Self.showVariables).namedValues }
         version = variables["version"] ?? version
         guard isMySQL else { return }
         if let refusal { throw refusal }
         hasNativePassword = connection.hasNativePassword
-        if isPercona {
+        if known == nil, isPercona {
             let own = try connection.query("SHOW GLOBAL VARIABLES WHERE Variable_name IN (\(Self.list(Requirement.perconaVariables)))")
             variables.merge(own.namedValues) { $1 }
         }
-        do throws(ClientError) { grants = try Grants(of: connection) } catch {
-            // A server with --skip-grant-tables allows everything.
-            guard error.code == .server(.optionPreventsStatement) else { throw error }
-        }
+        try readGrants(connection)
         try readSlowCommits(connection)
         // The status of the binary log waits for as long as a commit waits for the disk.
         areBinlogFiltersKnown = slowCommits.isEmpty
@@ -47,11 +45,40 @@ extension ObservedServer {
         if release >= ServerVersion(8, 0, 22) {
             let switchName = name(of: Requirement.semiSyncSwitch)
             hasReportedWithoutACK = try connection.permitted(Self.forcedShutdowns)?.text(row: 0, column: 0).map { $0 != "0" } ?? false
-            if grants != nil { lacksRole = try connection.query("SELECT CURRENT_ROLE()").text(row: 0, column: 0) == "NONE" }
-            hasSavedSwitch = try connection.permitted(Self.savedSwitch(switchName))?.text(row: 0, column: 0) == "1"
+            try readRole(connection)
+            // Only a restart makes it true again.
+            if known?.hasSavedSwitch != false {
+                hasSavedSwitch = try connection.permitted(Self.savedSwitch(switchName))?.text(row: 0, column: 0) == "1"
+            }
         }
-        try refresh(over: connection, waits: true)
+        try readChanging(connection, waits: true)
+        checkRequirements()
         try readEvents(over: connection)
+    }
+
+    /// Asks a new connection only for what can differ from node to node, and from connection to connection: who answers, the user's
+    /// privileges, and whether a primary has free connections. ``findings`` stay as they are.
+    ///
+    /// - Parameter known: gives all other facts.
+    package init(loginOf connection: MySQLConnection, known: ObservedServer) throws(ClientError) {
+        self = known
+        (grants, lacksRole, hasNativePassword) = (nil, false, connection.hasNativePassword)
+        try connection.use(.standard)
+        serverUUID = try connection.query("SELECT @@GLOBAL.server_uuid").text(row: 0, column: 0) ?? ""
+        try readGrants(connection)
+        if release >= ServerVersion(8, 0, 22) { try readRole(connection) }
+        if isPrimary { try readStatus(connection, waits: true) }
+    }
+
+    private mutating func readGrants(_ connection: MySQLConnection) throws(ClientError) {
+        do throws(ClientError) { grants = try Grants(of: connection) } catch {
+            // A server with --skip-grant-tables allows everything.
+            guard error.code == .server(.optionPreventsStatement) else { throw error }
+        }
+    }
+
+    private mutating func readRole(_ connection: MySQLConnection) throws(ClientError) {
+        if grants != nil { lacksRole = try connection.query("SELECT CURRENT_ROLE()").text(row: 0, column: 0) == "NONE" }
     }
 
     /// Asks only for what a bypass needs: the role, the GTID sets, the replication and the mark. MySQL looks up no privileges for that.
@@ -88,7 +115,26 @@ extension ObservedServer {
     ///
     /// - Parameter connection: the one from which these facts were read.
     /// - Throws: ``ClientError``, with the code `server(.unknownSystemVariable)` if a plugin was removed in the meantime.
-    package mutating func refresh(over connection: MySQLConnection) throws(ClientError) { try refresh(over: connection, waits: false) }
+    package mutating func refresh(over connection: MySQLConnection) throws(ClientError) {
+        try readChanging(connection, waits: false)
+        checkRequirements()
+    }
+
+    /// How much a node asks at its regular ``poll(over:_:)``.
+    package enum Scope: Sendable {
+        /// What ``refresh(over:)`` asks for.
+        case all
+        /// The GTID sets, the role and the replication; at a primary also all that shows whether its commits wait. Everything that this
+        /// leaves out is in the ``digest``.
+        case brief
+    }
+
+    /// Like ``refresh(over:)``, but also asks for ``bypass``. It checks the requirements only if a ``steady`` fact has changed.
+    package mutating func poll(over connection: MySQLConnection, _ scope: Scope) throws(ClientError) {
+        let before = steady
+        try readChanging(connection, waits: false, scope, withMark: !release.isMariaDB && release >= BypassMark.firstRelease)
+        if steady != before { checkRequirements() }
+    }
 
     /// Asks a primary for its scheduled events. There may be thousands, so ``refresh(over:)`` does not. If the server refuses, or needs too long,
     /// ``events`` keeps its value.
@@ -100,36 +146,46 @@ extension ObservedServer {
     }
 
     /// Only the events of a primary matter. Without the privilege, the list would be empty whatever events there are.
-    private var showsEvents: Bool { (!isReadOnly || waitsForACK) && grants?.hasAnywhere("EVENT") != false }
+    private var showsEvents: Bool { isPrimary && grants?.hasAnywhere("EVENT") != false }
+
+    private var isPrimary: Bool { !isReadOnly || waitsForACK }
 
     /// Takes what ``refresh(over:)`` does not always ask for from a newer answer of the same server.
     package mutating func adopt(_ newer: ObservedServer) {
-        (variables, grants, lacksRole, readers) = (newer.variables, newer.grants, newer.lacksRole, newer.readers)
-        (events, hasNativePassword) = (newer.events ?? events, newer.hasNativePassword)
+        let before = steady
+        (variables, readers, events) = (newer.variables, newer.readers, newer.events ?? events)
         if newer.areBinlogFiltersKnown { (binlogFilters, areBinlogFiltersKnown) = (newer.binlogFilters, true) }
         (hasReportedWithoutACK, hasSavedSwitch, persisted) = (
             newer.hasReportedWithoutACK, newer.hasSavedSwitch, newer.persisted ?? (newer.isUnattended ? persisted : nil)
         )
+        if steady != before { checkRequirements() }
+        adopt(loginOf: newer)
     }
 
-    private mutating func refresh(over connection: MySQLConnection, waits: Bool) throws(ClientError) {
-        let before = executed
-        try readVariables(connection)
-        if !showsEvents { events = nil }
+    /// Takes what is known about the user from a newer answer of the same server.
+    package mutating func adopt(loginOf newer: ObservedServer) {
+        guard (grants, lacksRole, hasNativePassword) != (newer.grants, newer.lacksRole, newer.hasNativePassword) else { return }
+        (grants, lacksRole, hasNativePassword) = (newer.grants, newer.lacksRole, newer.hasNativePassword)
+        checkRequirements()
+    }
+
+    private mutating func readChanging(_ connection: MySQLConnection, waits: Bool, _ scope: Scope = .all, withMark: Bool = false)
+        throws(ClientError)
+    {
+        let (before, isBriefAtReplica) = (executed, scope == .brief && !isPrimary)
+        try readVariables(connection, only: isBriefAtReplica ? Self.roleVariables : nil, withMark: withMark)
+        if isBriefAtReplica, isPrimary { try readVariables(connection) }
+        if events != nil, !showsEvents { events = nil }
         // The list of all sessions can be long, so it is not read while commits end.
         if !waits {
             (slowCommits, isAwaitingACK, waitingAccountChange) = ([], false, nil)
             if !isReadOnly, executed == before { try readSlowCommits(connection) }
         }
         channels = try connection.permitted(ReplicationWords(of: release).showStatus).map(ReplicationChannel.all) ?? []
-        if release < ServerVersion(8, 0, 11) {
-            takeStatus(try connection.query("SHOW GLOBAL STATUS WHERE Variable_name IN (\(Self.list(Self.statusVariables)))"))
-        } else {
-            do throws(ClientError) { try readTables(connection, waits: waits) } catch {
-                guard error.code == .server(Self.timeIsOver) else { throw error }
-            }
-        }
-        checkRequirements()
+        do throws(ClientError) {
+            if scope == .all || isPrimary { try readStatus(connection, waits: waits) }
+            if scope == .all, release >= Self.firstWithTables { try readTables(connection, waits: waits) }
+        } catch { guard error.code == .server(Self.timeIsOver) else { throw error } }
     }
 
     // MARK: - Questions that look up no privileges
@@ -139,14 +195,37 @@ extension ObservedServer {
         "skip_replica_start", "replica_net_timeout", "slave_net_timeout",
     ]
 
-    private mutating func readVariables(_ connection: MySQLConnection) throws(ClientError) {
-        // Since 8.0.26, an old name beside the new one is the same variable, and its use is a warning.
-        let aliases = Set(variables.keys.compactMap { name in [ReplicationWords.oldName(of: name)].first { $0 != name } })
-        let names = variables.keys.filter { !aliases.contains($0) }.sorted()
+    private static let roleVariables = ["server_uuid", "read_only", "super_read_only", "offline_mode", Requirement.semiSyncSwitch]
+
+    private static let oldNames: [String: String] = (Requirement.variables + Requirement.perconaVariables + stateVariables).reduce(into: [:]
+    ) {
+        $0[$1] = ReplicationWords.oldName(of: $1)
+    }
+
+    /// ``ReplicationWords/oldName(of:)``, from a table for the variables that are asked for every second.
+    static func oldName(of variable: String) -> String { oldNames[variable] ?? ReplicationWords.oldName(of: variable) }
+
+    private static let showVariables: String = {
+        let names = Requirement.variables.flatMap { [$0, oldName(of: $0)] } + stateVariables
+        return "SHOW GLOBAL VARIABLES WHERE Variable_name IN (\(list(Set(names))))"
+    }()
+
+    /// The names of ``variables``. Since 8.0.26, an old name beside the new one is the same variable, and its use is a warning.
+    private var distinctNames: [String] {
+        let aliases = Set(variables.keys.compactMap { name in Self.oldNames[name].flatMap { $0 == name ? nil : $0 } })
+        return variables.keys.filter { !aliases.contains($0) }.sorted()
+    }
+
+    /// - Parameter wanted: by their names in the newest MySQL; nil for all that the server has.
+    private mutating func readVariables(_ connection: MySQLConnection, only wanted: [String]? = nil, withMark: Bool = false)
+        throws(ClientError)
+    {
+        let names = wanted?.map(name).filter { variables[$0] != nil } ?? distinctNames
         // SHOW VARIABLES would cut long GTID sets.
         let row = try connection.query(
             "SELECT " + (["gtid_executed", "gtid_owned", "gtid_purged"] + names).map { "@@GLOBAL.\($0)" }.joined(separator: ", ")
-                + ", UNIX_TIMESTAMP()")
+                + ", UNIX_TIMESTAMP()" + (withMark ? ", @@GLOBAL.\(BypassMark.variable)" : ""))
+        if withMark { bypass = row.text(row: 0, column: names.count + 4).flatMap(BypassMark.init(parsing:)) }
         time = row.text(row: 0, column: names.count + 3).flatMap { UInt64($0) }
         do {
             executed = try GTIDSet(parsing: row.text(row: 0, column: 0) ?? "")
@@ -154,9 +233,11 @@ extension ObservedServer {
             purged = try GTIDSet(parsing: row.text(row: 0, column: 2) ?? "")
         } catch { throw ClientError(.malformed, at: connection.endpoint, "its GTID sets cannot be read: \(error)") }
         for (index, name) in names.enumerated() {
-            let value = row.text(row: 0, column: index + 3) ?? ""
-            let isSwitch = variables[name] == "ON" || variables[name] == "OFF"
-            variables[name] = isSwitch && value == "1" ? "ON" : isSwitch && value == "0" ? "OFF" : value
+            let (text, last) = (row.text(row: 0, column: index + 3) ?? "", variables[name])
+            let isSwitch = last == "ON" || last == "OFF"
+            let value = isSwitch && text == "1" ? "ON" : isSwitch && text == "0" ? "OFF" : text
+            // An unchanged dictionary is neither copied nor compared.
+            if value != last { variables[name] = value }
         }
         serverUUID = self["server_uuid"] ?? ""
         serverID = self["server_id"].flatMap { UInt32($0) } ?? 0
@@ -192,14 +273,19 @@ extension ObservedServer {
         [$0, ReplicationWords.oldName(of: $0)]
     }
 
+    private static let statusList = list(statusVariables)
+    private static let firstWithTables = ServerVersion(8, 0, 11)
+
+    private static func selectValues(from table: String, waits: Bool) -> String {
+        "\(waits ? "SELECT" : timedSelect) VARIABLE_NAME, VARIABLE_VALUE FROM performance_schema.\(table)"
+    }
+
     private mutating func readTables(_ connection: MySQLConnection, waits: Bool) throws(ClientError) {
-        let values = "\(waits ? "SELECT" : Self.timedSelect) VARIABLE_NAME, VARIABLE_VALUE FROM performance_schema"
-        takeStatus(try connection.query("\(values).global_status WHERE VARIABLE_NAME IN (\(Self.list(Self.statusVariables)))"))
         // This table looks up a privilege in spite of the time limit. So it is left out while a commit may wait for its ACK.
         // Without a role, a question that a GRANT has caught there also blocks SHOW PROCESSLIST and new dumps, and so the ACK for that GRANT.
         let mayDeadlock = isUnattended && lacksRole && waitsForACK
         if !mayDeadlock, waits || !waitsForACK || owned.isEmpty {
-            persisted = try connection.permitted("\(values).persisted_variables")?.namedValues
+            persisted = try connection.permitted(Self.selectValues(from: "persisted_variables", waits: waits))?.namedValues
         }
         // The statement reads and locks no row, but waits for a global read lock as every write does. The holder of such a lock is not visible
         // without performance_schema.
@@ -219,8 +305,11 @@ extension ObservedServer {
         hasBackupLock = holders?.rows.isEmpty == false
     }
 
-    private mutating func takeStatus(_ rows: ResultSet) {
-        let values = rows.namedValues
+    private mutating func readStatus(_ connection: MySQLConnection, waits: Bool) throws(ClientError) {
+        let question =
+            release < Self.firstWithTables
+            ? "SHOW GLOBAL STATUS WHERE Variable_name" : "\(Self.selectValues(from: "global_status", waits: waits)) WHERE VARIABLE_NAME"
+        let values = try connection.query("\(question) IN (\(Self.statusList))").namedValues
         func value(_ name: String) -> String? { values[name] ?? values[ReplicationWords.oldName(of: name)] }
         semiSyncReplicas = value("rpl_semi_sync_source_clients").flatMap { Int($0) } ?? 0
         hasStoppedWaiting = waitsForACK && value("rpl_semi_sync_source_status") == "OFF"
@@ -244,46 +333,6 @@ extension ObservedServer {
 }
 
 extension ResultSet {
-    /// ``ObservedServer/slowCommits``, from the answer to SHOW PROCESSLIST.
-    ///
-    /// A commit that waits for a full or hanging disk has the same state as one that only waits for its turn. One that waits for a lock, or for an
-    /// ACK, has another state.
-    package var slowCommits: Set<UInt64> {
-        guard !isAwaitingACK else { return [] }
-        var ids: Set<UInt64> = []
-        for row in rows.indices {
-            let state = text(row: row, column: "State") ?? ""
-            // The time of an applier is its lag.
-            guard text(row: row, column: "User") != "system user" else { continue }
-            guard state == "waiting for handler commit", text(row: row, column: "Time") != "0",
-                let id = text(row: row, column: "Id").flatMap({ UInt64($0) })
-            else { continue }
-            ids.insert(id)
-        }
-        return ids
-    }
-
-    /// ``ObservedServer/isAwaitingACK``, from the answer to SHOW PROCESSLIST.
-    package var isAwaitingACK: Bool {
-        rows.indices.contains { text(row: $0, column: "State")?.hasPrefix("Waiting for semi-sync ACK") == true }
-    }
-
-    /// ``ObservedServer/waitingAccountChange``, from the answer to SHOW PROCESSLIST. The rest of the statement may have a password.
-    package var waitingAccountChange: String? {
-        guard isAwaitingACK else { return nil }
-        let statements = [
-            "CREATE USER", "ALTER USER", "DROP USER", "RENAME USER", "CREATE ROLE", "DROP ROLE", "GRANT", "REVOKE", "SET PASSWORD",
-            "SET DEFAULT ROLE",
-        ]
-        for row in rows.indices {
-            let state = text(row: row, column: "State") ?? ""
-            guard state.hasPrefix("Waiting for semi-sync ACK") || state == "waiting for handler commit" else { continue }
-            let words = (text(row: row, column: "Info") ?? "").uppercased().split(whereSeparator: \.isWhitespace).joined(separator: " ")
-            if let statement = statements.first(where: { words.hasPrefix($0) }) { return statement }
-        }
-        return nil
-    }
-
     /// The values in the second column, by the names in the first one in lower case.
     fileprivate var namedValues: [String: String] {
         rows.indices.reduce(into: [:]) { $0[text(row: $1, column: 0)?.lowercased() ?? ""] = text(row: $1, column: 1) ?? "" }
@@ -296,9 +345,18 @@ extension GTIDSet {
     /// The next UUID follows the digits of a thread without a separator (`Owned_gtids::to_string` in sql/rpl_gtid.h). So it is found by its first
     /// hyphen.
     package init(parsingOwned text: String) throws(CodecError) {
-        guard !text.isEmpty else { self.init(); return }
-        try self.init(
-            parsing: text.replacing(/[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}/) { ",\($0.output)" }.replacing(/#[0-9]+/, with: ""))
+        var (rest, plain) = (text.utf8[...], [UInt8]())
+        while let mark = rest.firstIndex(of: UInt8(ascii: "#")) {
+            plain += rest[..<mark]
+            let word = rest[mark...].prefix { !":,-".utf8.contains($0) }
+            rest = rest[word.endIndex...]
+            if rest.first == UInt8(ascii: "-") {
+                plain += [UInt8(ascii: ",")] + word.suffix(8)
+            } else {
+                plain += word.dropFirst().drop { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
+            }
+        }
+        try self.init(parsing: String(decoding: plain + rest, as: UTF8.self))
     }
 }
 

@@ -6,7 +6,10 @@ import LogFormat
 ///     let facts = try ObservedServer(of: connection)
 ///     for finding in facts.findings(for: .primary) { print(finding.problem, finding.remedy.hint(at: "db1")) }
 package struct ObservedServer: Hashable, Sendable {
-    package var version = ""
+    package var version: String {
+        get { parsedVersion.text }
+        set { parsedVersion = ParsedVersion(text: newValue, release: ServerVersion(parsing: newValue)) }
+    }
     package var serverUUID = ""
     package var serverID: UInt32 = 0
     /// The time of the answer, in seconds since 1970 by its own clock.
@@ -78,9 +81,17 @@ package struct ObservedServer: Hashable, Sendable {
     /// What ``Requirement/all`` has found; see ``checkRequirements()``.
     package private(set) var findings: [Finding] = []
 
+    /// The release is asked for dozens of times in each check of the requirements.
+    private struct ParsedVersion: Hashable {
+        var text = ""
+        var release = ServerVersion(0, 0, 0)
+    }
+
+    private var parsedVersion = ParsedVersion()
+
     package init() {}
 
-    package var release: ServerVersion { ServerVersion(parsing: version) }
+    package var release: ServerVersion { parsedVersion.release }
 
     /// The default channel, which replicates from the cluster.
     package var channel: ReplicationChannel? { channels.first { $0.name.isEmpty } }
@@ -103,12 +114,24 @@ package struct ObservedServer: Hashable, Sendable {
     /// The name that a variable of the newest MySQL has at this server.
     package func name(of variable: String) -> String {
         guard variables[variable] == nil else { return variable }
-        let old = ReplicationWords.oldName(of: variable)
+        let old = Self.oldName(of: variable)
         return variables[old] == nil ? variable : old
     }
 
-    /// Sets ``findings`` from all other facts.
-    package mutating func checkRequirements() { findings = Requirement.all.flatMap { $0.findings(in: self) } }
+    /// These facts without ``findings``, and without those that change with each commit or second.
+    package var steady: ObservedServer {
+        var facts = self
+        (facts.time, facts.executed, facts.purged, facts.owned, facts.findings) = (nil, GTIDSet(), GTIDSet(), GTIDSet(), [])
+        (facts.slowCommits, facts.binlogBytes, facts.isAwaitingACK, facts.waitingAccountChange) = ([], 0, false, nil)
+        for index in channels.indices { (facts.channels[index].receivedPosition, facts.channels[index].lagSeconds) = (0, nil) }
+        return facts
+    }
+
+    /// Sets ``findings`` from the ``steady`` facts. So they need no new check while only the others change.
+    package mutating func checkRequirements() {
+        let facts = steady
+        findings = Requirement.all.flatMap { $0.findings(in: facts) }
+    }
 
     /// The findings that matter for one use of the server.
     ///

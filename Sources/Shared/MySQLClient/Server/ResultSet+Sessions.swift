@@ -1,0 +1,44 @@
+import MySQLWire
+
+/// What the answer to SHOW PROCESSLIST shows about commits.
+extension ResultSet {
+    /// ``ObservedServer/slowCommits``, from the answer to SHOW PROCESSLIST.
+    ///
+    /// A commit that waits for a full or hanging disk has the same state as one that only waits for its turn. One that waits for a lock, or for an
+    /// ACK, has another state.
+    package var slowCommits: Set<UInt64> {
+        guard !isAwaitingACK else { return [] }
+        var ids: Set<UInt64> = []
+        for row in rows.indices {
+            let state = text(row: row, column: "State") ?? ""
+            // The time of an applier is its lag.
+            guard text(row: row, column: "User") != "system user" else { continue }
+            guard state == "waiting for handler commit", text(row: row, column: "Time") != "0",
+                let id = text(row: row, column: "Id").flatMap({ UInt64($0) })
+            else { continue }
+            ids.insert(id)
+        }
+        return ids
+    }
+
+    /// ``ObservedServer/isAwaitingACK``, from the answer to SHOW PROCESSLIST.
+    package var isAwaitingACK: Bool {
+        rows.indices.contains { text(row: $0, column: "State")?.hasPrefix("Waiting for semi-sync ACK") == true }
+    }
+
+    /// ``ObservedServer/waitingAccountChange``, from the answer to SHOW PROCESSLIST. The rest of the statement may have a password.
+    package var waitingAccountChange: String? {
+        guard isAwaitingACK else { return nil }
+        let statements = [
+            "CREATE USER", "ALTER USER", "DROP USER", "RENAME USER", "CREATE ROLE", "DROP ROLE", "GRANT", "REVOKE", "SET PASSWORD",
+            "SET DEFAULT ROLE",
+        ]
+        for row in rows.indices {
+            let state = text(row: row, column: "State") ?? ""
+            guard state.hasPrefix("Waiting for semi-sync ACK") || state == "waiting for handler commit" else { continue }
+            let words = (text(row: row, column: "Info") ?? "").uppercased().split(whereSeparator: \.isWhitespace).joined(separator: " ")
+            if let statement = statements.first(where: { words.hasPrefix($0) }) { return statement }
+        }
+        return nil
+    }
+}

@@ -1,0 +1,53 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension IntegrationTests {
+    /// What the nodes ask the servers while nothing happens.
+    @Suite("Watching") struct Watching {
+        /// The number of statements with this text that the server has executed, apart from this question.
+        private func count(_ text: String, at server: MySQLServer) async throws -> Int {
+            let sum = try await server.value(
+                """
+                SELECT COALESCE(SUM(count_star), 0) FROM performance_schema.events_statements_summary_by_digest
+                WHERE digest_text LIKE '%\(text)%'
+                """)
+            return try #require(Int(sum))
+        }
+
+        private func waitForProblem(_ text: String, isShown: Bool, in site: Site) async throws {
+            for node in site.cluster.nodes {
+                try await eventually("\(node.name) \(isShown ? "to show" : "not to show") '\(text)'") {
+                    let report = try JSONDecoder().decode(ServersReport.self, from: try await node.get("/v1/servers").body)
+                    return report["db2"]?.problems.contains { $0.contains(text) } == isShown
+                }
+            }
+        }
+
+        @Test("followers ask a replica little, and still see each change")
+        func followers() async throws {
+            let site = try await Site.forFailover()
+            let replica = site["db2"]
+            // On a busy machine, reports are late, and followers ask for everything meanwhile.
+            try await eventually("only one of three nodes to ask for everything") {
+                let (polls, locks) = (try await count("SHOW REPLICA STATUS", at: replica), try await count("setup_objects", at: replica))
+                try await eventually("12 questions") { try await count("SHOW REPLICA STATUS", at: replica) >= polls + 12 }
+                let whole = try await count("setup_objects", at: replica) - locks
+                return try await 2 * whole <= count("SHOW REPLICA STATUS", at: replica) - polls
+            }
+
+            try await replica.execute("SET GLOBAL replica_exec_mode = IDEMPOTENT")
+            try await waitForProblem("replica_exec_mode", isShown: true, in: site)
+            try await replica.execute("SET GLOBAL replica_exec_mode = STRICT")
+            try await waitForProblem("replica_exec_mode", isShown: false, in: site)
+
+            // Only a new login finds the variables of a new plugin.
+            try await replica.execute(
+                """
+                SET sql_log_bin = 0; SET GLOBAL super_read_only = OFF; INSTALL PLUGIN group_replication SONAME 'group_replication.so';
+                SET GLOBAL super_read_only = ON, GLOBAL group_replication_group_name = '6b696e67-6275-7300-0000-000000000001'
+                """)
+            try await waitForProblem("group_replication_group_name", isShown: true, in: site)
+        }
+    }
+}
