@@ -47,7 +47,7 @@ extension IntegrationTests {
                 SET sql_log_bin = 0; SET GLOBAL super_read_only = OFF; INSTALL PLUGIN group_replication SONAME 'group_replication.so';
                 SET GLOBAL super_read_only = ON, GLOBAL group_replication_group_name = '6b696e67-6275-7300-0000-000000000001'
                 """)
-            try await waitForProblem("group_replication_group_name", isShown: true, in: site)
+            try await waitForProblem("a member of Group Replication", isShown: true, in: site)
         }
     }
 }
