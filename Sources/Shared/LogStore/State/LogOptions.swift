@@ -6,7 +6,8 @@ package struct LogOptions: Sendable {
     package var newIncarnation: UInt64
     /// The most bytes that are written at a time. Each write is timed to notice a stalled disk. At least 128 KiB.
     package var sliceBytes = 4 << 20
-    /// After this long without a write, the log notes in its hard state what is durable and committed.
+    /// After this long without a write, the log notes in its hard state what is durable and committed. It notes a later
+    /// commit within a second.
     package var idleMilliseconds: UInt64 = 100
 
     package init(name: String, newIncarnation: UInt64 = .random(in: 1 ... .max)) {
