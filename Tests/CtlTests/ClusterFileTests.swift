@@ -134,9 +134,11 @@ import Testing
         }
         let (primary, replica) = (server("a", writable: true), server("b", writable: true, source: "u"))
         #expect(try ApplyPlan.indexOfPrimary([replica, primary]) == 1)
-        for servers in [[replica], [primary, server("c", writable: true)], [primary, server("c", writable: false, source: "v", of: 2)]] {
+        for servers in [[replica], [primary, server("c", writable: true)]] {
             #expect(throws: ToolError.self) { try ApplyPlan.indexOfPrimary(servers) }
         }
+        #expect(ApplyPlan.errantTransactions(of: replica.plan, besides: primary.plan).isEmpty)
+        #expect(ApplyPlan.errantTransactions(of: server("c", writable: false, source: "v", of: 2).plan, besides: primary.plan).count == 1)
         var passive = server("c", writable: false, source: "v")
         passive.plan.serverUUID = "u"
         #expect(#expect(throws: ToolError.self) { try ApplyPlan.indexOfPrimary([replica, passive]) }?.message.hasSuffix("from c") == true)

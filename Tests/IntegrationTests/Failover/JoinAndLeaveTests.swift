@@ -54,6 +54,27 @@ extension IntegrationTests {
             return file
         }
 
+        @Test("a replica's own FLUSH does not keep it out, but its own rows do, before anything is changed")
+        func errantTransactions() async throws {
+            let site = try await Site.plain(nodes: 1)
+            try await site.cluster.startAll()
+            let file = try writeFile(site)
+            try await site["db2"].execute("FLUSH PRIVILEGES; ANALYZE TABLE safe.t")
+            let plan = try await site.waitFor("a plan", { try await run(site, "apply", file, "--dry-run") }) { $0.status == .code(2) }
+            #expect(plan.text.contains(/db2: commit empty transactions at the primary .*:1-2/), "\(plan)")
+
+            let own = "\(try await site["db2"].value("SELECT @@server_uuid")):3"
+            try await site["db2"].execute("INSERT INTO safe.t VALUES (1, 0)")
+            let refusal = try await run(site, "apply", file, "--yes")
+            #expect(refusal.status == .code(1) && refusal.errors.contains("db2 has transactions that db1 does not have"), "\(refusal)")
+            #expect(try await site.report().servers.isEmpty)
+
+            try await site.primary.execute("SET gtid_next = '\(own)'; INSERT INTO safe.t VALUES (1, 0)")
+            try await site.waitFor("the file to be applied", { try await run(site, "apply", file, "--yes") }) { $0.status == .code(0) }
+            try await eventually("equal GTIDs") { try await site.primary.executedGTIDSet() == site["db2"].executedGTIDSet() }
+            try await site.expectEqualServers()
+        }
+
         @Test("a trial only listens beside a semi-synchronous replica, and after a failover and back, leave restores everything")
         func inAndOut() async throws {
             let site = try await Site.plain(nodes: 3)

@@ -40,6 +40,7 @@ extension ApplyPlan {
         }
         if isFirst, plans.count == wanted.count, !plans.isEmpty {
             let primary = plans.remove(at: try Self.indexOfPrimary(plans.map { ($0.join.addition.name, $0.plan) }))
+            for index in plans.indices { plans[index].plan = try await Self.plan(forReplica: plans[index], of: primary) }
             plans.insert((primary.join, try await primary.join.plan()), at: 0)
         }
         let listed = plans.compactMap(\.plan.serverUUID)
@@ -121,7 +122,7 @@ extension ApplyPlan {
 
     /// The only server that accepts writes and does not replicate.
     ///
-    /// - Throws: unless the servers are one replica set.
+    /// - Throws: unless there is exactly one.
     static func indexOfPrimary(_ servers: [(name: String, plan: HandoverAnswer)]) throws(ToolError) -> Int {
         let found = servers.indices.filter { servers[$0].plan.writable && servers[$0].plan.sourceUUID == nil }
         guard found.count == 1 else {
@@ -137,18 +138,29 @@ extension ApplyPlan {
                 .failure, "the primary is not clear: \(reason) writes without replicating",
                 hint: "list one primary and its replicas; add an empty server later, with servers add --clone", apiCode: .noPrimary)
         }
-        // Find a server of another replica set, or with errant transactions, before the primary's commits depend on the cluster.
-        let executed = servers.map { (try? GTIDSet(parsing: $0.plan.executedGTIDSet)) ?? GTIDSet() }
-        for (server, own) in zip(servers, executed) {
-            // The primary has committed more since its answer.
-            let surplus = own.subtracting(executed[found[0]]).subtracting(own.committed(at: servers[found[0]].plan.serverUUID ?? ""))
-            guard !surplus.isEmpty else { continue }
-            throw ToolError(
-                .failure, "\(server.name) has transactions that \(servers[found[0]].name) does not have: \(surplus.brief)",
-                hint: "if it belongs to this replica set, leave it out, and add it later with servers add --clone; if these "
-                    + "transactions change no data, an empty transaction with each of their GTIDs at the primary is enough",
-                apiCode: .ownTransactions)
-        }
         return found[0]
+    }
+
+    /// Finds a server of another replica set, or with errant transactions, before the primary's commits depend on the cluster.
+    ///
+    /// - Throws: unless the leader has found that the errant transactions change no data.
+    private static func plan(
+        forReplica replica: (join: ServerJoin, plan: HandoverAnswer), of primary: (join: ServerJoin, plan: HandoverAnswer)
+    ) async throws(ToolError) -> HandoverAnswer {
+        let errant = errantTransactions(of: replica.plan, besides: primary.plan)
+        guard !errant.isEmpty else { return replica.plan }
+        // Nodes before 0.7.0 refuse the question.
+        if let plan = try? await replica.join.plan(asReplica: true, errant: errant) { return plan }
+        throw ToolError(
+            .failure, "\(replica.join.addition.name) has transactions that \(primary.join.addition.name) does not have: \(errant.brief)",
+            hint: "if it belongs to this replica set, leave it out, and add it later with servers add --clone; if these "
+                + "transactions change no data, an empty transaction with each of their GTIDs at the primary is enough",
+            apiCode: .ownTransactions)
+    }
+
+    static func errantTransactions(of replica: HandoverAnswer, besides primary: HandoverAnswer) -> GTIDSet {
+        let executed = [replica, primary].map { (try? GTIDSet(parsing: $0.executedGTIDSet)) ?? GTIDSet() }
+        // The primary has committed more since its answer.
+        return executed[0].subtracting(executed[1]).subtracting(executed[0].committed(at: primary.serverUUID ?? ""))
     }
 }

@@ -19,9 +19,12 @@ struct ServerJoin {
 
     /// What the leader would change. It changes nothing.
     ///
-    /// - Parameter asReplica: whether to plan for a replica of a primary that is not registered yet.
-    func plan(asReplica: Bool = false) async throws(ToolError) -> HandoverAnswer {
+    /// - Parameters:
+    ///   - asReplica: whether to plan for a replica of a primary that is not registered yet.
+    ///   - errant: the transactions of such a replica that the primary lacks.
+    func plan(asReplica: Bool = false, errant: GTIDSet? = nil) async throws(ToolError) -> HandoverAnswer {
         var request = ServerPreparation(addition)
+        request.errantGTIDSet = errant.map { "\($0)" }
         (request.dryRun, request.asReplica) = (true, asReplica ? true : nil)
         return try await client.requestWithRetries(API.prepareServer(addition.name), request).decoded()
     }

@@ -108,18 +108,21 @@ struct ServerAdmission: Sendable {
         }
         // The primary's newest transactions are still on their way.
         guard known == nil, !settings.failover.servers.isEmpty else { return }
-        let surplus = facts.executed.subtracting(log)
-        guard surplus.isEmpty else {
-            let isOwn = !surplus.committed(at: facts.serverUUID).isEmpty
-            throw .notAdded(
-                .ownTransactions,
-                "it has transactions that the cluster does not have: \(surplus.brief)",
-                hint: isOwn
-                    ? "All servers would get them when it becomes the primary. Give it a new copy of the primary's data. The option --clone does that. "
-                        + "If they change no data, an empty transaction with each of these GTIDs at the primary is enough instead."
-                    : "The cluster may be behind, or may not read from the primary: see kingbus-ctl status, and try again. "
-                        + "If the primary lacks them as well, give it a new copy of the primary's data.")
-        }
+        try checkSurplus(facts.executed.subtracting(log), at: facts)
+    }
+
+    /// - Parameter surplus: the transactions that only this server has.
+    /// - Throws: 409 unless there are none.
+    func checkSurplus(_ surplus: GTIDSet, at facts: ObservedServer) throws(AdminError) {
+        guard !surplus.isEmpty else { return }
+        let isOwn = !surplus.committed(at: facts.serverUUID).isEmpty
+        throw .notAdded(
+            .ownTransactions, "it has transactions that the cluster does not have: \(surplus.brief)",
+            hint: isOwn
+                ? "All servers would get them when it becomes the primary. Give it a new copy of the primary's data. The option --clone does that. "
+                    + "If they change no data, an empty transaction with each of these GTIDs at the primary is enough instead."
+                : "The cluster may be behind, or may not read from the primary: see kingbus-ctl status, and try again. "
+                    + "If the primary lacks them as well, give it a new copy of the primary's data.")
     }
 
     /// Checks whether the server's settings fit its role.

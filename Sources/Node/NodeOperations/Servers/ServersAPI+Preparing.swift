@@ -14,6 +14,8 @@ import NodeUpstream
 extension ServersAPI: HandoverBackend {
     /// How long the log may need to get what a replica has got directly from the primary.
     private static let arrivalTime = Duration.seconds(1)
+    /// How long the binary log of a new replica is read for its own transactions. A follower waits six seconds for the leader's answer.
+    private static let readingTime = Duration.seconds(2)
 
     func prepareServer(_ name: String, _ preparation: ServerPreparation) async throws(AdminError) -> HandoverAnswer {
         guard preparation.dryRun != true else { return try await prepare(name, preparation) }
@@ -52,10 +54,17 @@ extension ServersAPI: HandoverBackend {
         if admission.known?.isLeaving == true { answer.changes.append("look after it again") }
         if role == .replica, settings.failover.servers.isEmpty {
             try admission.checkSettings(takeover.expected, isFirst: false, serverIDs: [:])
+            if let errant = try preparation.errantGTIDSet.map({ (text) throws(AdminError) in
+                try GTIDSet(parsing: text, of: "errant_gtid_set")
+            }) {
+                let harmless = await harmlessTransactions(among: errant, at: inventory.facts, admission)
+                try admission.checkSurplus(errant.subtracting(harmless), at: inventory.facts)
+                answer.changes += Self.covering(harmless)
+            }
             answer.needsPreparation = true
             return answer
         }
-        try await check(inventory, as: takeover.expected, admission, isCopy: role == .copy)
+        answer.changes += Self.covering(try await check(inventory, as: takeover.expected, admission, isCopy: role == .copy))
         answer.needsPreparation =
             (try? admission.check(inventory.facts, settings, log: inventory.facts.executed, serverIDs: serverIDs)) == nil
         if role == .primary, admission.known == nil {
@@ -125,21 +134,40 @@ extension ServersAPI: HandoverBackend {
             hint: "Go on without them with kingbus-ctl upstream skip, or begin with a new cluster.")
     }
 
+    /// Those transactions of a replica itself whose events show that they change no data. Cron leaves them at most replicas, with FLUSH or ANALYZE.
+    private func harmlessTransactions(among gtids: GTIDSet, at facts: ObservedServer, _ admission: ServerAdmission) async -> GTIDSet {
+        let own = gtids.committed(at: facts.serverUUID)
+        guard !own.isEmpty, facts.channel != nil else { return GTIDSet() }
+        var server = admission.server
+        server.serverUUID = facts.serverUUID
+        guard let errant = try? await failover.errantTransactions(of: server, among: own, readingTime: Self.readingTime) else {
+            return GTIDSet()
+        }
+        return errant.gtids.subtracting(errant.changing).subtracting(errant.unread)
+    }
+
+    private static func covering(_ harmless: GTIDSet) -> [String] {
+        harmless.isEmpty ? [] : ["commit empty transactions at the primary for its own ones, which change no data: \(harmless.brief)"]
+    }
+
     /// Checks a server against the log.
     ///
     /// - Parameter facts: the server as it will be when it is registered.
+    /// - Returns: the transactions that only a new replica has. They change no data, so the leader covers them once it is registered.
     func check(_ inventory: ServerInventory, as facts: ObservedServer, _ admission: ServerAdmission, isCopy: Bool = false)
-        async throws(AdminError)
+        async throws(AdminError) -> GTIDSet
     {
         var settings = committed.snapshot.state.settings
         let isNewReplica = admission.known == nil && !settings.failover.servers.isEmpty
         if isCopy { _ = settings.unregister(admission.server.name) }
+        let unknown = isNewReplica ? facts.executed.subtracting(committed.snapshot.state.executed) : GTIDSet()
+        let harmless = await harmlessTransactions(among: unknown, at: inventory.facts, admission)
         let end = ContinuousClock.now + Self.arrivalTime
-        while isNewReplica, !facts.executed.isSubset(of: committed.snapshot.state.executed), .now < end, !Task.isCancelled {
+        while !unknown.subtracting(harmless).isSubset(of: committed.snapshot.state.executed), .now < end, !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(20))
         }
         let snapshot = committed.snapshot
-        let executed = snapshot.state.executed
+        let executed = snapshot.state.executed.union(harmless)
         if isNewReplica, !inventory.replica.replicas.isEmpty,
             !facts.executed.subtracting(executed).committed(at: facts.serverUUID).isEmpty
         {
@@ -147,7 +175,7 @@ extension ServersAPI: HandoverBackend {
             throw .notAdded(.ownTransactions, inventory.replica.otherPrimaryReason, hint: "Check the address, and the cluster.")
         }
         try admission.check(facts, settings, log: executed, serverIDs: serverIDs.filter { settings.failover[$0.key] != nil })
-        guard isNewReplica else { return }
+        guard isNewReplica else { return harmless }
         let copy = "Give it a new copy of the primary's data. The option --clone does that."
         let purged = snapshot.purged.subtracting(facts.executed)
         // A replica of the cluster has its own alert, and may still have them in its relay log.
@@ -172,6 +200,7 @@ extension ServersAPI: HandoverBackend {
                 "it lacks transactions that carry its server_id \(facts.serverID), so it skips them: \(skipped.brief)",
                 hint: copy)
         }
+        return harmless
     }
 
     // MARK: - The log

@@ -58,14 +58,15 @@ struct ServersAPI: ServersBackend {
         guard admission.known?.isLeaving != true || !handovers.isWorking else {
             throw .notAdded(.changeInProgress, "it is being given back", hint: "Try again when that has ended.")
         }
+        var harmless = GTIDSet()
         if admission.known == nil, let inventory = try await inventory(admission) {
-            try await check(inventory, as: inventory.facts, admission)
+            harmless = try await check(inventory, as: inventory.facts, admission)
             try await remember(inventory, admission)
         }
-        let facts = try await onThread { [admission, serverIDs] () throws(AdminError) in
+        let facts = try await onThread { [admission, serverIDs, harmless] () throws(AdminError) in
             try admission.inspect { (facts) throws(AdminError) in
                 let state = committed.snapshot.state
-                try admission.check(facts, state.settings, log: state.executed, serverIDs: serverIDs)
+                try admission.check(facts, state.settings, log: state.executed.union(harmless), serverIDs: serverIDs)
             }
         }
         admission.identify(facts)

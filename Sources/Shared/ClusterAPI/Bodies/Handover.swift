@@ -14,6 +14,8 @@ package struct ServerPreparation: RequestParameters, CustomStringConvertible {
     package var dryRun: Bool?
     @Field("Only for a dry run: whether to plan for a replica of a primary that is not registered yet.")
     package var asReplica: Bool?
+    @Field("Only with as_replica: its transactions that the primary lacks. It is refused unless they change no data.")
+    package var errantGTIDSet: String?
 
     package init() {}
 
