@@ -36,7 +36,7 @@ extension ResultSet {
         for row in rows.indices {
             let state = text(row: row, column: "State") ?? ""
             guard state.hasPrefix("Waiting for semi-sync ACK") || state == "waiting for handler commit" else { continue }
-            let words = (text(row: row, column: "Info") ?? "").uppercased().split(whereSeparator: \.isWhitespace).joined(separator: " ")
+            let words = StatementHead.words(3, of: Array((text(row: row, column: "Info") ?? "").utf8)).joined(separator: " ")
             if let statement = statements.first(where: { words.hasPrefix($0) }) { return statement }
         }
         return nil

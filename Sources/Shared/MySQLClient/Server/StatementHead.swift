@@ -57,13 +57,25 @@ package struct StatementHead: Hashable, Sendable {
 
     /// Its first words, which are neither names nor values; nil for the frame of a transaction.
     package var kind: String? {
-        let words = String(decoding: text.prefix(64), as: UTF8.self).uppercased().split(whereSeparator: \.isWhitespace)
-            .map { $0.prefix(while: \.isLetter) }
-        guard let first = words.first.map(String.init), !first.isEmpty else { return "a statement" }
+        let words = Self.words(2, of: text)
+        guard let first = words.first else { return "a statement" }
         return ["BEGIN", "COMMIT"].contains(first) ? nil : words.prefix(Self.twoWords.contains(first) ? 2 : 1).joined(separator: " ")
     }
 
-    private var firstWord: String {
-        String(decoding: text.prefix(64), as: UTF8.self).drop { $0.isWhitespace }.prefix { $0.isLetter }.uppercased()
+    private var firstWord: String { Self.words(1, of: text).first ?? "" }
+
+    /// The first words of a statement, in capitals. Comments are left out, because frameworks and tools write long ones before each statement.
+    ///
+    /// - Returns: at most `count` words. They end before the first token that has anything but letters.
+    static func words(_ count: Int, of text: [UInt8]) -> [String] {
+        // In its binlog, a server turns a comment for a later version into an ordinary one.
+        var tokenizer = SQLTokenizer(text, version: .max, at: 0, keepsOtherEscapes: false)
+        var words: [String] = []
+        while words.count < count, let token = try? tokenizer.next() {
+            let word = String(decoding: text[token.start..<token.end], as: UTF8.self)
+            guard !word.isEmpty, word.allSatisfy(\.isLetter) else { break }
+            words.append(word.uppercased())
+        }
+        return words
     }
 }
