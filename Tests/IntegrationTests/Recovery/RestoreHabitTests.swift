@@ -47,6 +47,27 @@ extension IntegrationTests {
             await #expect(throws: (any Error).self) { try await primary.execute("DELETE FROM shop.items WHERE row_id = 3") }
         }
 
+        @Test("XA transactions of other tables do not stop a restore, and those of its table count")
+        func xaTransactions() async throws {
+            let shop = try await BackedUpShop()
+            func prepare(_ id: Int, _ tables: String...) -> String {
+                let inserts = tables.map { "INSERT INTO \($0) (id) VALUES (\(id))" }.joined(separator: "; ")
+                return "XA START '\(id)'; \(inserts); XA END '\(id)'; XA PREPARE '\(id)'"
+            }
+            try await shop.primary.execute("CREATE TABLE shop.paid (id INT PRIMARY KEY)")
+            let dump = try await shop.dump()
+            try await shop.primary.execute(
+                """
+                \(prepare(901, "shop.orders")); \(prepare(902, "other.notes", "shop.paid")); XA COMMIT '901'; XA COMMIT '902';
+                \(prepare(903, "other.notes")); XA ROLLBACK '903'; \(prepare(904, "shop.paid")); XA ROLLBACK '904';
+                \(prepare(905, "shop.orders").replacing("XA PREPARE", with: "XA COMMIT")) ONE PHASE; \(prepare(906, "other.notes"));
+                DROP TABLE shop.paid; XA COMMIT '906'
+                """)
+            try await shop.waitUntilStored()
+            _ = try await shop.restore(["shop.paid", "--backup", dump] + shop.into)
+            #expect(try await shop.primary.query("SELECT id FROM shop_restored.paid") == [["902"]])
+        }
+
         @Test(
             "the script fills columns that were added again by hand, adds a partition of a list, and keeps triggers that the backup lacks")
         func repairedByHand() async throws {

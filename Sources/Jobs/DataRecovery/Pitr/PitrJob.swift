@@ -67,6 +67,7 @@ package struct PitrJob: PlannedJob {
             let node = try nodes.node(for: plan)
             let forecast = try Self.forecast(plan, mysql, try nodes.scan(at: node), log, dialogue)
             plan.filteredOut = plan.filter?.otherDatabaseStatements(in: forecast.analysis) ?? GTIDSet()
+            plan.filteredXA = plan.filter?.otherXATransactions(in: forecast.analysis) ?? GTIDSet()
             try forecast.check(systemTimeZone: log.systemTimeZone)
             for warning in restored.warnings(at: mysql.endpoint, readingFrom: node, log) + forecast.warnings { dialogue.warn(warning) }
             if !plan.skip.isEmpty {

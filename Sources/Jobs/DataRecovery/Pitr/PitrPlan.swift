@@ -31,6 +31,8 @@ struct PitrPlan {
     var filter: ReplayFilter?
     /// Statements about databases that the filter leaves out. MySQL 5.7.20 does not note their GTIDs, and would never reach the cut.
     var filteredOut: GTIDSet = GTIDSet()
+    /// XA transactions that the filter leaves out. MySQL stops at one that it has left empty.
+    var filteredXA: GTIDSet = GTIDSet()
     /// Transactions that the server may have, although the cluster does not have them.
     var acceptedErrant: GTIDSet = GTIDSet()
     /// With the paths of the server's machine; nil to check nothing.
@@ -170,7 +172,7 @@ struct PitrPlan {
         // A saved read_only=OFF would end super_read_only at the next start.
         if server.facts.persisted?["read_only"] == "OFF" { statements.append("RESET PERSIST read_only") }
         statements += ["\(dialect.save) super_read_only = ON, server_id = \(server.newServerID)", "\(dialect.save) \(noting(note.text))"]
-        let skipped = dialect.isOld ? skip.union(filteredOut.intersection(goal)) : skip
+        let skipped = skip.union((dialect.isOld ? filteredXA.union(filteredOut) : filteredXA).intersection(goal))
         statements += dialect.setting(wantedValues) + dialect.skipping(skipped.subtracting(server.facts.executed))
         let checks = ChannelTLS().raised(to: tls ?? LinkTLS()).options(replacing: ChannelTLS()).filter { $0 != "SSL=1" }
         let options = [

@@ -43,6 +43,19 @@ struct ReplayFilter: Hashable {
         return analysis.databaseStatements.reduce(GTIDSet()) { own.isEmpty || own.contains($1.key) ? $0 : $0.union($1.value) }
     }
 
+    /// The XA transactions of an analysis that change only other tables, with the GTIDs of their ends.
+    func otherXATransactions(in analysis: LogAnalysis) -> GTIDSet {
+        var own = self
+        if analysis.ignoresLetterCase {
+            own = ReplayFilter(
+                databases: databases.map { $0.lowercased() }, tables: tables.map(\.lowercased),
+                ignoredTables: ignoredTables.map(\.lowercased))
+        }
+        return analysis.xaTransactions.reduce(GTIDSet()) {
+            $1.key.isEmpty || $1.key.contains(where: own.includes) ? $0 : $0.union($1.value)
+        }
+    }
+
     /// Whether an applier's error is from a statement about a routine or an event of another database. Such a statement names no table, so
     /// MySQL applies it in spite of the filter.
     func excludesStatement(ofError message: String) -> Bool {

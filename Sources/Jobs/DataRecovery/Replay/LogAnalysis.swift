@@ -85,6 +85,8 @@ struct LogAnalysis: LogVisitor {
     private(set) var rowStatements: [String: ScannedStatement] = [:]
     /// The first `XA COMMIT` or `XA ROLLBACK` of transactions that were prepared before the beginning, by their XIDs.
     private(set) var earlierXA: [[UInt8]: ScannedStatement] = [:]
+    /// The XA transactions that change only rows, each with the GTID of its end, by the tables that they change.
+    private(set) var xaTransactions: [Set<TableName>: GTIDSet] = [:]
     /// The values of `time_zone` that the applier must know.
     private(set) var timeZones: Set<String> = []
     /// The first statement whose result can depend on the time zone of the server's machine.
@@ -96,7 +98,10 @@ struct LogAnalysis: LogVisitor {
     private var viewStatements = GTIDSet()
     /// The statements about triggers, routines, accounts and other things that are not tables.
     private var objectStatements = GTIDSet()
-    private var openXA: Set<[UInt8]> = []
+    /// The tables of the XA transactions that have not ended; nil for one with a statement, which may change any table.
+    private var openXA: [[UInt8]: Set<TableName>?] = [:]
+    /// The XID between `XA START` and `XA END`.
+    private var activeXA: [UInt8]?
     private var lastZone: [UInt8] = []
 
     init(ignoresLetterCase: Bool) { self.ignoresLetterCase = ignoresLetterCase }
@@ -120,7 +125,10 @@ struct LogAnalysis: LogVisitor {
     }
 
     mutating func take(rowsOf table: TableName, of gtid: GTID, at microseconds: UInt64) {
-        if !skipped.contains(gtid) { need(folded(table), gtid) }
+        guard !skipped.contains(gtid) else { return }
+        let table = folded(table)
+        need(table, gtid)
+        if let activeXA { openXA[activeXA]??.insert(table) }
     }
 
     mutating func take(_ query: borrowing QueryEvent, of gtid: GTID, at microseconds: UInt64) {
@@ -129,12 +137,7 @@ struct LogAnalysis: LogVisitor {
         guard !query.isFrame else { return }
         let statement = ScannedStatement(query, of: gtid, at: microseconds)
         let (verb, object) = (statement.outline.verb, statement.outline.object)
-        switch XAStatement(query.query) {
-        case .start(let xid): openXA.insert(xid)
-        case .commit(let xid), .rollback(let xid):
-            if openXA.remove(xid) == nil, earlierXA.count < Self.maxRemovals { earlierXA[xid] = earlierXA[xid] ?? statement }
-        case nil: break
-        }
+        takeXA(XAStatement(query.query), statement)
         takeObject(of: statement)
         guard !Self.harmlessVerbs.contains(verb), !StatementHead(query).emptiesMemoryTable else { return }
         // A statement about an account uses the zone only for the time of its password's change.
@@ -150,6 +153,27 @@ struct LogAnalysis: LogVisitor {
         let changesRows = definition == nil && !["CREATE", "ALTER", "DROP", "RENAME", "REPAIR", "SET"].contains(verb)
         let mayRead = changesRows || verb == "CREATE" || verb == "ALTER" && object == "VIEW"
         takeNames(of: query, statement, isDefinition: definition != nil, changesRows: changesRows, mayRead: mayRead)
+    }
+
+    /// - Parameter step: nil for `XA END`, and for all other statements.
+    private mutating func takeXA(_ step: XAStatement?, _ statement: ScannedStatement) {
+        switch step {
+        case .start(let xid): (activeXA, openXA[xid]) = (xid, Set())
+        case .commit(let xid), .rollback(let xid):
+            guard let tables = openXA.removeValue(forKey: xid) else {
+                if earlierXA.count < Self.maxRemovals { earlierXA[xid] = earlierXA[xid] ?? statement }
+                return
+            }
+            if let tables { xaTransactions[tables, default: GTIDSet()].insert(statement.gtid) }
+        case nil:
+            guard let xid = activeXA else { return }
+            if statement.outline.verb == "XA" {
+                activeXA = nil
+                if let tables = openXA[xid] ?? nil { xaTransactions[tables, default: GTIDSet()].insert(statement.gtid) }
+            } else if !Self.harmlessVerbs.contains(statement.outline.verb) {
+                openXA.updateValue(nil, forKey: xid)
+            }
+        }
     }
 
     private mutating func takeObject(of statement: ScannedStatement) {

@@ -8,6 +8,8 @@ struct LoadedBackup {
     let filter: ReplayFilter
     /// See ``PitrPlan/filteredOut``.
     let filteredOut: GTIDSet
+    /// See ``PitrPlan/filteredXA``.
+    let filteredXA: GTIDSet
     /// See ``LogAnalysis/dispensable``.
     let dispensable: GTIDSet
     /// The foreign keys that were removed, because their parents are not replayed.
@@ -24,7 +26,7 @@ struct LoadedBackup {
         let (scope, analysis) = (plan.scope, plan.analysis)
         (path, selection, replayed, volatile) = (replay.path, replay.selection, scope.tables, scope.volatile)
         (filter, dispensable) = (scope.filter, analysis.dispensable)
-        filteredOut = filter.otherDatabaseStatements(in: analysis)
+        (filteredOut, filteredXA) = (filter.otherDatabaseStatements(in: analysis), filter.otherXATransactions(in: analysis))
         // Nobody must take one of these for the whole table.
         if !replay.backup.isSQL { try session.drop(plan.contents.tables.filter { !$0.value.hasAllRows }.keys) }
         let tables = try session.tables()

@@ -140,7 +140,7 @@ struct RestoreLog {
         func planning(before: GTID?) -> PitrPlan {
             PitrPlan(
                 server: server, before: before, goal: cut.goal, workers: workers, filter: loaded.filter, filteredOut: loaded.filteredOut,
-                tls: tls)
+                filteredXA: loaded.filteredXA, tls: tls)
         }
         guard !planning(before: cut.next).missing.isEmpty else { return [] }
         let node = try retrying { () throws(ToolError) in try nodes.node(for: planning(before: cut.next)) }
