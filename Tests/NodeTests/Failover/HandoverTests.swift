@@ -82,6 +82,17 @@ import Testing
         #expect(plain("db3") { $0.options = ["read_only"] }.formerSettings(like: model).variables == model.variables)
     }
 
+    @Test(arguments: [false, true]) func `a former primary with enabled events keeps super_read_only`(keepsReplication: Bool) {
+        let settings = settings([plain("db1"), plain("db2")])
+        var inventory = taken("db2", isPrimary: false)
+        #expect(handback("db2", inventory, settings, keeps: keepsReplication).settings.contains("RESET PERSIST IF EXISTS super_read_only"))
+        inventory.enabledEvents = ["shop.beat"]
+        let handback = handback("db2", inventory, settings, keeps: keepsReplication)
+        #expect(!handback.settings.contains { $0.contains("super_read_only") || $0.contains("read_only = OFF") })
+        #expect(handback.script.last { $0.contains("super_read_only") }?.hasSuffix("OFF") != true)
+        #expect(handback.warnings.contains { $0.contains("shop.beat") })
+    }
+
     @Test func `a missing plugin needs no restart`() {
         var facts = plain("db2").facts
         facts.isSuperReadOnly = true

@@ -25,6 +25,8 @@ package struct Handback: Sendable {
     private let own: FormerSettings?
     private let model: FormerSettings?
     private let isPrimary: Bool
+    /// Whether a replica has `super_read_only` afterwards.
+    private var staysSuperReadOnly = false
     private var facts: ObservedServer { inventory.facts }
     private var switchName: String { facts.name(of: Requirement.semiSyncSwitch) }
 
@@ -42,7 +44,7 @@ package struct Handback: Sendable {
         isPrimary = cluster.failover.openPrimary?.name == server.name
         var former = formerVariables()
         if !keepsReplication { plugins = (own?.absentPlugins ?? []).filter(inventory.plugins.contains) }
-        if isPrimary { removeChannel(&former) }
+        if isPrimary { removeChannel(&former) } else { keepEventsFromWriting(&former) }
         if keepsReplication {
             former[ServerInventory.timeoutVariable] = nil
             warnings.append(
@@ -75,7 +77,7 @@ package struct Handback: Sendable {
         let change = source.map { ["STOP REPLICA"] + timeout + $0.statements(at: inventory.replica, password: nil) + ["START REPLICA"] }
         // The server may have restarted by the time that a person runs them.
         return first + (isPrimary ? ["SET GLOBAL read_only = OFF"] : []) + (change ?? []) + settings
-            + uninstalling(isSuperReadOnly: !isPrimary && model?.variables["super_read_only"]?.value != "OFF")
+            + uninstalling(isSuperReadOnly: staysSuperReadOnly)
     }
 
     /// The statements for ``plugins``. They come last, when the saved settings of the plugins are gone.
@@ -177,6 +179,17 @@ package struct Handback: Sendable {
     }
 
     // MARK: - A replica
+
+    /// A former primary has its events enabled, and so has a copy of a primary. `read_only` alone does not stop an event of an administrator. Its
+    /// rows would then stop the replication.
+    private mutating func keepEventsFromWriting(_ former: inout [String: FormerSettings.Variable]) {
+        staysSuperReadOnly = former["super_read_only"]?.value != "OFF" || !inventory.enabledEvents.isEmpty
+        guard !inventory.enabledEvents.isEmpty, let wanted = former["super_read_only"], wanted.persisted != "ON" else { return }
+        for name in ["read_only", "super_read_only"] { former[name] = .init(value: "ON", persisted: "ON") }
+        warnings.append(
+            "it keeps super_read_only, because events are enabled there and would write: \(inventory.enabledEvents.joined(separator: ", ")). "
+                + "Before you switch that off, stop its event_scheduler, and disable them with sql_log_bin = 0")
+    }
 
     private mutating func replicate(from primary: RegisteredServer, as user: String?, needsTLS: Bool) {
         let former = own?.channel ?? model?.channel

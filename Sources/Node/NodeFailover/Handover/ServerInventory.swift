@@ -17,6 +17,8 @@ package struct ServerInventory: Sendable {
     /// The `server_uuid` of each of its semi-synchronous replicas; empty without performance_schema.
     var acknowledgers: Set<String> = []
     package var readers: [DirectReader] = []
+    /// Some of the events that are enabled at a read-only server, as `database.name`.
+    var enabledEvents: [String] = []
     /// Nil without a default channel.
     var channel: FormerSettings.Channel?
 
@@ -36,6 +38,12 @@ package struct ServerInventory: Sendable {
             "SELECT VARIABLE_NAME FROM performance_schema.variables_info WHERE VARIABLE_SOURCE NOT IN ('COMPILED', 'DYNAMIC', 'PERSISTED')")
         {
             options = Set(rows.rows.indices.compactMap { rows.text(row: $0, column: 0) })
+        }
+        if facts.isReadOnly,
+            let rows = try connection.permitted(
+                "SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) FROM information_schema.EVENTS WHERE STATUS = 'ENABLED' ORDER BY 1 LIMIT 5")
+        {
+            enabledEvents = rows.rows.indices.compactMap { rows.text(row: $0, column: 0) }
         }
         if facts.semiSyncReplicas > 0,
             let rows = try connection.permitted(
