@@ -50,6 +50,7 @@ extension IntegrationTests {
                 try await site.waitUntilHealthy()
                 try await expectVerified(db2)
                 try await restore(site)
+                try await attach(site, options: options, expectVerified: { try await expectVerified($0) })
             }
             _ = try folder.writePrivate(Site.plainReplicaUser.password, to: "plain")
             try await site.insist("-c", "shop", "leave", "--yes", "--replica-password-file", "plain")
@@ -76,6 +77,14 @@ extension IntegrationTests {
             _ = try site.folder.write(exported, to: "ann/exported.yaml")
             #expect(exported.ranges(of: "ssl-ca").count == 1)
             try await site.insist("apply", "ann/exported.yaml", "--dry-run")
+        }
+
+        /// A replica that is not registered gets the options of the file, too.
+        private func attach(_ site: ShortWay, options: [String], expectVerified: (MySQLServer) async throws -> Void) async throws {
+            let reports = try await MySQLServer.start("reports", options: options)
+            try await site.insist("-c", "shop", "attach", "mysql://root@127.0.0.1:\(reports.port)", "--run")
+            try await expectVerified(reports)
+            await reports.kill()
         }
 
         private func restore(_ site: ShortWay) async throws {

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Common
 import Job
+import LogFormat
 import MySQLClient
 import MySQLWire
 
@@ -186,9 +187,12 @@ package struct AttachJob: PlannedJob {
                 guard case .refused(.accessDenied) = error.code else { continue }
                 // The server may have a certificate, but this command has none.
                 if error.needsCertificate {
-                    dialogue.warn(
-                        "the password of '\(user)' is not checked first, because \(node) requires a client certificate;"
-                            + " the server needs SOURCE_SSL_CERT and SOURCE_SSL_KEY")
+                    guard attachment.tls.link.certificate != nil else {
+                        throw ToolError(
+                            .notPermitted, "nothing was changed: \(node) requires a client certificate, and \(session.endpoint) has none",
+                            hint: "set SOURCE_SSL_CERT and SOURCE_SSL_KEY there, or ssl-cert and ssl-key under tls in the cluster's file")
+                    }
+                    dialogue.warn("the password of '\(user)' is not checked first, because \(node) requires a client certificate")
                     return nil
                 }
                 throw ToolError(

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import LogFormat
 import MySQLClient
 import MySQLWire
 
@@ -157,7 +158,12 @@ struct Attachment {
 
     var nodes: [HostPort] { status.mysqlPorts }
 
-    private var channel: NodeChannel { NodeChannel(of: replica, nodes: nodes) }
+    /// The replica's own options, and at least those that the cluster's file asks for.
+    var tls: ChannelTLS {
+        (replica.facts.channel?.tls ?? ChannelTLS()).raised(to: status.tlsSettings.ofReplicas ?? LinkTLS(mode: .disabled))
+    }
+
+    private var channel: NodeChannel { NodeChannel(of: replica, nodes: nodes, tls: tls) }
 
     /// The statement that switches TLS on.
     private var tlsStatement: String { ReplicationWords(of: replica.facts.release).changeSource(["SSL=1"]) }
