@@ -28,6 +28,12 @@ extension IntegrationTests {
                 return dump
             }
             try await shop.fillSegments()
+            // A repair has left its records, and the backup lacks them.
+            try await shop.primary.execute(
+                """
+                SET sql_log_bin = 0; CREATE DATABASE kingbus_flashback; CREATE TABLE kingbus_flashback.undone (id INT PRIMARY KEY);
+                SET sql_log_bin = 1; INSERT INTO kingbus_flashback.undone VALUES (1)
+                """)
 
             try await shop.sell {
                 // No later transaction reads this row, so only the comparison can find it.

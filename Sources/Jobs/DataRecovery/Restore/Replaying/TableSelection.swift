@@ -1,8 +1,10 @@
 import Common
+import Job
 
 /// The tables that the user has named: `shop.coupons`, or `shop.*` for all of a database.
 package struct TableSelection: Hashable, Sendable {
-    /// A name with an empty table stands for a database. Without names, all tables are selected.
+    /// A name with an empty table stands for a database. Without names, all tables are selected but the records of `flashback`: the first
+    /// repair creates them, and no backup of named databases has them.
     var names: [TableName]
     /// These are not selected, although the names include them.
     var excluded: [TableName] = []
@@ -18,7 +20,8 @@ package struct TableSelection: Hashable, Sendable {
     /// Whether a table is selected; for a database, whether one of its tables may be.
     func contains(_ name: TableName) -> Bool {
         guard Self.isRestorable(name), !excludes(name) else { return false }
-        return names.isEmpty || names.contains { $0.database == name.database && ($0.table.isEmpty || name.table.isEmpty || $0 == name) }
+        guard !names.isEmpty else { return ![progressDatabase, progressDatabase + "_local"].contains(name.database) }
+        return names.contains { $0.database == name.database && ($0.table.isEmpty || name.table.isEmpty || $0 == name) }
     }
 
     /// Whether a table or a database is left out by name.
