@@ -163,7 +163,8 @@ extension IntegrationTests {
             await dead.kill()
             try await site.insist("failover", "--force", "--to", "db2")
 
-            let new = try await MySQLServer.start("new", options: Site.plainOptions + ["--server-id=\(dead.serverID)"])
+            let new = try await MySQLServer.start(
+                "new", options: Site.plainOptions + ["--server-id=\(dead.serverID)", "--sql-mode=PAD_CHAR_TO_FULL_LENGTH"])
             try await new.execute("SET sql_log_bin = 0; CREATE DATABASE old; SET GLOBAL gtid_purged = '\(backup)'")
             let (root, url) = ("mysql://root@127.0.0.1:\(new.port)", "mysql://kingbus@127.0.0.1:\(new.port)")
             let before = try await new.settings()

@@ -76,7 +76,8 @@ package struct CloneCopy {
             return .none
         }
         guard !rows.rows.isEmpty else { return .none }
-        let values = (0..<7).map { rows.text(row: 0, column: $0) ?? "" }
+        // With PAD_CHAR_TO_FULL_LENGTH in the server's sql_mode, the state ends with spaces.
+        let values = (0..<7).map { (rows.text(row: 0, column: $0) ?? "").replacing(/\ +$/, with: "") }
         if values[0] == "Failed" { return .failed(values[1]) }
         if values[0] == "Completed", values[2] == "PERSISTED" {
             return .complete(isUntouched: (try? GTIDSet(parsing: values[5])) == (try? GTIDSet(parsing: values[6])))
