@@ -40,12 +40,13 @@ private actor Turns {
     /// The longest first.
     private static let longest = (isLongRun ? longestOfLongRun : []) + longestOfNormalRun
     private static let longestOfLongRun: [Any.Type] = [
-        IntegrationTests.LongFailover.self, IntegrationTests.ClusterFaults.self, IntegrationTests.RandomFlashback.self,
+        IntegrationTests.LongFailover.self, IntegrationTests.ClusterFaults.self,
+        IntegrationTests.RandomFlashback.self,
         IntegrationTests.LongRestore.self, IntegrationTests.KilledNodes.self, IntegrationTests.SemiSync.self,
-        IntegrationTests.LiveRepair.self, IntegrationTests.RandomSilence.self, IntegrationTests.AlteredFlashback.self,
+        IntegrationTests.LiveRepair.self, IntegrationTests.AlteredFlashback.self,
     ]
     private static let longestOfNormalRun: [Any.Type] = [
-        IntegrationTests.Failover.self, IntegrationTests.Fencing.self, IntegrationTests.OlderReleases.self,
+        IntegrationTests.SiteYear.self, IntegrationTests.Failover.self, IntegrationTests.Fencing.self, IntegrationTests.OlderReleases.self,
         IntegrationTests.ThreeNodes.self,
         IntegrationTests.FlashbackApply.self, IntegrationTests.ClusterFaults.self,
         IntegrationTests.Clients.self, InspectSQLTests.self, InspectServerTests.self, IntegrationTests.Traffic.self,

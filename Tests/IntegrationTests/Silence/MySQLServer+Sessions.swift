@@ -9,7 +9,9 @@ extension MySQLServer {
     /// Runs statements in a session that stays open while `body` runs, and so keeps its locks and its transaction.
     ///
     /// - Parameter patience: if given, `body` begins after this time at the latest, also if the statements still wait or have failed.
-    func withSession(_ sql: String, patience: Duration? = nil, during body: () async throws -> Void) async throws {
+    func withSession(
+        _ sql: String, patience: Duration? = nil, isolation: isolated (any Actor)? = #isolation, during body: () async throws -> Void
+    ) async throws {
         let mark = "/* session \(UInt32.random(in: .min ... .max)) */"
         let session = Ending()
         Task { [port, space] in

@@ -61,7 +61,7 @@ extension IntegrationTests {
         @Test("a primary whose link flaps is replaced", arguments: ["n1", "n2"])
         func flapping(leader: String) async throws {
             try await run(leader: leader) { site, clients in
-                try await site.withFlappingLink(at: "db1", down: .seconds(2), up: .milliseconds(500)) {
+                try await site.network.withFlappingLink(at: site.index(of: "db1"), down: .seconds(2), up: .milliseconds(500)) {
                     print("flapping link: another server committed after \(try await clients.nextCommit(after: .now, notAt: "db1"))")
                 }
             }

@@ -39,13 +39,11 @@ extension Site {
 
     func node(beside name: String) -> NodeProcess { cluster.nodes[index(of: name)] }
 
-    /// Runs kingbus-ctl, whatever its exit status, and notes the result in the journal.
+    /// Runs kingbus-ctl, whatever its exit status.
     ///
     /// - Parameter host: where it runs; nil for the machine of the clients.
     func command(_ arguments: [String], on host: String? = nil) async throws -> CommandResult {
-        let result = try await cluster.tryControl(arguments, on: host.map { network.members[index(of: $0)] })
-        note("kingbus-ctl \(arguments.joined(separator: " ")): \(result)")
-        return result
+        try await cluster.tryControl(arguments, on: host.map { network.members[index(of: $0)] })
     }
 
     // MARK: - Waiting
@@ -96,20 +94,6 @@ extension Site {
         }
         try node(beside: host).launch()
         try await self[host].start()
-    }
-
-    /// Makes a host silent for the time `down`, lets it answer for the time `up`, and so on.
-    func withFlappingLink(at host: String, down: Duration, up: Duration, during body: () async throws -> Void) async throws {
-        let flapping = Task {
-            while !Task.isCancelled {
-                try await with([.isolation], at: host) { try? await Task.sleep(for: down) }
-                try? await Task.sleep(for: up)
-            }
-        }
-        defer { flapping.cancel() }
-        try await body()
-        flapping.cancel()
-        try await flapping.value
     }
 
     /// Stops the replication of a server and makes it writable, as a person does to change its schema.

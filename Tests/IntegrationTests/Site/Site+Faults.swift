@@ -1,7 +1,7 @@
 import Glibc
 import Synchronization
 
-/// The servers that run, but are frozen, cut off or on a silent host.
+/// The servers that run, but are cut off or on a silent host.
 final class Outages: Sendable {
     fileprivate let names = Mutex<Set<String>>([])
 }
@@ -12,11 +12,6 @@ extension Site {
     func cutOff(_ name: String) {
         outages.names.withLock { _ = $0.insert(name) }
         link(to: name).cut()
-    }
-
-    func freeze(_ name: String) {
-        outages.names.withLock { _ = $0.insert(name) }
-        self[name].signal(SIGSTOP)
     }
 
     /// Drops all packets from and to the host of a server. No connection is closed, and the server and the node of the host continue to run.

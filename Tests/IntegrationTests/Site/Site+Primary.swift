@@ -44,6 +44,17 @@ extension Site {
         throw CommandFailed(description: "no node answers: \(lastError.map { "\($0)" } ?? "none runs")")
     }
 
+    /// The answer of the first node that runs.
+    func overview() async throws -> ServersReport { try await firstAnswer(to: "/v1/servers") }
+
+    /// The server that the first running node names as the primary; nil while there is none.
+    func namedPrimary() async throws -> String? { (try await firstAnswer(to: "/v1/primary") as ServersReport.Primary).server }
+
+    private func firstAnswer<Answer: Decodable>(to path: String) async throws -> Answer {
+        guard let node = cluster.nodes.first(where: \.isRunning) else { throw CommandFailed(description: "no node runs") }
+        return try JSONDecoder().decode(Answer.self, from: try await node.get(path, withinSeconds: 10).body)
+    }
+
     /// The name of the server that clients write to; nil while there is none.
     func currentPrimary() async throws -> String? { try await report().primary.server }
 

@@ -36,7 +36,6 @@ final class Site: Sendable {
     let links: [Link]
     /// For the files of the test.
     let folder: TemporaryFolder
-    let journal = Journal()
     let outages = Outages()
     private let namespaces: NamespaceNetwork?
     private let stalledDisk: StalledDisk?

@@ -10,7 +10,6 @@ import Testing
 final class WritingClients: Sendable {
     struct Commit {
         let server: String
-        let isThroughBalancer: Bool
         let sent: ContinuousClock.Instant
         let reported: ContinuousClock.Instant
         /// The first value that its statements have returned.
@@ -63,16 +62,6 @@ final class WritingClients: Sendable {
         }
     }
 
-    /// Sends one transaction as the first client does, but to this server, and does not wait for the answer.
-    ///
-    /// - Parameter transaction: replaces that of the client.
-    func send(to name: String, _ transaction: (@Sendable (Int) -> String)? = nil) {
-        var writer = writers[0]
-        if let transaction { writer.transaction = transaction }
-        let number = begin(at: name)
-        Task { [writer] in _ = await commit(number, at: name, as: writer) }
-    }
-
     private func followPrimary(in period: Period) async {
         while !period.isOver.load(ordering: .relaxed) {
             if let primary = try? await site.currentPrimary() { state.withLock { $0.primary = primary } }
@@ -117,7 +106,7 @@ final class WritingClients: Sendable {
             let (server, value) = try await run(writer.transaction(number), at: name, as: writer)
             state.withLock { state in
                 guard let sent = state.waiting.removeValue(forKey: number)?.sent else { return }
-                state.commits.append(Commit(server: server, isThroughBalancer: name == nil, sent: sent, reported: .now, value: value))
+                state.commits.append(Commit(server: server, sent: sent, reported: .now, value: value))
                 state.reported[number] = server
             }
             return nil

@@ -16,7 +16,7 @@ enum ExitStatus: Equatable, Sendable {
 final class ChildProcess: Sendable {
     let pid: pid_t
     private let name: Substring
-    private let life: Life
+    private let life: Lifetime
 
     /// - Parameter environment: changes to the environment of the tests. A variable whose value is `nil` is removed.
     init(
@@ -28,7 +28,7 @@ final class ChildProcess: Sendable {
             standardOutput: .file(standardOutput), standardError: .file(standardError))
         Caretaker.shared.started(pid)
         name = executable.split(separator: "/").last ?? ""
-        life = Life(pid)
+        life = Lifetime(pid)
     }
 
     deinit {
@@ -77,7 +77,7 @@ final class ChildProcess: Sendable {
 }
 
 /// The part of a process object that outlives the last reference to it: the thread that waits for the end of the process.
-private final class Life: Sendable {
+private final class Lifetime: Sendable {
     let status = Mutex<ExitStatus?>(nil)
     let end = DispatchGroup()
     private let pid: pid_t

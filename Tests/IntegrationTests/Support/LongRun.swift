@@ -3,8 +3,8 @@ import Foundation
 /// Whether this is `scripts/test --long`, which takes many minutes more and has the machine for itself.
 let isLongRun = ProcessInfo.processInfo.environment["KINGBUS_LONG"] == "1"
 
-/// How many plans of a random test with servers run at the same time. A run mostly waits.
-let parallelPlans = ProcessInfo.processInfo.environment["KINGBUS_PARALLEL"].flatMap { Int($0) } ?? 3
+/// How many plans of a random test with servers run at the same time.
+let parallelPlans = ProcessInfo.processInfo.environment["KINGBUS_PARALLEL"].flatMap { Int($0) } ?? 2
 
 /// The seeds of a random test with servers. `KINGBUS_SEED=N` names one; `KINGBUS_SEEDS` asks for that many, from `KINGBUS_FIRST_SEED` on.
 ///

@@ -70,11 +70,29 @@ final class NamespaceNetwork: Sendable {
     }
 
     /// Gives a member's network these faults while `body` runs, in addition to its other ones.
-    func with(_ faults: [NetworkFault], at member: Int, during body: () async throws -> Void) async throws {
+    func with(
+        _ faults: [NetworkFault], at member: Int, isolation: isolated (any Actor)? = #isolation, during body: () async throws -> Void
+    ) async throws {
         let rules = faults.flatMap(\.rules)
         try await load(rules, at: member, options: "--noflush")
         try await body()
         try await load(rules.map { $0.replacing("-A ", with: "-D ") }, at: member, options: "--noflush")
+    }
+
+    /// Makes a member silent for the time `down`, lets it answer for the time `up`, and so on, while `body` runs.
+    func withFlappingLink(
+        at member: Int, down: Duration, up: Duration, isolation: isolated (any Actor)? = #isolation, during body: () async throws -> Void
+    ) async throws {
+        let flapping = Task.detached {
+            while !Task.isCancelled {
+                try await self.with([.isolation], at: member) { try? await Task.sleep(for: down) }
+                try? await Task.sleep(for: up)
+            }
+        }
+        defer { flapping.cancel() }
+        try await body()
+        flapping.cancel()
+        try await flapping.value
     }
 
     private func load(_ rules: [String], at member: Int, options: String = "") async throws {

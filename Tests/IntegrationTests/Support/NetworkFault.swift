@@ -14,6 +14,8 @@ enum NetworkFault: Equatable {
     case loss(perMille: Int)
     /// The member receives nothing from this address for this TCP port. Nil stands for all. With a port, the member's own connections still work.
     case drop(from: String? = nil, port: Int? = nil)
+    /// No member reaches this TCP port of the member, not even that member itself.
+    case cutOff(port: Int)
 
     /// The rules of the firewall, in the format of iptables-restore.
     var rules: [String] {
@@ -26,6 +28,7 @@ enum NetworkFault: Equatable {
         case .primaryRefuses: return ["-A OUTPUT -o eth0 -d \(NamespaceNetwork.outsideAddress) -p tcp -j REJECT --reject-with tcp-reset"]
         case .loss(let perMille):
             return ["-A INPUT -i eth0 -m statistic --mode random --probability \(Double(perMille) / 1000) -j DROP"]
+        case .cutOff(let port): return ["-A INPUT -s \(members) -p tcp --dport \(port) -j DROP"]
         case .drop(let address, let port):
             return ["-A INPUT -i eth0 \(address.map { "-s \($0) " } ?? "")\(port.map { "-p tcp --dport \($0) " } ?? "")-j DROP"]
         }

@@ -68,6 +68,19 @@ struct NodeReport: Decodable {
     }
 }
 
+extension NodeReport {
+    /// Whether `kingbus-ctl status` prints "healthy".
+    var isHealthy: Bool { leader != nil && members.allSatisfy(\.reachable) && upstream.state == "running" && alerts.isEmpty }
+
+    var complaints: String {
+        isHealthy
+            ? "healthy"
+            : alerts.isEmpty
+                ? "no alert; leader \(leader ?? "none"), upstream \(upstream.state): \(upstream.reason ?? "")"
+                : alerts.map { "[\($0.code)] \($0.message) -> \($0.hint)" }.joined(separator: " ")
+    }
+}
+
 extension NodeProcess {
     func report(withinSeconds seconds: TimeInterval = 30) async throws -> NodeReport {
         try JSONDecoder().decode(NodeReport.self, from: try await get("/v1/status", withinSeconds: seconds).body)

@@ -22,11 +22,14 @@ enum PerconaToolkit {
     /// - Parameters:
     ///   - changes: what follows the table's name in ALTER TABLE.
     ///   - zone: the time zone of the tool's session.
-    static func alter(_ table: String, in database: String, _ changes: String, port: Int, zone: String) async throws -> CommandResult {
+    ///   - space: the network of the server.
+    static func alter(
+        _ table: String, in database: String, _ changes: String, port: Int, zone: String, from space: NetworkNamespace? = nil
+    ) async throws -> CommandResult {
         // Without --no-version-check, the tool contacts its makers. It must not look for replicas either.
         let options = ["--no-version-check", "--recursion-method=none", "--execute", "--charset=utf8mb4", "--set-vars=time_zone='\(zone)'"]
-        return try await Command.run(
-            program, options + ["--alter", changes, "h=127.0.0.1,P=\(port),u=root,D=\(database),t=\(table)"],
-            environment: ["MYSQL_PWD": nil, "HOME": "/nonexistent"])
+        let (executable, arguments) = NetworkNamespace.command(
+            program, options + ["--alter", changes, "h=127.0.0.1,P=\(port),u=root,D=\(database),t=\(table)"], in: space)
+        return try await Command.run(executable, arguments, environment: ["MYSQL_PWD": nil, "HOME": "/nonexistent"])
     }
 }

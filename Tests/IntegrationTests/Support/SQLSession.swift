@@ -16,8 +16,8 @@ struct SQLSession: ~Copyable {
     private static let fullPacketBytes = (1 << 24) - 1
 
     private let descriptor: Int32
-    private let deadline: Duration
-    private let end: ContinuousClock.Instant
+    private var deadline: Duration
+    private var end: ContinuousClock.Instant
     private var received: [UInt8] = []
     /// The number of bytes at the start of `received` that belong to packets which were already read.
     private var taken = 0
@@ -32,10 +32,23 @@ struct SQLSession: ~Copyable {
     static func run(
         _ sql: String, as user: String = "root", host: String, port: Int, in space: NetworkNamespace?, within deadline: Duration
     ) throws -> [[String]] {
+        var session = try open(as: user, host: host, port: port, in: space, within: deadline)
+        return try session.query(sql)
+    }
+
+    /// Logs in, for a client that keeps its connection.
+    static func open(as user: String, host: String, port: Int, in space: NetworkNamespace?, within deadline: Duration) throws -> SQLSession
+    {
         let open = { socket(AF_INET, tcpSocket, 0) }
         var session = SQLSession(try space?.inside(open) ?? open(), within: deadline)
         try session.logIn(user, host, port)
-        return try session.query(sql)
+        return session
+    }
+
+    /// Runs statements as ``run(_:as:host:port:in:within:)`` does. After an error, the session cannot be used.
+    mutating func query(_ sql: String, within deadline: Duration) throws -> [[String]] {
+        (self.deadline, end) = (deadline, .now + deadline)
+        return try query(sql)
     }
 
     private init(_ descriptor: Int32, within deadline: Duration) {

@@ -1,5 +1,5 @@
 /// Something legal but unusual that people do to a MySQL server.
-struct FieldSetting: Sendable {
+struct ServerSetting: Sendable {
     /// The servers for which it makes sense.
     enum Place: Sendable {
         case any, primary, replica
@@ -11,7 +11,7 @@ struct FieldSetting: Sendable {
     struct Preparation: Sendable {
         /// Lines for its my.cnf.
         var lines: [String] = []
-        /// Lines of the manual that its my.cnf does not have.
+        /// Usual lines that its my.cnf does not have.
         var omitted: [String] = []
         var sql: String?
     }
@@ -21,7 +21,7 @@ struct FieldSetting: Sendable {
         case sql(String)
         /// A statement that a replica accepts only while it is stopped.
         case betweenStopAndStart(String)
-        /// Statements whose session keeps its locks for half a minute.
+        /// Statements whose session keeps its locks for a quarter of a minute.
         case lock(String)
         /// The user of Kingbus gets another password, and nobody tells Kingbus.
         case newPassword
@@ -33,44 +33,46 @@ struct FieldSetting: Sendable {
     var place = Place.any
     var preparation: Preparation?
     var action: Action?
-    var releases = FieldPlan.releases
+    var releases = LifePlan.releases
     /// Whether the primary can report commits without Kingbus. If it also restarts before Kingbus has seen the setting, no trace is left.
     var weakensCommits = false
 
+    var isHazard: Bool { Self.hazards.contains { $0.name == name } }
+
     /// A variable that is written into the my.cnf, or set while the server runs.
-    static func variable(_ name: String, _ value: String, at place: Place = .any) -> FieldSetting {
+    static func variable(_ name: String, _ value: String, at place: Place = .any) -> ServerSetting {
         var setting = global(name, value, at: place)
         setting.preparation = Preparation(lines: ["\(name)=\(value)"])
         return setting
     }
 
     /// A variable that is only set while the server runs.
-    static func global(_ name: String, _ value: String, at place: Place = .any) -> FieldSetting {
+    static func global(_ name: String, _ value: String, at place: Place = .any) -> ServerSetting {
         let literal = Int(value) == nil ? "'\(value)'" : value
-        return FieldSetting(name: "\(name)=\(value)", place: place, action: .sql("SET GLOBAL \(name) = \(literal)"))
+        return ServerSetting(name: "\(name)=\(value)", place: place, action: .sql("SET GLOBAL \(name) = \(literal)"))
     }
 
     /// Lines that are only written into the my.cnf.
-    static func option(_ lines: String..., at place: Place = .any) -> FieldSetting {
-        FieldSetting(name: lines.joined(separator: " "), place: place, preparation: Preparation(lines: lines))
+    static func option(_ lines: String..., at place: Place = .any) -> ServerSetting {
+        ServerSetting(name: lines.joined(separator: " "), place: place, preparation: Preparation(lines: lines))
     }
 
-    static func statement(_ sql: String, at place: Place = .any) -> FieldSetting {
-        FieldSetting(name: sql, place: place, action: .sql(sql))
+    static func statement(_ sql: String, at place: Place = .any) -> ServerSetting {
+        ServerSetting(name: sql, place: place, action: .sql(sql))
     }
 
     /// A statement for which a replica has to be stopped.
-    static func replication(_ sql: String) -> FieldSetting {
-        FieldSetting(name: sql, place: .replica, action: .sql("STOP REPLICA; \(sql); START REPLICA"))
+    static func replication(_ sql: String) -> ServerSetting {
+        ServerSetting(name: sql, place: .replica, action: .sql("STOP REPLICA; \(sql); START REPLICA"))
     }
 
-    func only(_ releases: MySQLRelease...) -> FieldSetting {
+    func only(_ releases: MySQLRelease...) -> ServerSetting {
         var setting = self
         setting.releases = releases
         return setting
     }
 
-    var weakeningCommits: FieldSetting {
+    var weakeningCommits: ServerSetting {
         var setting = self
         setting.weakensCommits = true
         return setting

@@ -14,8 +14,8 @@ import Testing
             hint.steps == [
                 .configure(.named("db2"), removing: ["replicate_do_db", "replicate_ignore_table"]),
                 .sql("GRANT SELECT ON *.* TO a; DO 1.5", on: .primary), .configure(.there, writing: ["sync_binlog=1"]),
-                .start(.named("db3")), .copy(to: .named("db2")), .control(["servers", "rejoin", "db2"]),
+                .start(.named("db3")), .copy(to: .named("db2")), .control("servers rejoin db2"),
             ])
-        #expect(hint.alternatives == [.control(["failover", "--force"]), .sql("STOP REPLICA", on: .there)])
+        #expect(hint.alternatives == [.control("failover --force"), .sql("STOP REPLICA", on: .there)])
     }
 }

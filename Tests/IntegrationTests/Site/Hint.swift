@@ -15,19 +15,22 @@ struct Hint: Hashable, Sendable {
         case sql(String, on: Server)
         /// Changes the my.cnf, and restarts the server. A line is `NAME=VALUE` or `NAME`.
         case configure(Server, writing: [String] = [], removing: [String] = [])
-        case control([String])
+        /// What follows `kingbus-ctl`, as it is printed.
+        case control(String)
         case start(Server)
         case copy(to: Server)
     }
 
     /// In the order in which to do them.
     private(set) var steps: [Step] = []
-    /// The steps of sentences that begin with "If" or "Or".
+    /// The steps of sentences that begin with "If", "Or" or "The command".
     private(set) var alternatives: [Step] = []
 
     init(_ message: String, _ hint: String) {
         for sentence in Self.sentences(message) + Self.sentences(hint) {
-            if sentence.hasPrefix("If ") || sentence.hasPrefix("Or ") {
+            if let match = sentence.wholeMatch(of: /The command kingbus-ctl (.+ --clone) replaces .*/) {
+                alternatives.append(.control(String(match.1)))
+            } else if sentence.hasPrefix("If ") || sentence.hasPrefix("Or ") {
                 let starts = [sentence.index(sentence.startIndex, offsetBy: 3)] + sentence.ranges(of: ", ").map(\.upperBound)
                 if let step = starts.lazy.compactMap({ Self.step(sentence[$0...]) }).first { alternatives.append(step) }
             } else if let step = Self.step(sentence) {
@@ -45,8 +48,9 @@ struct Hint: Hashable, Sendable {
         if let match = sentence.wholeMatch(of: /[Rr]un (?:on (the primary|\S+)|(there)): (.+)/) {
             return .sql(String(match.3), on: server(match.1 ?? "it"))
         }
-        if let match = sentence.wholeMatch(of: /[Rr]un kingbus-ctl (.+)/) {
-            return .control(match.1.split(separator: " ").map(String.init))
+        let leads = /[Rr]un|repeat it:|(?:[Mm]ake another server the primary|End that|Move it to the nodes) with/
+        if let match = sentence.wholeMatch(of: /(.+?) kingbus-ctl (.+)/), match.1.wholeMatch(of: leads) != nil {
+            return .control(String(match.2).replacing(", or register it", with: ""))
         }
         if let match = sentence.wholeMatch(of: /[Ww]rite (.+) into (?:its my\.cnf|the my\.cnf of (\S+)), and restart it/) {
             return .configure(server(match.2 ?? "it"), writing: list(match.1))

@@ -1,0 +1,101 @@
+import Foundation
+import Testing
+
+extension IntegrationTests {
+    /// A fixed life for each way in which failover is known to go wrong. `KINGBUS_PLAN=WORD` runs those whose names have the word.
+    @Suite("Known faults", .enabled(if: isLongRun), .needsNamespaces) struct KnownFaults {
+        private enum Time { case start, running, beforeFault }
+
+        private static let kill = [LifeFault.kill(0)]
+        private static let cutOff = [LifeFault.cutOff(0)]
+        private static let change = [LifeFault.change(to: 1)]
+        private static let unansweredKill = [LifeFault.cutOff(0), .kill(0)]
+        private static let unansweredShutdown = [LifeFault.cutOff(0), .shutDown(0)]
+
+        /// The second fault comes when commits have piled up.
+        private static func plan(
+            _ name: String, _ faults: [LifeFault], _ habits: [Habit] = [], then sequel: LifeFault? = nil, servers: Int = 2,
+            release: MySQLRelease = .newest
+        ) -> LifePlan {
+            let events = faults.enumerated().map { LifePlan.Event(fault: $1, start: .after(milliseconds: $0 * 1500)) }
+            let episode = LifePlan.Episode(events: events, sequel: sequel.map { LifePlan.Sequel(fault: $0) })
+            return LifePlan(name: name, release: release, servers: servers, habits: [.staleClients] + habits, episodes: [episode])
+        }
+
+        private static func plan(
+            _ name: String, _ setting: ServerSetting, at host: Int = 0, _ time: Time, _ faults: [LifeFault], _ habits: [Habit] = [],
+            servers: Int = 2, release: MySQLRelease = .newest
+        ) -> LifePlan {
+            var plan = plan(name, faults, habits, servers: servers, release: release)
+            let change = LifePlan.Change(setting: setting, host: host, isLate: time == .beforeFault)
+            if time == .start { plan.settings = [change] } else { plan.episodes[0].changes = [change] }
+            return plan
+        }
+
+        /// A replica has the GTIDs of the primary, but not its rows, or has neither.
+        private static let replicas = [
+            plan("replication filter", .tableFilter, at: 1, .start, kill),
+            plan("replication filter set later", .changedFilter, at: 1, .running, kill),
+            plan("binlog filter", .binlogFilter, .start, kill),
+            plan("server_id of the primary", .firstServerID, at: 1, .running, kill),
+            plan("server_id of another replica", .secondServerID, at: 2, .start, kill, servers: 3),
+            plan("statement format", .statementFormat, at: 1, .start, kill),
+            plan("statement format set later", .statementFormat, at: 1, .running, kill),
+            plan("delayed replica", .delay, at: 1, .running, kill),
+            plan("delayed replica at a failover", .delay, at: 1, .beforeFault, kill, servers: 3),
+            plan("stopped applier", .stoppedApplier, at: 1, .running, kill),
+            plan("errant GTID", .errantGTID, at: 1, .running, kill),
+            plan("covered errant GTID", .coveredGTID, at: 1, .running, kill),
+            plan("restored backup", [.kill(0, .restoreBackup)]),
+        ]
+
+        /// A server reports commits that Kingbus does not have.
+        private static let unsafeCommits = [
+            plan("short semi-sync timeout", .shortTimeout, .running, cutOff),
+            plan("short semi-sync timeout at a failover", .shortTimeout, .beforeFault, cutOff),
+            plan("saved read_only=OFF", .savedWritable, .running, unansweredKill),
+            plan("saved settings ignored", .nothingSaved, .start, unansweredKill),
+            plan("shutdown without performance_schema", .noPerformanceSchema, .start, unansweredShutdown),
+            plan("shutdown with a quiet error log", .quietErrorLog, .start, unansweredShutdown),
+            plan("writable replica", .writableReplica, at: 1, .running, change),
+            plan("promotion by hand", [.promotion(adopts: false)]),
+            plan("adoption in maintenance", [.maintenance(nil), .promotion(adopts: true)]),
+        ]
+
+        /// No commit ends.
+        private static let outages = [
+            plan("full primary", .fewConnections, .start, [.killedNodes], [.crowd]),
+            plan("full former primary", .fewConnections, .start, cutOff, [.crowd]),
+            plan("new password", .newPassword, .running, kill),
+            plan("read lock at a replica", .readLock, at: 1, .beforeFault, kill, servers: 3),
+            plan("read lock at the primary", .readLock, .running, change),
+            plan("offline primary", .offline, .running, change),
+            plan("no checksums", .noChecksums, .start, [.killedNodes]),
+            plan("old plugin", .oldPlugin, .start, kill, release: .v80),
+            plan("installed old plugin", .installedOldPlugin, .start, cutOff, release: .v84),
+        ]
+
+        /// A former primary has a surplus.
+        private static let returns = [
+            plan("surplus with autocommit=0", .noAutocommit, .start, cutOff),
+            plan("surplus with skip_show_database", .option("skip_show_database"), .start, cutOff),
+            plan("compressed surplus", .compression, .start, unansweredKill),
+            plan("surplus with a role", .role, .start, cutOff),
+            plan("surplus with an event", cutOff, [.event, .bulk]),
+            plan("surplus with a trigger", cutOff, [.auditTrigger]),
+            plan("surplus with XA", cutOff, [.xa]),
+            plan("surplus with tagged GTIDs", cutOff, [.taggedGTIDs]),
+            plan("surplus with cascades", cutOff, [.families], release: .v84),
+            plan("failover during an undoing", cutOff, [.bulk], then: .kill(0), servers: 3),
+        ]
+
+        @Test("Kingbus keeps its promise, or says what to do")
+        func known() async throws {
+            let installed = try await LifePlan.installedReleases()
+            let word = ProcessInfo.processInfo.environment["KINGBUS_PLAN"]
+            let plans = Self.replicas + Self.unsafeCommits + Self.outages + Self.returns
+            let chosen = plans.filter { plan in installed.contains(plan.release) && word.map { plan.name.contains($0) } != false }
+            await Lives.run(chosen, shortens: false)
+        }
+    }
+}

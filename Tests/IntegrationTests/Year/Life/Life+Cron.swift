@@ -1,0 +1,56 @@
+import Foundation
+import TestSupport
+
+/// The habits that repeat. Cron rests while the application does, so that the judge can compare the servers.
+extension Life {
+    func startCron() {
+        runsCron = true
+        for habit in plan.habits {
+            guard let pause = habit.pause else { continue }
+            meanwhile {
+                for round in 0... {
+                    // This is the job's schedule. No expectation depends on its length.
+                    guard (try? await Task.sleep(for: pause)) != nil else { return }
+                    guard await self.runsCron, !self.application.isPaused else { continue }
+                    try? await self.repeatOnce(habit, round: round)
+                }
+            }
+        }
+    }
+
+    func stopCron() { runsCron = false }
+
+    private func repeatOnce(_ habit: Habit, round: Int) async throws {
+        if habit != .accountJob { site.journal.add("cron: \(habit)") }
+        switch habit {
+        case .nightlyDump:
+            try await site.dump(
+                try await site.roles()[1], ["--set-gtid-purged=OFF", "--databases", "shop"], to: site.folder.path("nightly.sql"))
+        case .schemaChange:
+            guard await PerconaToolkit.isAvailable else { return }
+            let primary = try await site.roles()[0]
+            _ = try await PerconaToolkit.alter(
+                "large", in: "shop", "ADD COLUMN c\(round) INT INVISIBLE", port: primary.port, zone: "+00:00", from: primary.space)
+        case .longComments:
+            try await site.run("\(shop.comment)ANALYZE TABLE shop.items", on: try await site.roles()[1 - round % 2], within: .seconds(10))
+        case .restartedProxy: try await site.proxy.whileDown(by: round % 2 == 0 ? SIGKILL : SIGTERM) {}
+        default: await habit.repeatOnce(at: site.servers, round: round, site.report)
+        }
+    }
+}
+
+extension Habit {
+    /// Between two runs of its job; nil if it has none.
+    fileprivate var pause: Duration? {
+        switch self {
+        case .accountJob: .seconds(2)
+        case .flushJob: .seconds(11)
+        case .nightlyDump: .seconds(7)
+        case .longComments: .seconds(13)
+        case .playbook: .seconds(17)
+        case .restartedProxy: .seconds(23)
+        case .schemaChange: .seconds(19)
+        default: nil
+        }
+    }
+}

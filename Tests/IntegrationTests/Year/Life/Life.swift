@@ -1,0 +1,166 @@
+import Foundation
+import TestSupport
+
+/// Carries out a plan on real servers: the way in, each episode, and the way out. After each of these, the operator must get back to a healthy status
+/// that the judge agrees with.
+actor Life {
+    /// What a life has shown.
+    struct Outcome: Sendable {
+        /// The life goes on after a job that cannot be done, or has a wrong result. Each other violation is its last one.
+        var violations: [Violation] = []
+        /// The codes of the alerts and refusals that the operator had to follow.
+        var followed: [String] = []
+        var commits = 0
+    }
+
+    let plan: LifePlan
+    let site: YearSite
+    let shop: YearShop
+    let application: Application
+    let judge: YearJudge
+    let onCall: Operator
+    /// The supervisors, cron, and the judge of pauses.
+    private var background: [Task<Void, Never>] = []
+    private var violations: [Violation] = []
+    var runsCron = false
+
+    /// - Parameter logs: the folder that gets the logs if a promise is broken.
+    static func live(_ plan: LifePlan, logs: String) async -> Outcome {
+        do {
+            let site = try await YearSite(plan)
+            site.journal.add("\(plan)")
+            let outcome = await Life(site).live()
+            if !outcome.violations.isEmpty { try site.saveLogs(in: logs) }
+            return outcome
+        } catch { return Outcome(violations: [Violation(error, otherwise: .broken)]) }
+    }
+
+    private init(_ site: YearSite) {
+        self.site = site
+        plan = site.plan
+        shop = YearShop(habits: plan.habits)
+        application = Application(shop, at: site.servers.map(site.address), in: site.network.outside.space)
+        judge = YearJudge(site: site, application: application)
+        onCall = Operator(judge)
+    }
+
+    private func live() async -> Outcome {
+        for service in site.mysqld + site.nodes + [site.proxy] { meanwhile { await service.supervise() } }
+        do {
+            try await makeSite()
+            try await comeIn()
+            meanwhile { [judge] in if let violation = await judge.watchPauses() { await self.record(violation) } }
+            for episode in plan.episodes { try await live(episode) }
+            try await leave()
+        } catch {
+            record(Violation(error, otherwise: .broken))
+            _ = try? await site.shell("kingbus-ctl servers list", as: .ann, within: .seconds(10))
+        }
+        application.stop()
+        for task in background { task.cancel() }
+        await site.stop()
+        for task in background { await task.value }
+        // A supervisor may have started its server once more.
+        await site.stop()
+        return Outcome(violations: violations, followed: await onCall.followed, commits: application.reported.count)
+    }
+
+    /// Runs `work` until the life ends.
+    func meanwhile(_ work: @escaping @Sendable () async -> Void) { background.append(Task.detached(operation: work)) }
+
+    func record(_ violation: Violation) {
+        site.journal.add("VIOLATION \(violation)")
+        violations.append(violation)
+    }
+
+    // MARK: - An episode
+
+    private func live(_ episode: LifePlan.Episode) async throws {
+        site.journal.add("EPISODE \(episode)")
+        await onCall.expect(loss: episode.excusesLoss || plan.has(.playbook) && plan.has(.staleClients))
+        let (early, late) = (episode.changes.filter { !$0.isLate }, episode.changes.filter(\.isLate))
+        if !early.isEmpty {
+            try await make(early)
+            try await onCall.reachHealth(notBefore: .now + Operator.noticeTime)
+        }
+        let hosts = try await Hosts(of: site)
+        if let leader = episode.leader { try await lead(from: hosts.node(leader)) }
+        if episode.events.contains(where: { $0.fault == .kill(0, .restoreBackup) }) { try await copyData(of: hosts.server(1)) }
+        let work = try await prepare(episode.job, for: episode.person)
+        try await make(late)
+        let settled = ContinuousClock.now + (late.isEmpty ? .zero : Operator.noticeTime)
+
+        async let first = Self.attempt(work, isDisturbed: !episode.events.isEmpty)
+        try await strike(episode, at: hosts)
+        var failure = await first
+        if let sequel = episode.sequel { try await strike(sequel, notBefore: settled) }
+        // The operator tries once more, and twice after a fault. A job that was interrupted can leave alerts, whose remedy is to run it again.
+        for _ in 0..<(episode.events.isEmpty ? 1 : 2) where failure != nil && failure?.kind != .untrue && failure?.kind != .unnamed {
+            site.journal.add("the job has failed: \(failure?.evidence ?? "")")
+            if work?.leavesAlerts == true { try await waitForServers() } else { try await onCall.reachHealth() }
+            failure = await Self.attempt(work, isDisturbed: false)
+        }
+        if let failure { record(failure) }
+        try await onCall.reachHealth(notBefore: settled)
+        if episode.events.contains(where: { $0.fault == .restart || $0.fault.isRequest }) {
+            try await onCall.insist(on: "failover auto on")
+        }
+        if failure == nil { do { try await work?.check() } catch { record(Violation(error, otherwise: .untrue)) } }
+        if plan.has(.olderRelease), episode.job == .upgrade { startCron() }
+    }
+
+    private static func attempt(_ work: Work?, isDisturbed: Bool) async -> Violation? {
+        do {
+            try await work?.attempt(isDisturbed)
+            return nil
+        } catch { return Violation(error, otherwise: .refused) }
+    }
+
+    /// Waits until the servers have had time to return.
+    private func waitForServers() async throws {
+        try await onCall.followHints { status in
+            status?.upstream.state == "running"
+                && status?.alerts.contains { ["no_primary", "server_returning", "server_unknown"].contains($0.code) } == false
+        }
+    }
+
+    private func lead(from machine: Int) async throws {
+        try await onCall.insist(on: "leader transfer \(site.network.members[machine].address)")
+        try await onCall.followHints { $0?.isHealthy == true }
+    }
+
+    // MARK: - Settings
+
+    private func make(_ changes: [LifePlan.Change]) async throws {
+        for change in changes {
+            let roles = try await site.roles()
+            for server in change.setting.place == .all ? roles : [roles[change.host]] {
+                try await make(change.setting, at: server, primary: roles[0])
+            }
+        }
+    }
+
+    func make(_ setting: ServerSetting, at server: MySQLServer, primary: MySQLServer) async throws {
+        site.journal.add("at \(server.name): \(setting.name)")
+        switch setting.action {
+        case nil: break
+        case .sql(let sql): try await site.run(sql, on: server)
+        case .betweenStopAndStart(let sql): try await site.run(server === primary ? sql : "STOP REPLICA; \(sql); START REPLICA", on: server)
+        case .lock(let sql):
+            let mark = "SELECT SLEEP(15)"
+            meanwhile { [site] in _ = try? await site.run("\(sql); \(mark)", on: server) }
+            // A lock that has to wait for another one is as good.
+            try? await eventually("the lock", within: .seconds(5)) { try await !server.sessions(running: mark).isEmpty }
+        case .newPassword:
+            let password = "the next password"
+            try await site.run("ALTER USER kingbus IDENTIFIED BY '\(password)'", on: server)
+            _ = try site.folder.writePrivate(password, to: "ann/shop/kingbus.password")
+            try site.sharePassword(of: .ann)
+        case .coveredGTID:
+            let rows = try await site.run("FLUSH PRIVILEGES; SELECT @@server_uuid, @@gtid_executed", on: server)
+            let own = rows[0][1].split(separator: ",").first { $0.contains(rows[0][0]) } ?? ""
+            let number = own.split(separator: ":").dropFirst().first?.split(separator: "-").last ?? ""
+            try await site.run("SET gtid_next = '\(rows[0][0]):\(number)'; BEGIN; COMMIT", on: primary)
+        }
+    }
+}

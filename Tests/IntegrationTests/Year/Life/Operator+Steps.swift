@@ -1,0 +1,120 @@
+import Foundation
+import TestSupport
+
+/// The steps of hints, and what the manual adds to them.
+extension Operator {
+    /// Stands for a new backup and its drill.
+    static let drill = "restore --drill"
+
+    func take(_ step: Hint.Step, about subject: MySQLServer?) async throws {
+        switch step {
+        case .sql(let sql, let server): try await site.run(sql, on: try await find(server, subject))
+        case .configure(let server, let written, let removed):
+            try await site.configure(try await find(server, subject), writing: written, removing: removed)
+        // The supervisor starts it.
+        case .start(let server): try await site.waitToAnswer(try await find(server, subject))
+        case .copy(let server):
+            let server = try await find(server, subject)
+            try await take(.control("servers add \(server.name) \(site.url(of: server)) --clone"), about: server)
+        case .control(Self.drill): try await site.succeed(try await site.drill(of: try await site.backUp(for: judge.application)), as: .ann)
+        case .control(let command):
+            let named = command.split(separator: " ").lazy.compactMap(site.server(named:)).first
+            if let named, command.hasPrefix("servers rejoin") || command.contains("--clone") {
+                try await carryOver(from: named)
+                if command.contains("--clone") { try await site.rollBackPrepared(at: named) }
+            }
+            let filled = command.replacing("FILE", with: "shop/kingbus.password").replacing("mysql://root@", with: "mysql://admin@")
+                .replacing("HOST", with: site.network.outside.address)
+            guard let refusal = try await control(filled) else { return }
+            // The refusal's own steps come first. The alert leads to the command again.
+            for next in Hint(refusal.message, refusal.hint).steps where !next.isCommand(like: command) {
+                try await take(next, about: named ?? subject)
+            }
+            throw CommandFailed(description: refusal.message)
+        }
+    }
+
+    private func find(_ server: Hint.Server, _ subject: MySQLServer?) async throws -> MySQLServer {
+        let found: MySQLServer? =
+            switch server {
+            case .named(let name): site.server(named: name)
+            case .there: subject
+            case .primary: try await primary()
+            }
+        guard let found else { throw CommandFailed(description: "it is not clear which server \(server) is") }
+        return found
+    }
+
+    /// Before a server is registered, the first one is the primary.
+    private func primary() async throws -> MySQLServer? {
+        let report = try await site.report()
+        return report.servers.isEmpty ? site.servers[0] : report.primary.server.flatMap(site.server(named:))
+    }
+
+    /// Repeats on the primary the reported commits that only a held server has, as the manual says.
+    ///
+    /// - Throws: `Violation` if there are some, and the manual has no excuse for that.
+    private func carryOver(from server: MySQLServer) async throws {
+        guard let primary = try await primary() else { throw CommandFailed(description: "there is no primary for its commits") }
+        let reported = Set(judge.application.reported.keys)
+        for ledger in YearShop.ledgers {
+            let kept = try await judge.numbers(in: ledger, at: server).intersection(reported)
+            let numbers = kept.subtracting(try await judge.numbers(in: ledger, at: primary)).sorted()
+            guard !numbers.isEmpty else { continue }
+            let text = "\(numbers.count) rows of \(ledger) from \(server.name) to \(primary.name), first \(numbers.prefix(4))"
+            guard excusesLoss else { throw Violation(.lost, "a person has to carry \(text)") }
+            site.journal.add("the operator carries \(text)")
+            let shop = YearShop(habits: site.plan.habits)
+            let statements = numbers.map { ledger == "shop.orders" ? shop.work($0) : "INSERT INTO \(ledger) VALUES (\($0))" }
+            try await site.run("BEGIN; \(statements.joined(separator: "; ")); COMMIT", on: primary)
+        }
+    }
+}
+
+extension Hint.Step {
+    /// Whether it is a command with the same first two words.
+    fileprivate func isCommand(like other: String) -> Bool {
+        guard case .control(let command) = self else { return false }
+        return command.split(separator: " ").prefix(2) == other.split(separator: " ").prefix(2)
+    }
+}
+
+extension YearSite {
+    /// A copy would wait for the locks of prepared XA transactions.
+    func rollBackPrepared(at server: MySQLServer) async throws {
+        for row in try await run("XA RECOVER", on: server) where try await report()[server.name]?.standing == "held" {
+            try await run("XA ROLLBACK '\(row[3])'", on: server)
+        }
+    }
+
+    /// Dumps a replica, as the manual advises.
+    ///
+    /// - Returns: the path of the backup.
+    func backUp(for application: Application, withRoutines: Bool = true) async throws -> String {
+        // A dump during which an XA transaction is prepared cannot be used.
+        application.isPaused = plan.has(.xa)
+        defer { application.isPaused = false }
+        let servers = try await roles()
+        if plan.has(.xa) { try await eventually("the last XA transaction to end") { application.waiting == 0 } }
+        try await servers[1].waitToApply(try await servers[0].executedGTIDSet(), within: .seconds(30))
+        let path = folder.path("backup-\(UInt32.random(in: .min ... .max)).sql")
+        let options = ["--single-transaction", "--source-data", "--events", "--set-gtid-purged=ON"] + (withRoutines ? ["--routines"] : [])
+        // An online schema change makes a dump fail.
+        try await eventually("a backup", within: .seconds(30)) {
+            try await dump(servers[1], options + ["--databases", "shop", "diary", "crm"], to: path)
+            return true
+        }
+        return path
+    }
+
+    /// The options with which `restore` finds a backup and its private server.
+    func restoring(_ backup: String) async throws -> String {
+        "--backup \(backup) --mysqld \(try await stock("mysqld")) --temp-dir \(folder.path)"
+    }
+
+    /// The command of a drill.
+    func drill(of backup: String) async throws -> String {
+        let replica = url(of: try await roles()[1])
+        return "kingbus-ctl restore --drill \(try await restoring(backup)) --compare \(replica) --password-file shop/kingbus.password"
+    }
+}

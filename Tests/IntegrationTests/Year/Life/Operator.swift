@@ -1,0 +1,184 @@
+import Foundation
+import TestSupport
+
+/// The person on call. This person does not know the plan, and does only what the manual, alerts and refusals say.
+actor Operator {
+    /// How long Kingbus may need to notice a change that a person has made.
+    static let noticeTime = Duration.seconds(4)
+    /// How long the status may be healthy while the judge objects. It is far more than `noticeTime`, because replicas lag on a busy machine.
+    private static let maxFalseHealth = Duration.seconds(25).ifQuiet
+    /// How long alerts may stay if the operator has nothing more to try.
+    private static let maxIdleTime = Duration.seconds(50).ifQuiet
+    /// How long one wait may last in all, even if the status keeps changing.
+    private static let maxWait = Duration.seconds(isLongRun ? 240 : 600)
+    /// How long an alert must stand before the operator follows its steps, or one of its alternatives.
+    private static let reactionTime = (steps: Duration.seconds(3), alternative: Duration.seconds(12).ifQuiet)
+    /// How often the operator follows the same hint.
+    private static let maxAttempts = 3
+    private static let pollInterval = Duration.milliseconds(700)
+
+    let site: YearSite
+    let judge: YearJudge
+    /// Whether the manual allows that only a held server has reported commits. The operator then repeats them on the primary.
+    var excusesLoss = false
+    /// Since when each hint of the present alerts stands.
+    private var standing: [Hint: ContinuousClock.Instant] = [:]
+    private var attempts: [Hint: Int] = [:]
+    private var lastComplaints = ""
+    private var lastAction = ContinuousClock.now
+    /// The codes of the alerts and refusals whose hints the operator has followed.
+    private(set) var followed: [String] = []
+
+    init(_ judge: YearJudge) {
+        site = judge.site
+        self.judge = judge
+    }
+
+    func expect(loss isExcused: Bool) { excusesLoss = isExcused }
+
+    // MARK: - Commands
+
+    /// Runs kingbus-ctl until it succeeds, and follows the hints of its refusals.
+    func insist(on command: String, as person: Person = .ann) async throws {
+        attempts = [:]
+        var refusals = 0
+        while let refusal = try await control(command, as: person) {
+            let hint = Hint(refusal.message, refusal.hint)
+            refusals += 1
+            // On a busy machine, a refusal without steps can be a timeout.
+            guard attempts[hint, default: 0] < Self.maxAttempts, refusals < Self.maxAttempts * 3 else {
+                throw Violation(.refused, "\(command): [\(refusal.code)] \(refusal.message) -> \(refusal.hint)")
+            }
+            if hint.ways.isEmpty {
+                try await Task.sleep(for: Self.reactionTime.steps)
+            } else {
+                try await follow(hint, code: refusal.code, message: refusal.message)
+            }
+        }
+    }
+
+    /// - Returns: the error of kingbus-ctl; nil if it has succeeded.
+    func control(_ command: String, as person: Person = .ann) async throws -> RefusedRequest? {
+        struct Answer: Decodable { var error: RefusedRequest }
+        let result = try await site.shell("kingbus-ctl \(command) --output json", as: person)
+        guard result.status != .code(0) else { return nil }
+        let answer = try? JSONDecoder().decode(Answer.self, from: Data((result.errors.split(separator: "\n").last ?? "").utf8))
+        return answer?.error ?? RefusedRequest(code: "failure", message: result.errors, hint: "")
+    }
+
+    // MARK: - Alerts
+
+    /// Follows hints until the status is healthy and the judge agrees.
+    ///
+    /// - Parameter settled: a healthy status before this time does not end the wait.
+    /// - Throws: `Violation`.
+    func reachHealth(notBefore settled: ContinuousClock.Instant = .now) async throws {
+        let (application, end) = (judge.application, ContinuousClock.now + Self.maxWait)
+        defer { application.isPaused = false }
+        while true {
+            application.isPaused = false
+            try await followHints(until: end) { $0?.isHealthy == true && settled < .now }
+            let began = ContinuousClock.now
+            while try await look()?.isHealthy == true {
+                guard let objection = await objection(since: began) else {
+                    // So the status was healthy before and after the judge's look.
+                    if try await site.shell("kingbus-ctl status", as: .ann).status == .code(0) {
+                        return site.journal.add("the judge agrees")
+                    }
+                    break
+                }
+                if began + Self.maxFalseHealth < .now || end < .now { throw await judge.loss() ?? objection }
+                try await Task.sleep(for: Self.pollInterval)
+            }
+            guard end > .now else { throw Violation(.stuck, "the status keeps changing: \(lastComplaints)") }
+        }
+    }
+
+    private func objection(since began: ContinuousClock.Instant) async -> Violation? {
+        guard judge.application.hasCommitted(after: began) else { return Violation(.noCommit, "for \(began.duration(to: .now))") }
+        judge.application.isPaused = true
+        guard let servers = try? await site.roles() else { return Violation(.writable, "no primary is named") }
+        if let objection = await judge.objectionToRoles(of: servers) { return objection }
+        // The operator has repeated only the commits that were reported.
+        if excusesLoss { judge.application.forgetReads() }
+        return await judge.objection(at: servers + [site.reports].compactMap(\.self))
+    }
+
+    /// Follows hints until a condition holds.
+    ///
+    /// - Throws: `Violation`.
+    func followHints(until end: ContinuousClock.Instant = .now + maxWait, _ isDone: @Sendable (NodeReport?) -> Bool) async throws {
+        attempts = [:]
+        lastAction = .now
+        while true {
+            let status = try await look()
+            if isDone(status) { return }
+            if let status { try await react(to: status) }
+            guard lastAction + Self.maxIdleTime > .now, end > .now else {
+                throw await judge.loss() ?? Violation(lastComplaints == "healthy" ? .noCommit : .stuck, lastComplaints)
+            }
+            try await Task.sleep(for: Self.pollInterval)
+        }
+    }
+
+    /// Reads the status; nil if no node answers.
+    func look() async throws -> NodeReport? {
+        for (name, service) in zip(["kb1", "kb2", "kb3", "kb4", "proxy"], site.nodes + [site.proxy]) {
+            if let status = service.crash { throw Violation(.crash, "\(name), \(status): \(site.folder.text("\(name).log").suffix(400))") }
+        }
+        let status = try? await site.status()
+        let complaints = status?.complaints ?? "no answer"
+        if complaints.filter(\.isLetter) != lastComplaints.filter(\.isLetter) { site.journal.add("status: \(complaints)") }
+        lastComplaints = complaints
+        standing = Dictionary((status?.alerts ?? []).map { ($0.advice, standing[$0.advice] ?? .now) }) { first, _ in first }
+        return status
+    }
+
+    /// Follows the hint of the first alert that has stood long enough.
+    private func react(to status: NodeReport) async throws {
+        let open = status.alerts.filter { !$0.advice.ways.isEmpty && attempts[$0.advice, default: 0] < Self.maxAttempts }
+        let firm = open.filter { !$0.advice.steps.isEmpty }
+        for alert in firm.isEmpty ? open : firm {
+            // Kingbus needs some time to see that the operator has done something, and more if the same hint has not helped before.
+            let again = Self.noticeTime * attempts[alert.advice, default: 0]
+            let time = firm.isEmpty ? Self.reactionTime.alternative : Self.reactionTime.steps + again
+            guard let since = standing[alert.advice], since + time < .now else { continue }
+            try await follow(alert.advice, code: alert.code, message: alert.message)
+            standing = [:]
+            return
+        }
+    }
+
+    /// Takes the steps of one way, up to the first that fails. Each attempt takes the next way.
+    private func follow(_ hint: Hint, code: String, message: String) async throws {
+        let attempt = attempts[hint, default: 0]
+        attempts[hint] = attempt + 1
+        followed.append(code)
+        defer { lastAction = .now }
+        let subject = message.split { !$0.isLetter && !$0.isNumber }.lazy.compactMap(site.server(named:)).first
+        do {
+            for step in hint.ways[attempt % hint.ways.count] {
+                site.journal.add("the operator follows \(code): \(step)")
+                try await take(step, about: subject)
+            }
+        } catch let violation as Violation { throw violation } catch { site.journal.add("that has failed: \(error)") }
+    }
+}
+
+extension Hint {
+    /// The steps, and then each alternative.
+    fileprivate var ways: [[Step]] { (steps.isEmpty ? [] : [steps]) + alternatives.map { [$0] } }
+}
+
+extension NodeReport.Alert {
+    /// The hint, or the command for one that leaves the choice to a person.
+    fileprivate var advice: Hint {
+        switch code {
+        case "consumer_purged": Hint("", "Run kingbus-ctl consumers remove cdc.")
+        case "disk_space":
+            Hint("", "If it stays, run kingbus-ctl consumers remove cdc. Or run kingbus-ctl purge --keep-bytes 4MiB --force.")
+        case _ where code.hasPrefix("drill_"): Hint("", "Run kingbus-ctl \(Operator.drill).")
+        default: Hint(message, hint)
+        }
+    }
+}

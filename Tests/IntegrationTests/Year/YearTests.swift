@@ -1,0 +1,74 @@
+import Foundation
+import Testing
+
+extension IntegrationTests {
+    /// Random habits, settings, jobs and faults on real servers of each release.
+    @Suite("A site's year", .needsNamespaces) struct SiteYear {
+        /// Those of the normal run, whose lives are short.
+        private static let ordinarySeeds: [UInt64] = [11, 19]
+
+        @Test("nothing is lost, each pause has a name, healthy is true, and so is the exit code 0")
+        func lives() async throws {
+            let installed = try await LifePlan.installedReleases()
+            let seeds = randomSeeds(longRunCount: 20, ordinary: Self.ordinarySeeds)
+            let parts = ProcessInfo.processInfo.environment["KINGBUS_PARTS"]?.split(separator: ",").compactMap { Int($0) }
+            let plans = seeds.map { LifePlan(seed: $0, installed: installed, episodes: seeds == Self.ordinarySeeds ? 3 : 5) }
+                .map { $0.keeping(parts ?? $0.parts) }
+            await Lives.run(plans, shortens: parts == nil)
+            let counts = Habit.allCases.map { habit in "\(habit) \(plans.count { $0.has(habit) })" }
+            let jobs = LifeJob.allCases.map { job in "\(job) \(plans.flatMap(\.episodes).count { $0.job == job })" }
+            print("habits: \(counts.joined(separator: ", "))\njobs: \(jobs.joined(separator: ", "))")
+        }
+    }
+}
+
+/// Runs plans, prints a line for each, and records each violation as an issue. The logs of a failed life stay in the temporary folder.
+enum Lives {
+    /// The most lives that are spent on shortening one that has failed.
+    private static let shortenings = ProcessInfo.processInfo.environment["KINGBUS_SHORTEN"].flatMap { Int($0) } ?? 8
+
+    static func run(_ plans: [LifePlan], shortens: Bool) async {
+        await withTaskGroup(of: Void.self) { group in
+            for (index, plan) in plans.enumerated() {
+                if index >= parallelPlans { await group.next() }
+                group.addTask { await run(plan, shortens: shortens) }
+            }
+        }
+    }
+
+    private static func run(_ plan: LifePlan, shortens: Bool) async {
+        func say(_ text: String) { FileHandle.standardOutput.write(Data("\(plan.name)\(text)\n".utf8)) }
+        let folder = FileManager.default.temporaryDirectory.appending(path: "kingbus-year/\(plan.name.replacing(" ", with: "-"))")
+        let (began, logs) = (ContinuousClock.now, folder.path(percentEncoded: false))
+        say(": \(plan)")
+        let outcome = await Life.live(plan, logs: logs)
+        let result = outcome.violations.isEmpty ? "ok" : "FAILED \(outcome.violations.map { "\($0)".prefix(700) })"
+        say(
+            " (\(began.duration(to: .now).components.seconds) s, \(outcome.commits) commits): \(result); hints followed: \(outcome.followed)"
+        )
+        for violation in outcome.violations { Issue.record("\(plan.name): \(violation); the logs are in \(logs)") }
+        guard shortens, shortenings > 0, let kind = outcome.violations.first?.kind else { return }
+        let parts = await plan.partsNeeded(tries: shortenings) { await Life.live($0, logs: logs + "-short").violations.first?.kind == kind }
+        say(" also fails with KINGBUS_PARTS=\(parts.map(String.init).joined(separator: ",")): \(plan.keeping(parts))")
+    }
+}
+
+@Suite("Plans of lives") struct LifePlanTests {
+    private static func plan(_ seed: UInt64) -> LifePlan { LifePlan(seed: seed, installed: LifePlan.releases, episodes: 5) }
+
+    @Test("sixty seeds have each habit and each job")
+    func variety() {
+        let plans = (1...60).map(Self.plan)
+        #expect(Set(plans.flatMap(\.habits)) == Set(Habit.allCases))
+        #expect(Set(plans.flatMap(\.episodes).compactMap(\.job)) == Set(LifeJob.allCases))
+    }
+
+    @Test("a failed plan is shortened to the parts that it needs")
+    func shortening() async throws {
+        let plan = Self.plan(1)
+        let (habit, job) = (try #require(plan.habits.first), try #require(plan.episodes.compactMap(\.job).last))
+        let parts = await plan.partsNeeded(tries: 100) { $0.has(habit) && $0.episodes.contains { $0.job == job } }
+        let short = plan.keeping(parts)
+        #expect(parts.count == 2 && short.habits == [habit] && short.episodes.map(\.job) == [job])
+    }
+}
