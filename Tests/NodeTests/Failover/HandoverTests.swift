@@ -89,7 +89,7 @@ import Testing
         inventory.enabledEvents = ["shop.beat"]
         let handback = handback("db2", inventory, settings, keeps: keepsReplication)
         #expect(!handback.settings.contains { $0.contains("super_read_only") || $0.contains("read_only = OFF") })
-        #expect(handback.script.last { $0.contains("super_read_only") }?.hasSuffix("OFF") != true)
+        #expect(!handback.script.contains { $0.contains("super_read_only") })
         #expect(handback.warnings.contains { $0.contains("shop.beat") })
     }
 

@@ -184,7 +184,14 @@ package struct Handback: Sendable {
     /// rows would then stop the replication.
     private mutating func keepEventsFromWriting(_ former: inout [String: FormerSettings.Variable]) {
         staysSuperReadOnly = former["super_read_only"]?.value != "OFF" || !inventory.enabledEvents.isEmpty
-        guard !inventory.enabledEvents.isEmpty, let wanted = former["super_read_only"], wanted.persisted != "ON" else { return }
+        if !staysSuperReadOnly, facts.grants?.has("EVENT") == false {
+            warnings.append(
+                "Kingbus's user cannot see its events; if it has been the primary, they may write there without super_read_only")
+        }
+        guard !inventory.enabledEvents.isEmpty else { return }
+        // Uninstalling switches super_read_only off for a moment.
+        plugins = []
+        guard let wanted = former["super_read_only"], wanted.persisted != "ON" else { return }
         for name in ["read_only", "super_read_only"] { former[name] = .init(value: "ON", persisted: "ON") }
         warnings.append(
             "it keeps super_read_only, because events are enabled there and would write: \(inventory.enabledEvents.joined(separator: ", ")). "
