@@ -45,6 +45,7 @@ extension Life {
                 }
                 try await begun.wait()
             }
+            // This is the length of the faults. The wait for the writes has its own deadline.
             try await Task.sleep(for: Self.hold)
             try await judgeWrites(arePromised: episode.promisesWrites(servers: plan.servers))
             try await judgeMaintenance(in: episode, at: hosts)

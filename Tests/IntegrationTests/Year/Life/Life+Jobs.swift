@@ -21,7 +21,7 @@ func expectTrue(_ isTrue: Bool, _ evidence: @autoclosure () -> String) throws {
 extension Life {
     /// Does what comes before a job, such as its accident.
     ///
-    /// - Returns: nil if there is no job, or if the release lacks its command.
+    /// - Returns: nil without a job. Also nil if the installed release does not have the command for the job.
     func prepare(_ job: LifeJob?, for person: Person) async throws -> Work? {
         guard let job, !(site.isOlder && [.rotate, .bypass].contains(job)) else { return nil }
         switch job {
