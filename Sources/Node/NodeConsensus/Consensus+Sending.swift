@@ -26,14 +26,14 @@ extension Consensus {
             if let self, !isStopped { send(due: pacer.endPause()) }
         }
         pacerTimers.check.action = { [weak self] in
-            if let self, !isStopped { send(due: pacer.endCheck(commitIndex: raft.commitIndex)) }
+            if let self, !isStopped { send(due: pacer.check(commitIndex: raft.commitIndex)) }
         }
     }
 
     private func send(due: [OutgoingMessage]) {
         if !due.isEmpty { onMessages?(due) }
         if !pacerTimers.pause.isSet, pacer.needsPause { pacerTimers.pause.set(in: MessagePacer.pause) }
-        if !pacerTimers.check.isSet, pacer.beginCheck(commitIndex: raft.commitIndex) { pacerTimers.check.set(in: MessagePacer.checkTime) }
+        if !pacerTimers.check.isSet, pacer.needsCheck(commitIndex: raft.commitIndex) { pacerTimers.check.set(in: MessagePacer.checkTime) }
     }
 
     private func need(of member: MemberID) -> MessagePacer.Need {

@@ -5,7 +5,7 @@ import Raft
 /// that is not needed for the quorum then writes and syncs once for several, and a member without readers learns of a commit with the next entry.
 ///
 /// For `Raft` this is only a network with a delay. Entries wait for a whole pause only if the others commit them. If a member that was needed
-/// becomes slow, another one has the entries after two checks at most, answers first, and takes its place.
+/// becomes slow, another one has the entries at the next check, answers first, and takes its place.
 struct MessagePacer {
     /// What a member must get at once.
     enum Need {
@@ -27,9 +27,6 @@ struct MessagePacer {
     /// Whether entries for which nothing waits were sent in this pause. The first ones after a quiet time go at once, so that all members race for
     /// the quorum, and the quickest is found.
     private var hasSentSpare = false
-
-    /// The last entry that was kept back when the present check began.
-    private var checkedIndex: LogIndex = 0
 
     /// Whether ``endPause()`` must be called, at most ``pause`` from now.
     var needsPause: Bool { hasSentSpare || !held.isEmpty }
@@ -54,15 +51,12 @@ struct MessagePacer {
         return held
     }
 
-    /// Returns whether an entry that is kept back is not committed. Then ``endCheck(commitIndex:)`` must be called after ``checkTime``.
-    mutating func beginCheck(commitIndex: LogIndex) -> Bool {
-        checkedIndex = held.reduce(0) { max($0, $1.lastIndex) }
-        return checkedIndex > commitIndex
-    }
+    /// Whether an entry that is kept back is not committed. Then ``check(commitIndex:)`` must be called, at most ``checkTime`` from now.
+    func needsCheck(commitIndex: LogIndex) -> Bool { held.contains { $0.lastIndex > commitIndex } }
 
-    /// Returns all entries that are kept back, if those of the check are still not committed.
-    mutating func endCheck(commitIndex: LogIndex) -> [OutgoingMessage] {
-        guard checkedIndex > commitIndex else { return [] }
+    /// Returns the messages with entries that are not committed, however new these are. If one commit follows the other on a busy machine, the
+    /// needed member often waits for a processor, and the other one is quicker.
+    mutating func check(commitIndex: LogIndex) -> [OutgoingMessage] {
         defer { held.removeAll { $0.lastIndex > commitIndex } }
         return held.filter { $0.lastIndex > commitIndex }
     }

@@ -200,7 +200,7 @@ import Testing
         #expect(Set(cluster.members.map(\.consensus.committed.visibleIndex)).count == 1)
     }
 
-    @Test func `if the disk of the follower in the quorum stalls, one commit waits for 4 ms at most`() throws {
+    @Test func `if the disk of the follower in the quorum stalls, one commit waits for 2 ms at most`() throws {
         let cluster = try Cluster()
         for _ in 0..<3 { try cluster.commit() }
         let leader = try #require(cluster.leader).consensus
@@ -208,7 +208,7 @@ import Testing
         cluster.members.first { $0.consensus.id == needed.id }?.isDiskStalled = true
         let index = try cluster.commit()
         #expect(leader.committed.visibleIndex < index)
-        try cluster.pass(milliseconds: 4)
+        try cluster.pass(milliseconds: 2)
         #expect(leader.committed.visibleIndex == index)
         let next = try cluster.commit()
         #expect(leader.committed.visibleIndex == next)

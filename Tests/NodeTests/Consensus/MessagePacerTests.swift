@@ -69,13 +69,12 @@ import Testing
         _ = leader.pass(append(5...5), .nothing)
         _ = leader.pass(append(6...6), .nothing)
         _ = leader.pass(message(.commit(commitIndex: 5), to: 3), .entries)
-        var needsCheck = leader.pacer.beginCheck(commitIndex: 5)
+        #expect(leader.pacer.needsCheck(commitIndex: 5) && !leader.pacer.needsCheck(commitIndex: 6))
+        #expect(leader.pacer.check(commitIndex: 6).isEmpty)
         _ = leader.pass(append(7...7), .nothing)
-        #expect(needsCheck && leader.pacer.endCheck(commitIndex: 6).isEmpty)
-        needsCheck = leader.pacer.beginCheck(commitIndex: 6)
-        #expect(needsCheck && leader.pacer.endCheck(commitIndex: 6).map(\.message.body) == [append(6...7).message.body])
-        needsCheck = leader.pacer.beginCheck(commitIndex: 6)
-        #expect(!needsCheck && leader.endPause() == [.commit(commitIndex: 5)])
+        #expect(leader.pacer.check(commitIndex: 6).map(\.message.body) == [append(6...7).message.body])
+        #expect(!leader.pacer.needsCheck(commitIndex: 6))
+        #expect(leader.endPause() == [.commit(commitIndex: 5)])
     }
 
     @Test func `a member with readers gets everything at once`() {
