@@ -36,6 +36,12 @@ extension IntegrationTests {
                 return try await 2 * whole <= count("SHOW REPLICA STATUS", at: replica) - polls
             }
 
+            // A lock at the primary stops commits, so no node waits for the leader to see it.
+            try await site.primary.execute("TRUNCATE performance_schema.events_statements_summary_by_digest")
+            try await eventually("all nodes to ask the primary for its lock") {
+                try await count("setup_objects", at: site.primary) >= count("persisted_variables", at: site.primary) + 6
+            }
+
             try await replica.execute("SET GLOBAL replica_exec_mode = IDEMPOTENT")
             try await waitForProblem("replica_exec_mode", isShown: true, in: site)
             try await replica.execute("SET GLOBAL replica_exec_mode = STRICT")

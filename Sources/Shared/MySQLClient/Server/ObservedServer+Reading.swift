@@ -184,7 +184,8 @@ extension ObservedServer {
         channels = try connection.permitted(ReplicationWords(of: release).showStatus).map(ReplicationChannel.all) ?? []
         do throws(ClientError) {
             if scope == .all || isPrimary { try readStatus(connection, waits: waits) }
-            if scope == .all, release >= Self.firstWithTables { try readTables(connection, waits: waits) }
+            guard release >= Self.firstWithTables else { return }
+            if scope == .all { try readTables(connection, waits: waits) } else if isPrimary { try readGlobalLock(connection) }
         } catch { guard error.code == .server(Self.timeIsOver) else { throw error } }
     }
 
@@ -287,6 +288,17 @@ extension ObservedServer {
         if !mayDeadlock, waits || !waitsForACK || owned.isEmpty {
             persisted = try connection.permitted(Self.selectValues(from: "persisted_variables", waits: waits))?.namedValues
         }
+        try readGlobalLock(connection)
+        // A busy primary has very many locks, and a backup there delays no failover.
+        guard isReadOnly, self["performance_schema"] == "ON" else { return hasBackupLock = false }
+        // XtraBackup takes LOCK TABLES FOR BACKUP at Percona Server, which has a type of its own (storage/perfschema/pfs_column_types.cc).
+        let type = isPercona ? "IN ('BACKUP LOCK', 'BACKUP TABLES')" : "= 'BACKUP LOCK'"
+        let holders = try connection.permitted(
+            "\(Self.timedSelect) 1 FROM performance_schema.metadata_locks WHERE OBJECT_TYPE \(type) AND LOCK_TYPE = 'SHARED'")
+        hasBackupLock = holders?.rows.isEmpty == false
+    }
+
+    private mutating func readGlobalLock(_ connection: MySQLConnection) throws(ClientError) {
         // The statement reads and locks no row, but waits for a global read lock as every write does. The holder of such a lock is not visible
         // without performance_schema.
         do throws(ClientError) {
@@ -296,13 +308,6 @@ extension ObservedServer {
             guard case .server(let code) = error.code else { throw error }
             isLocked = code == Self.timeIsOver
         }
-        // A busy primary has very many locks, and a backup there delays no failover.
-        guard isReadOnly, self["performance_schema"] == "ON" else { return hasBackupLock = false }
-        // XtraBackup takes LOCK TABLES FOR BACKUP at Percona Server, which has a type of its own (storage/perfschema/pfs_column_types.cc).
-        let type = isPercona ? "IN ('BACKUP LOCK', 'BACKUP TABLES')" : "= 'BACKUP LOCK'"
-        let holders = try connection.permitted(
-            "\(Self.timedSelect) 1 FROM performance_schema.metadata_locks WHERE OBJECT_TYPE \(type) AND LOCK_TYPE = 'SHARED'")
-        hasBackupLock = holders?.rows.isEmpty == false
     }
 
     private mutating func readStatus(_ connection: MySQLConnection, waits: Bool) throws(ClientError) {
