@@ -208,9 +208,9 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
 extension Standby.Situation.Leader {
     /// - Parameters:
     ///   - state: the upstream's state, as the leader reports it.
-    ///   - alerts: the codes of the leader's alerts.
-    package init(_ state: UpstreamState, alerts: [String]) {
-        let failures = alerts.filter { $0.hasPrefix(UpstreamFailure.alertPrefix) }
+    ///   - alerts: the codes of the leader's alerts. They are not made while it pulls, because this runs on the loop of the commits.
+    package init(_ state: UpstreamState, alerts: @autoclosure () -> [String]) {
+        let failures = state == .running ? [] : alerts().filter { $0.hasPrefix(UpstreamFailure.alertPrefix) }
         self =
             switch state {
             case .running: .pulls

@@ -45,7 +45,9 @@ package struct Purger: Sendable {
     package func keepRetention() async {
         endStuckReaders()
         guard consensus.currentRole.isLeader, !Task.isCancelled else { return }
-        observer.archiver.value?.setReportedSuspects(observer.clusterView().archiveSuspects)
+        if consensus.committed.snapshot.state.settings.archive != nil {
+            observer.archiver.value?.setReportedSuspects(observer.clusterView().archiveSuspects)
+        }
         await rememberConsumers()
         await rememberHold()
         let settings = consensus.committed.snapshot.state.settings
