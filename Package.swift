@@ -283,7 +283,7 @@ let package = Package(
         // The client, with a scripted server.
         tests("MySQLClientTests", ["Common", "MySQLClient", "MySQLWire", "TestSupport"]),
         // S3 and folders as stores.
-        tests("ObjectStoreTests", ["Common", "ObjectStore", "TestSupport", nioCore, nioPosix, nioSSL]),
+        tests("ObjectStoreTests", ["CAllocations", "Common", "ObjectStore", "TestSupport", nioCore, nioPosix, nioSSL]),
         // The archive's objects, in a store in memory.
         tests("ArchiveTests", ["Archive", "Common", "LogFormat", "LogStore", "ObjectStore", "TestSupport"]),
         // The parts of a node on embedded event loops, and the manual against the code.

@@ -1,7 +1,9 @@
+import CAllocations
 import Foundation
-import ObjectStore
 import TestSupport
 import Testing
+
+@testable import ObjectStore
 
 @Suite struct FolderStoreTests {
     @Test func `a missing folder is reported, and never created`() async throws {
@@ -41,6 +43,18 @@ import Testing
             upload = nil
             try waitUntil("the released upload to remove its file") { try unfinished() == ["new"] }
         }
+    }
+
+    @Test func `a listing of the newest object or of the folders makes no name for the other objects`() throws {
+        let folder = try TemporaryFolder()
+        try FileManager.default.createDirectory(atPath: folder.path("timeline/segments"), withIntermediateDirectories: true)
+        let names = (1000..<4000).map { "timeline/segments/\($0)" }
+        for name in names { _ = try folder.write([], name) }
+        let (files, before) = (Folder(root: folder.path("")), allocations_of_thread())
+        let newest = try files.list(ListQuery(prefix: "timeline/segments/", startAfter: "timeline/segments/3998"))
+        let top = try files.list(ListQuery(groupsFolders: true))
+        #expect(allocations_of_thread() - before < names.count)
+        #expect(newest.objects.map(\.name) == ["timeline/segments/3999"] && top.folders == ["timeline/"])
     }
 
     @Test func `a listing has pages of 1000 names, and a folder sorts as its names do`() async throws {

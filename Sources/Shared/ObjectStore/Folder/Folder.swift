@@ -68,8 +68,12 @@ struct Folder: Sendable {
     /// - Returns: whether all names were visited.
     private func walk(_ folder: String, _ query: ListQuery, visit: (String, stat?) -> Bool) throws(StoreError) -> Bool {
         let after = query.startAfter ?? ""
-        let names = try entries(of: folder).filter { name in
-            name.hasPrefix(query.prefix) && (ObjectNames.precedes(after, name) || name.hasSuffix("/") && after.hasPrefix(name))
+        var names: [String] = []
+        try visitEntries(of: folder, withFilesAfter: after.hasPrefix(folder) ? String(after.dropFirst(folder.count)) : "") { name in
+            if name.hasPrefix(query.prefix), ObjectNames.precedes(after, name) || name.hasSuffix("/") && after.hasPrefix(name) {
+                names.append(name)
+            }
+            return true
         }
         // The names are ASCII, so this is the order of their bytes.
         for name in names.sorted() {
@@ -82,36 +86,51 @@ struct Folder: Sendable {
                 }
             } else if !query.groupsFolders {
                 guard try walk(name, query, visit: visit) else { return false }
-            } else if ObjectNames.precedes(after, name), try !walk(name, ListQuery(), visit: { _, _ in false }) {
+            } else if ObjectNames.precedes(after, name), try !isEmpty(name) {
                 guard visit(name, nil) else { return false }
             }
         }
         return true
     }
 
-    /// The whole names in a folder, in any order. Those of folders end with a slash. Names that no object can have are left out, such as `lost+found`.
+    /// Whether there is no object below a folder.
+    private func isEmpty(_ folder: String) throws(StoreError) -> Bool {
+        try visitEntries(of: folder) { name throws(StoreError) in name.hasSuffix("/") ? try isEmpty(name) : false }
+    }
+
+    /// Calls `visit` for the whole names in a folder, in any order, until it returns false. Those of folders end with a slash. Names that no object
+    /// can have are left out, such as `lost+found`.
     ///
-    /// - Parameter folder: empty, or a name with a slash at its end.
-    private func entries(of folder: String) throws(StoreError) -> [String] {
+    /// - Parameters:
+    ///   - folder: empty, or a name with a slash at its end.
+    ///   - start: files up to this name in the folder may be left out. The leader asks for the newest of thousands, once for each segment.
+    /// - Returns: whether all names were visited.
+    @discardableResult
+    private func visitEntries(of folder: String, withFilesAfter start: String = "", _ visit: (String) throws(StoreError) -> Bool)
+        throws(StoreError) -> Bool
+    {
         guard let directory = opendir(root + "/" + folder) else {
             let error = failure("list", root + "/" + folder)
-            if error.code == .notFound { return [] }
+            if error.code == .notFound { return true }
             throw error
         }
         defer { closedir(directory) }
-        var names: [String] = []
+        let start = Array(start.utf8CString)
+        // A key path would be made again for each entry.
+        let nameOffset = MemoryLayout<dirent>.offset(of: \.d_name) ?? 0
         while true {
             errno = 0
             guard let entry = readdir(directory) else { break }
-            guard let text = entry.pointer(to: \.d_name) else { continue }
-            let name = String(cString: UnsafeRawPointer(text).assumingMemoryBound(to: CChar.self))
-            guard ObjectNames.isValid(name) else { continue }
+            let text = (UnsafeRawPointer(entry) + nameOffset).assumingMemoryBound(to: CChar.self)
             let type = Int(entry.pointee.d_type)
+            if type == DT_REG, strcmp(text, start) <= 0 { continue }
+            let name = String(cString: text)
+            guard ObjectNames.isValid(name) else { continue }
             let isFolder = type == DT_DIR || type != DT_REG && Self.isFolder(root + "/" + folder + name)
-            names.append(folder + name + (isFolder ? "/" : ""))
+            guard try visit(folder + name + (isFolder ? "/" : "")) else { return false }
         }
         guard errno == 0 else { throw failure("list", root + "/" + folder) }
-        return names
+        return true
     }
 
     /// Creates the folders of a name below the root, durably, and returns the path of the last one.
@@ -135,11 +154,12 @@ struct Folder: Sendable {
 
     /// Deletes the files of writers that died. A failure only costs space.
     func removeAbandoned() {
-        for name in (try? entries(of: Self.unfinished + "/")) ?? [] {
+        _ = try? visitEntries(of: Self.unfinished + "/") { name in
             var status = stat()
             if stat(root + "/" + name, &status) == 0, status.st_mtim.tv_sec < time(nil) - Self.abandonedSeconds {
                 unlink(root + "/" + name)
             }
+            return true
         }
     }
 
