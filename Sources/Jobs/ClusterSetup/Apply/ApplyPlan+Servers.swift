@@ -149,8 +149,10 @@ extension ApplyPlan {
     ) async throws(ToolError) -> HandoverAnswer {
         let errant = errantTransactions(of: replica.plan, besides: primary.plan)
         guard !errant.isEmpty else { return replica.plan }
-        // Nodes before 0.7.0 refuse the question.
-        if let plan = try? await replica.join.plan(asReplica: true, errant: errant) { return plan }
+        do throws(ToolError) { return try await replica.join.plan(asReplica: true, errant: errant) } catch {
+            // Nodes before 0.7.0 do not know the question.
+            guard error.has(.ownTransactions, .badRequest) else { throw error }
+        }
         throw ToolError(
             .failure, "\(replica.join.addition.name) has transactions that \(primary.join.addition.name) does not have: \(errant.brief)",
             hint: "if it belongs to this replica set, leave it out, and add it later with servers add --clone; if these "

@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import Job
 import LogFormat
+import NodeBase
 
 /// Takes one MySQL server over, through the leader. Each step can be repeated.
 ///
@@ -25,6 +26,7 @@ struct ServerJoin {
     func plan(asReplica: Bool = false, errant: GTIDSet? = nil) async throws(ToolError) -> HandoverAnswer {
         var request = ServerPreparation(addition)
         request.errantGTIDSet = errant.map { "\($0)" }
+        if let errant { report("\(addition.name): searching its binlog for its own transactions \(errant.brief)") }
         (request.dryRun, request.asReplica) = (true, asReplica ? true : nil)
         return try await client.requestWithRetries(API.prepareServer(addition.name), request).decoded()
     }

@@ -81,7 +81,7 @@ extension ErrantTransactions {
             let binlog = try ServerBinlog(
                 at: target.url, password: target.password, wanted: .init(included: gtids), follows: false, stopper: target.tools.stopper)
             try target.checkIdentity(binlog.serverIdentity, at: target.name)
-            while try binlog.nextFile() != nil {
+            while !unread.isEmpty, try binlog.nextFile() != nil {
                 _ = try binlog.read(Int(BinlogDumpGTIDCommand.firstEventPosition))
                 while let event = try binlog.nextEvent() { try take(event.span.bytes) }
                 endTransaction()

@@ -14,8 +14,6 @@ import NodeUpstream
 extension ServersAPI: HandoverBackend {
     /// How long the log may need to get what a replica has got directly from the primary.
     private static let arrivalTime = Duration.seconds(1)
-    /// How long the binary log of a new replica is read for its own transactions. A follower waits six seconds for the leader's answer.
-    private static let readingTime = Duration.seconds(2)
 
     func prepareServer(_ name: String, _ preparation: ServerPreparation) async throws(AdminError) -> HandoverAnswer {
         guard preparation.dryRun != true else { return try await prepare(name, preparation) }
@@ -57,7 +55,7 @@ extension ServersAPI: HandoverBackend {
             if let errant = try preparation.errantGTIDSet.map({ (text) throws(AdminError) in
                 try GTIDSet(parsing: text, of: "errant_gtid_set")
             }) {
-                let harmless = await harmlessTransactions(among: errant, at: inventory.facts, admission)
+                let harmless = try await harmlessTransactions(among: errant, at: inventory.facts, admission)
                 try admission.checkSurplus(errant.subtracting(harmless), at: inventory.facts)
                 answer.changes += Self.covering(harmless)
             }
@@ -134,16 +132,24 @@ extension ServersAPI: HandoverBackend {
             hint: "Go on without them with kingbus-ctl upstream skip, or begin with a new cluster.")
     }
 
-    /// Those transactions of a replica itself whose events show that they change no data. Cron leaves them at most replicas, with FLUSH or ANALYZE.
-    private func harmlessTransactions(among gtids: GTIDSet, at facts: ObservedServer, _ admission: ServerAdmission) async -> GTIDSet {
-        let own = gtids.committed(at: facts.serverUUID)
-        guard !own.isEmpty, facts.channel != nil else { return GTIDSet() }
+    /// Those transactions of a replica itself whose events show that they change no data.
+    private func harmlessTransactions(among gtids: GTIDSet, at facts: ObservedServer, _ admission: ServerAdmission)
+        async throws(AdminError) -> GTIDSet
+    {
+        guard facts.channel != nil else { return GTIDSet() }
         var server = admission.server
         server.serverUUID = facts.serverUUID
-        guard let errant = try? await failover.errantTransactions(of: server, among: own, readingTime: Self.readingTime) else {
-            return GTIDSet()
+        return try await ownTransactions.among(gtids.committed(at: facts.serverUUID), at: facts.serverUUID) {
+            [server] (own) async throws(AdminError) in
+            do throws(NodeError) {
+                let errant = try await failover.errantTransactions(of: server, among: own, readingTime: HarmlessTransactions.readingTime)
+                return errant.gtids.subtracting(errant.changing).subtracting(errant.unread)
+            } catch {
+                throw AdminError.notAdded(
+                    .serverUnreachable, "\(server.name) cannot be asked for its own transactions \(own.brief): \(error)",
+                    hint: "Try again. If that stays, give it a new copy of the primary's data. The option --clone does that.")
+            }
         }
-        return errant.gtids.subtracting(errant.changing).subtracting(errant.unread)
     }
 
     private static func covering(_ harmless: GTIDSet) -> [String] {
@@ -161,7 +167,7 @@ extension ServersAPI: HandoverBackend {
         let isNewReplica = admission.known == nil && !settings.failover.servers.isEmpty
         if isCopy { _ = settings.unregister(admission.server.name) }
         let unknown = isNewReplica ? facts.executed.subtracting(committed.snapshot.state.executed) : GTIDSet()
-        let harmless = await harmlessTransactions(among: unknown, at: inventory.facts, admission)
+        let harmless = try await harmlessTransactions(among: unknown, at: inventory.facts, admission)
         let end = ContinuousClock.now + Self.arrivalTime
         while !unknown.subtracting(harmless).isSubset(of: committed.snapshot.state.executed), .now < end, !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(20))

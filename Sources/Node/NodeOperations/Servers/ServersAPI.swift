@@ -22,6 +22,7 @@ struct ServersAPI: ServersBackend {
     let log: LogAPI
     let logger: Logger
     let handovers = SlowRequests<Handover, HandoverAnswer>()
+    let ownTransactions = HarmlessTransactions()
 
     /// A request that changes the server with this name.
     enum Handover: Hashable, Sendable {
