@@ -145,8 +145,8 @@ final class UpstreamConnection: ChannelDuplexHandler {
         let quiet = NIODeadline.now() - lastActivity
         if quiet >= Self.timeout(silence: silence, isSearching: isSearching), !isPaused {
             let what = phase == .login ? "has not answered the login" : "has sent nothing, not even a heartbeat,"
-            let failure = UpstreamFailure.retry(
-                .upstreamSilent, "the upstream \(endpoint) \(what) for \(quiet.nanoseconds / 1_000_000_000) s")
+            let message = "the upstream \(endpoint) \(what) for \(quiet.nanoseconds / 1_000_000_000) s"
+            let failure: UpstreamFailure = phase == .login ? .stalledLogin(message) : .retry(.upstreamSilent, message)
             guard phase == .login, let onLoginStall else { return end(failure, context) }
             isStalled = true
             onLoginStall(failure, context)

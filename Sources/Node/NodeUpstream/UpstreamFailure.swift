@@ -37,6 +37,8 @@ package struct UpstreamFailure: Error, Hashable, Sendable {
     var isBeforeGreeting = false
     /// Whether the login has succeeded, and the account lacks a privilege.
     var lacksPrivilege = false
+    /// Whether the server's machine has accepted the connection, and the login has not ended.
+    var isLoginStalled = false
 
     /// The alert that reports this failure; nil if the code is not an alert's, or comes from a block that a newer release has stored.
     package var alert: AlertCode? { AlertCode(rawValue: Self.alertPrefix + code) }
@@ -84,6 +86,17 @@ extension UpstreamFailure {
     /// For each hint to change Kingbus's account at a primary. A statement that waits for its ACK holds MySQL's lock of the accounts.
     package static let accountCaution =
         "If commits wait, begin with SET sql_log_bin = 0: otherwise the statement waits, too, and nobody can log in."
+
+    private static let lockOut = "The server may be slow or stand still, or a CREATE USER or GRANT waits for an ACK and blocks all logins."
+
+    /// The failure for a login without an answer. Only a connection from before could send that ACK, so further attempts may never help.
+    static func stalledLogin(_ message: String) -> UpstreamFailure {
+        var failure = retry(
+            .upstreamSilent, message,
+            hint: "\(lockOut) If its commits wait and nobody can log in, switch semi-sync off in a session that is open.")
+        failure.isLoginStalled = true
+        return failure
+    }
 
     /// The failure for a login that did not succeed.
     init(login failure: HandshakeFailure, as user: String, at endpoint: String) {
@@ -137,6 +150,10 @@ extension UpstreamFailure {
     ///
     /// - Parameter primary: the name of the registered server that is the upstream.
     package func hint(forPrimary primary: String) -> String {
+        guard !isLoginStalled else {
+            return "\(Self.lockOut) If commits wait and must go on now, run kingbus-ctl bypass. "
+                + "If they wait and neither you nor that command can log in, end \(primary) with SIGKILL and start it."
+        }
         guard advisesUpstreamSet else { return hint }
         guard errant.isEmpty else {
             return "Kingbus repairs \(primary) if it can. If this alert stays, make another server the primary: kingbus-ctl failover"

@@ -68,10 +68,28 @@ extension IntegrationTests {
                 await site.cluster.kill(["n2", "n3"])
                 // If the GRANT were the first commit to wait, it could catch a question of the node, which would then lose its connection.
                 try await judge.alert("primary_stuck")
-                async let grant: Void = site.primary.execute("GRANT PROCESS ON *.* TO app", within: .seconds(600))
+                async let grant: Void = site.primary.execute("/* deploy */ GRANT PROCESS ON *.* TO app", within: .seconds(600))
                 try await judge.endPause(by: "primary_stuck", naming: "the cluster has no leader; nobody can log in there")
                 try await grant
                 try await expectEnd(at: site, judge)
+            }
+        }
+
+        @Test("nodes that start while a GRANT blocks all logins name that cause, and a way out that loses nothing")
+        func lockedOut() async throws {
+            let site = try await Site.forFailover()
+            try await site.live(with: []) { judge in
+                try await judge.expectCommit()
+                await site.cluster.kill(site.cluster.nodes.map(\.name))
+                async let grant: Void? = try? site.primary.execute("GRANT PROCESS ON *.* TO app", within: .seconds(600))
+                try await eventually("logins to wait") { (try? await site.primary.query("DO 0", within: .seconds(5))) == nil }
+                try await site.cluster.startAll()
+                let alert = try await judge.alert("upstream_silent", naming: "has not answered the login")
+                #expect(alert.hint.contains("GRANT") && Hint("", alert.hint).alternatives == [.control("bypass"), .kill(.named("db1"))])
+                await site.primary.kill()
+                await grant
+                try await site.primary.start()
+                try await judge.expectCommit()
             }
         }
 

@@ -18,6 +18,8 @@ struct Hint: Hashable, Sendable {
         /// What follows `kingbus-ctl`, as it is printed.
         case control(String)
         case start(Server)
+        /// Ends it with SIGKILL, and starts it.
+        case kill(Server)
         case copy(to: Server)
     }
 
@@ -59,6 +61,7 @@ struct Hint: Hashable, Sendable {
             return .configure(server(match.2 ?? "it"), removing: list(match.1))
         }
         if let match = sentence.wholeMatch(of: /[Ss]tart (\S+) again/) { return .start(server(match.1)) }
+        if let match = sentence.wholeMatch(of: /end (\S+) with SIGKILL and start it/) { return .kill(server(match.1)) }
         if let match = sentence.wholeMatch(of: /[Gg]ive (\S+) a new copy of (?:another server's|the primary's) data/) {
             return .copy(to: server(match.1))
         }

@@ -93,6 +93,13 @@ import Testing
         #expect(handback.warnings.contains { $0.contains("shop.beat") })
     }
 
+    @Test(arguments: ["PROCESS", "EVENT"]) func `a replica whose events cannot be seen leaves with a warning`(privilege: String) {
+        var inventory = taken("db2", isPrimary: false)
+        inventory.replica.facts.grants = Grants(["GRANT \(privilege) ON *.* TO `kingbus`@`%`"])
+        let warnings = handback("db2", inventory, settings([plain("db1"), plain("db2")]), keeps: false).warnings
+        #expect(warnings.contains { $0.contains("cannot see its events") } == (privilege != "EVENT"))
+    }
+
     @Test func `a missing plugin needs no restart`() {
         var facts = plain("db2").facts
         facts.isSuperReadOnly = true

@@ -19,6 +19,7 @@ import Testing
                     at: .uptimeNanoseconds(0) + .seconds(Int64(second)))
             }
         })
+        #expect(overview.alerts.first?.message.hasSuffix("behind earlier transactions that the cluster is still storing") == true)
         overview.openRun = LogState.OpenRun(index: 1, offset: 0, gtid: try! GTID(parsing: "\(ServerSamples.uuid("db1")):11"))
         overview.openRun?.lastOffset = 48_000_000
         #expect(overview.alerts.map(\.code) == ["large_transaction"])
@@ -32,6 +33,43 @@ import Testing
         #expect(!cluster.alerts.contains { $0.has(.noStandby) })
         cluster.own.upstream.semiSync = true
         #expect(cluster.alerts.filter { $0.has(.noStandby) }.map(\.subject) == ["n1"])
+    }
+
+    @Test func `a lock is reported after five seconds, also if the last answer was quicker than the first`() {
+        var (facts, progress) = (ServerSamples.facts("db1"), ServerProgress())
+        facts.isLocked = true
+        for answer in Int64(0)...5 {
+            #expect(progress.reasonForWaiting == nil)
+            progress.take(
+                facts, log: LogMoment(required: facts.executed, index: 1), at: .uptimeNanoseconds(0) + .milliseconds(999 * answer))
+        }
+        #expect(progress.reasonForWaiting == "a global read lock has been held for 5 s")
+    }
+
+    @Test(arguments: [true, false]) func `a follower that is behind shows a surplus only if commits do not wait`(waits: Bool) {
+        var overview = ServerSamples.overview(seen: {
+            ($0.facts["db1"]!.executed, $0.facts["db1"]!.waitsForACK) = (ServerSamples.set("db1:1-11"), waits)
+        })
+        var leader = ClusterFixture.report("n2", role: .leader)
+        leader.upstream.state = .running
+        overview.cluster = ClusterFixture.view(own: ClusterFixture.report("n1"), leader: "n2", heard: [(leader, .seconds(1))])
+        #expect(overview.answer.servers[0].surplusGTIDSet?.isEmpty == waits)
+    }
+
+    @Test func `a node that may have missed a failover does not advise to make the new primary read-only`() {
+        var overview = ServerSamples.overview(seen: { ($0.facts["db2"]!.isReadOnly, $0.facts["db2"]!.channels) = (false, []) })
+        func advisesReadOnly() -> Bool? { overview.alerts.first { $0.has(.serverWritable) }?.hint.contains("super_read_only") }
+        #expect(advisesReadOnly() == true)
+        var leader = ClusterFixture.report("n2", role: .leader)
+        leader.failover = FailoverReport(primary: .init(name: "db2", ageSeconds: 0, unstored: "", isWritable: true))
+        for cluster in [
+            ClusterFixture.view(own: ClusterFixture.report("n1"), leader: nil, heard: []),
+            ClusterFixture.view(own: ClusterFixture.report("n1"), leader: "n2", heard: [(leader, .seconds(1))]),
+            ClusterFixture.view(own: ClusterFixture.report("n1", role: .leader), leader: "n1", heard: []),
+        ] {
+            overview.cluster = cluster
+            #expect(advisesReadOnly() == false)
+        }
     }
 
     @Test func `two voters are a warning`() {

@@ -322,7 +322,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             shared.refusesSince = shared.isPrimary && (facts.isReadOnly || facts.isOffline) ? shared.refusesSince ?? askedAt : nil
             shared.see()
             shared.digest.own = session == nil ? nil : digested?.digest
-            if scope == .all, shared.digest.needsLogin() {
+            // After a start of the node, the reserve is empty. Commits may wait already, and the next CREATE USER would keep a bypass out.
+            if scope == .all && shared.digest.needsLogin() || last == nil && facts.waitsForACK {
                 shared.isLoginAsked = true
                 monitor.changed()
             }

@@ -158,5 +158,9 @@ package struct ServerProgress: Hashable, Sendable {
 }
 
 extension NIODeadline {
-    fileprivate func wholeSeconds(since time: NIODeadline) -> UInt64 { UInt64(Swift.max(0, (self - time).nanoseconds) / 1_000_000_000) }
+    /// Questions are exactly a second apart, and answers take different times. Without the allowance, five of them would often span 4.999 seconds,
+    /// and a stall would need a sixth.
+    fileprivate func wholeSeconds(since time: NIODeadline) -> UInt64 {
+        UInt64(Swift.max(0, (self - time + .milliseconds(50)).nanoseconds) / 1_000_000_000)
+    }
 }

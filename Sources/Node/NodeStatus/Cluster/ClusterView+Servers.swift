@@ -121,6 +121,15 @@ extension ClusterView: PrimaryWitnesses {
     /// What the leader reports about the change of the primary.
     var failover: FailoverReport { leaderReport?.failover ?? FailoverReport() }
 
+    /// Whether the cluster may have made this server the primary, although this node's log has another one.
+    func mayHaveMissedChange(to server: String) -> Bool {
+        guard let leaderReport else { return true }
+        guard leader == own.name else { return leaderReport.failover?.primary?.name == server }
+        // A leader that was paused believes that it still leads.
+        let voters = membership.members.filter { $0.role != .learner }
+        return 2 * voters.count { isReachable($0) && report(of: $0)?.term ?? 0 <= own.term } <= voters.count
+    }
+
     // MARK: - The preferred leader
 
     /// Other voters that could pull from a semi-synchronous primary at once.

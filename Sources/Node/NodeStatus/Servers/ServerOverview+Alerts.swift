@@ -116,13 +116,16 @@ extension ServerOverview {
             isLeader || !view.isPrimaryOverdue || waitsFor.isEmpty ? nil : "the leader \(cluster.leader ?? "") waits for \(waitsFor)"
         let reason = decision.reasonNotToReplace ?? leaders ?? (decision.automaticCandidates.isEmpty ? Self.noCandidate(decision) : nil)
         let force = view.bypasses.isEmpty ? "" : " --force"
+        // A server that runs and lets nobody in looks the same. The leader's alert has the way out of that.
+        let start = cluster.leaderReport?.alerts.contains { $0.has(.upstreamSilent) } == true ? "If it is down, start" : "Start"
         let later = "replaced as the primary after \(settings.policy.detectSeconds) s without an answer"
         return ServerAlert(
             code: .primaryGone,
             predicate: "does not answer, and is "
                 + (reason.map { "not replaced as the primary: \($0)" }
                     ?? (view.isPrimaryOverdue ? "being replaced as the primary" : later)),
-            hint: reason == nil ? "" : "Start \(server.name) again. Or make another server the primary with kingbus-ctl failover\(force).")
+            hint: reason == nil
+                ? "" : "\(start) \(server.name) again. Or make another server the primary with kingbus-ctl failover\(force).")
     }
 
     /// Why no server would be chosen without a person, as a clause.
@@ -366,6 +369,12 @@ extension ServerOverview {
             return nil
         }
         let name = server.name
+        // A node that has missed a failover must not advise to stop the writes of the new primary.
+        guard facts.isReplicating || !cluster.mayHaveMissedChange(to: name) else {
+            return ServerAlert(
+                code: .serverWritable, predicate: "accepts writes, and is not the last primary that \(cluster.own.name) knows",
+                hint: "This node may have missed a failover. Look at the status of the leader before you change \(name).")
+        }
         let canBeAdopted = decision.isPromotedByHand(name) && decision.reasonNotToChoose(server, isNamed: true) == nil
         // No other alert says why a change waits for the server that it has chosen.
         let isChosen = settings.primary?.server == name && settings.primary?.step == .chosen

@@ -44,7 +44,7 @@ extension ServerOverview {
         let cause =
             openRun.map { run in
                 "the transaction \(run.gtid.map { "\($0)" } ?? "that is arriving"), of which \((run.lastOffset - run.offset) / 1_000_000) MB are stored"
-            } ?? "large transactions that the cluster is storing"
+            } ?? "earlier transactions that the cluster is still storing"
         return ServerAlert(
             code: .largeTransaction,
             predicate: "is the primary, and for \(progress.awaitingSeconds) s all its commits have waited behind \(cause)",

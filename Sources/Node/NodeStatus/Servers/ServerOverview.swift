@@ -65,9 +65,19 @@ package struct ServerOverview: Sendable {
             standing: ServerStatus.Standing(server.standing), priority: server.priority, version: facts?.version,
             readOnly: facts?.isReadOnly, lagSeconds: lagSeconds(of: server.name, behind: log),
             missingGTIDSet: facts.map { "\(log.subtracting($0.executed))" },
-            surplusGTIDSet: facts.map { "\($0.executed.subtracting(view.log))" }, reachedBy: reachedBy, problems: problems.map(\.text))
+            surplusGTIDSet: facts.map { "\(surplus(of: server, $0))" }, reachedBy: reachedBy, problems: problems.map(\.text))
         status.problemCodes = problems.map(\.code.rawValue)
         return status
+    }
+
+    /// The log of a follower may be some milliseconds behind. But a primary whose commits wait has executed nothing that the cluster lacks.
+    private func surplus(of server: RegisteredServer, _ facts: ObservedServer) -> GTIDSet {
+        let surplus = facts.executed.subtracting(view.log)
+        guard cluster.leader != cluster.own.name, cluster.upstream.state == .running, view.bypasses.isEmpty,
+            server.standing == .member, let primary = settings.openPrimary, let seen = view.facts[primary.name], seen.waitsForACK,
+            seen.weaknesses.isEmpty
+        else { return surplus }
+        return surplus.subtracting(surplus.committed(at: primary.serverUUID))
     }
 
     func isPrimary(_ server: RegisteredServer) -> Bool { settings.openPrimary?.name == server.name }

@@ -13,6 +13,7 @@ extension Operator {
             try await site.configure(try await find(server, subject), writing: written, removing: removed)
         // The supervisor starts it.
         case .start(let server): try await site.waitToAnswer(try await find(server, subject))
+        case .kill(let server): try await site.mysqld[site.machine(of: try await find(server, subject))].whileDown {}
         case .copy(let server):
             let server = try await find(server, subject)
             try await take(.control("servers add \(server.name) \(site.url(of: server)) --clone"), about: server)
