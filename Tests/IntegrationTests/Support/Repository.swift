@@ -22,4 +22,7 @@ enum Repository {
         }
         throw CommandFailed(description: "\(name) is not built in \(folder.path(percentEncoded: false))")
     }
+
+    /// The folder that has this program.
+    static func folder(of name: String) throws -> String { String(try program(name).dropLast(name.count + 1)) }
 }

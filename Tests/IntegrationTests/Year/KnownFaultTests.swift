@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 extension IntegrationTests {
-    /// A fixed life for each way in which failover is known to go wrong. `KINGBUS_PLAN=WORD` runs those whose names have the word.
+    /// A fixed life for each way in which a site is known to go wrong. `KINGBUS_PLAN=WORD` runs those whose names have the word.
     @Suite("Known faults", .enabled(if: isLongRun), .needsNamespaces) struct KnownFaults {
         private enum Time { case start, running, beforeFault }
 
@@ -31,6 +31,21 @@ extension IntegrationTests {
             if time == .start { plan.settings = [change] } else { plan.episodes[0].changes = [change] }
             return plan
         }
+
+        private static func plan(_ name: String, jobs: [LifeJob], _ habits: [Habit] = [], by person: Person = .ann) -> LifePlan {
+            LifePlan(name: name, release: .v84, habits: habits, episodes: jobs.map { LifePlan.Episode(job: $0, person: person) })
+        }
+
+        /// Ordinary habits and jobs. With the programs of release 0.6.0 in `KINGBUS_BUILD`, they show that the judge can see.
+        private static let habits = [
+            plan("habit of views", jobs: [.drill, .restoreTable, .lockAccount, .importDump], [.storedObjects]),
+            plan("habit of accidents", jobs: [.restoreDatabase, .restoreColumn, .replaceNode]),
+            plan("habit of xz", jobs: [.restoreTable, .resetBinlog], by: .bob),
+            plan("habit of accounts", jobs: [.stopUpstream], [.accountJob]),
+            plan("habit of small disks", jobs: [.bulkLoad], [.smallDisks, .archive]),
+            plan("habit of many segments", jobs: [.backUpNode], [.manySegments]),
+            plan("habit of privileges", cutOff, [.privilegedApplication, .pool]),
+        ]
 
         /// A replica has the GTIDs of the primary, but not its rows, or has neither.
         private static let replicas = [
@@ -65,6 +80,7 @@ extension IntegrationTests {
         /// No commit ends.
         private static let outages = [
             plan("full primary", .fewConnections, .start, [.killedNodes], [.crowd]),
+            plan("locked out", [.killedNodes], [.accountJob]),
             plan("full former primary", .fewConnections, .start, cutOff, [.crowd]),
             plan("new password", .newPassword, .running, kill),
             plan("read lock at a replica", .readLock, at: 1, .beforeFault, kill, servers: 3),
@@ -93,7 +109,7 @@ extension IntegrationTests {
         func known() async throws {
             let installed = try await LifePlan.installedReleases()
             let word = ProcessInfo.processInfo.environment["KINGBUS_PLAN"]
-            let plans = Self.replicas + Self.unsafeCommits + Self.outages + Self.returns
+            let plans = Self.habits + Self.replicas + Self.unsafeCommits + Self.outages + Self.returns
             let chosen = plans.filter { plan in installed.contains(plan.release) && word.map { plan.name.contains($0) } != false }
             await Lives.run(chosen, shortens: false)
         }

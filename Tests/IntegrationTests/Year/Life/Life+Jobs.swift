@@ -120,7 +120,7 @@ extension Life {
 
     private func upgrade() -> Work {
         Work(leavesAlerts: true) { [site, onCall] _ in
-            let programs = try YearSite.folder(of: "kingbus-node")
+            let programs = try Repository.folder(of: "kingbus-node")
             site.state.withLock { $0.programs = programs }
             for machine in site.members {
                 try await site.nodes[machine].whileDown(by: SIGTERM) { try await site.installNode(on: machine) }

@@ -82,6 +82,11 @@ extension Life {
         await onCall.expect(loss: plan.settings.contains(where: \.setting.isHazard))
         if !plan.has(.olderRelease) { startCron() }
         for person in Person.allCases { try await onCall.insist(on: "apply shop/shop.yaml --yes", as: person) }
+        if plan.has(.archive), plan.has(.manySegments) {
+            // The archive takes one segment after the other, with a low priority. On a busy machine, it is rightly behind for minutes.
+            let executed = try await site.servers[0].executedGTIDSet()
+            try await site.shell("kingbus-ctl wait --gtid '\(executed)' --for archive --timeout 15m", as: .ann, within: .seconds(1000))
+        }
         try await connectApplication()
         if plan.has(.absentConsumer) { try await onCall.insist(on: "consumers add cdc") }
         try await onCall.reachHealth()

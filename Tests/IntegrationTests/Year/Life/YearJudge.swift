@@ -57,7 +57,7 @@ struct YearJudge {
                 continue
             }
             let status = try? await printedStatus()
-            let causes = status?.alerts.map(\.code).filter(Self.explainsPause) ?? []
+            let causes = status?.alerts.map(\.code).filter(explainsPause) ?? []
             if !causes.isEmpty { named = .now }
             if causes != last { site.journal.add("no commit for \(application.pause.components.seconds) s: \(causes)") }
             last = causes
@@ -68,9 +68,15 @@ struct YearJudge {
         return nil
     }
 
-    private static func explainsPause(_ code: String) -> Bool {
-        code.hasPrefix("upstream_") || code.hasPrefix("primary_") && !["primary_purged", "primary_semi_sync"].contains(code)
-            || ["no_leader", "no_primary", "disk_space", "large_transaction", "server_login"].contains(code)
+    /// Alerts during which commits go on do not count, and neither do causes that this site cannot have.
+    private func explainsPause(_ code: String) -> Bool {
+        switch code {
+        case "primary_purged", "primary_semi_sync", "upstream_semi_sync", "upstream_candidate_ahead", "upstream_candidate_waits": false
+        case "disk_space": site.plan.has(.smallDisks)
+        case "large_transaction": site.plan.has(.bulk) || site.plan.episodes.contains { $0.job == .bulkLoad }
+        case "no_leader", "no_primary", "server_login": true
+        default: code.hasPrefix("upstream_") || code.hasPrefix("primary_")
+        }
     }
 
     /// What `kingbus-ctl status` prints.

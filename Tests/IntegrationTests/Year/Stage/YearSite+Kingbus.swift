@@ -13,7 +13,7 @@ extension YearSite {
     @discardableResult
     func shell(_ line: String, as person: Person, within deadline: Duration = .seconds(240)) async throws -> CommandResult {
         let home = folder.path(person.rawValue)
-        let path = [state.withLock { $0.programs }, try Self.folder(of: "flashback"), "/usr/bin", "/bin"].joined(separator: ":")
+        let path = [state.withLock { $0.programs }, try Repository.folder(of: "flashback"), "/usr/bin", "/bin"].joined(separator: ":")
         // That is the limit of a login, and of cron.
         let (executable, arguments) = NetworkNamespace.command(
             "/bin/sh", ["-c", "cd; ulimit -Sn 1024; exec \(line)"], in: network.outside.space)

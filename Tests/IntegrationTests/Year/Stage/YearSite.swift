@@ -84,7 +84,7 @@ final class YearSite: Sendable {
             }
             return try await group.reduce(into: []) { $0.append($1) }.sorted { $0.name < $1.name }
         }
-        let present = try Self.folder(of: "kingbus-node")
+        let present = try Repository.folder(of: "kingbus-node")
         let programs = (plan.has(.olderRelease) ? Self.previousBuild : nil) ?? present
         state = Mutex(State(programs: programs, isOlder: try await Self.isOlder(programs)))
         servers = Array(started.prefix(plan.servers))
@@ -95,9 +95,6 @@ final class YearSite: Sendable {
         self.network = network
         self.folder = folder
     }
-
-    /// The folder that has a program of this release.
-    static func folder(of program: String) throws -> String { String(try Repository.program(program).dropLast(program.count + 1)) }
 
     static func isOlder(_ programs: String) async throws -> Bool {
         try await Command.succeed("\(programs)/kingbus-node", ["--version"]).text.compare("0.7", options: .numeric) == .orderedAscending
