@@ -57,10 +57,7 @@ extension IntegrationTests {
 
         /// Counts until all nodes have their standby again, because each one compares the history.
         private func expectNoScan(at server: MySQLServer, _ judge: Judge, during change: () async throws -> Void) async throws {
-            func readBytes() throws -> Int {
-                let text = try String(contentsOfFile: "/proc/\(try #require(server.pid))/io", encoding: .utf8)
-                return try #require(text.firstMatch(of: /rchar: (\d+)/).flatMap { Int($0.1) })
-            }
+            func readBytes() throws -> Int { ProcessCounts(pid: try #require(server.pid)).readBytes }
             try await judge.waitUntilHealthy()
             try await judge.expectCommit()
             let before = try readBytes()

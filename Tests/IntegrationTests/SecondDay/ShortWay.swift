@@ -3,7 +3,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-/// A cluster of `init` and `apply` with two plain servers. Each node has an address of its own in 127.0.0.0/8, and a folder as its machine.
+/// A cluster of `init` and `apply` with plain servers. Each node has an address of its own in 127.0.0.0/8, and a folder as its machine.
 final class ShortWay: Sendable {
     let servers: [MySQLServer]
     let folder: TemporaryFolder
@@ -13,13 +13,15 @@ final class ShortWay: Sendable {
     private let processes = Mutex<[String: ChildProcess]>([:])
     private let reported = Mutex<[Int]>([])
 
-    /// - Parameter options: for both servers.
-    init(in folder: TemporaryFolder, options: [String] = []) async throws {
+    /// - Parameter options: for all servers.
+    init(in folder: TemporaryFolder, servers count: Int = 2, options: [String] = []) async throws {
         self.folder = folder
         let network = "127.\(Int.random(in: 64..<256)).\(Int.random(in: 0..<256))"
         hosts = (1...4).map { "\(network).\($0)" }
-        async let replica = MySQLServer.start("db2", options: Site.plainOptions + options)
-        servers = [try await MySQLServer.start("db1", options: Site.plainOptions + options), try await replica]
+        async let primary = MySQLServer.start("db1", options: Site.plainOptions + options)
+        var replicas: [MySQLServer] = []
+        for number in 2...count { replicas.append(try await MySQLServer.start("db\(number)", options: Site.plainOptions + options)) }
+        servers = [try await primary] + replicas
         try await insist("init", "shop", "--nodes", hosts.prefix(3).joined(separator: ","))
         try await servers[0].query(contentsOf: folder.path("shop/user.sql"))
         try await servers[0].execute(
@@ -27,9 +29,14 @@ final class ShortWay: Sendable {
             CREATE USER plain IDENTIFIED BY '\(Site.plainReplicaUser.password)'; GRANT REPLICATION SLAVE ON *.* TO plain;
             CREATE USER app; CREATE DATABASE safe; CREATE TABLE safe.t (id INT PRIMARY KEY); GRANT ALL ON safe.* TO app
             """)
-        try await servers[1].replicate(fromPort: servers[0].port, as: Site.plainReplicaUser)
-        try await servers[1].waitToApply(try await servers[0].executedGTIDSet())
+        for replica in replicas {
+            try await replica.replicate(fromPort: servers[0].port, as: Site.plainReplicaUser)
+            try await replica.waitToApply(try await servers[0].executedGTIDSet())
+        }
     }
+
+    /// Those that run.
+    var nodes: [ProcessCounts] { processes.withLock { all in hosts.compactMap { all[$0]?.pid } }.map { ProcessCounts(pid: $0) } }
 
     // MARK: - Files and programs
 
@@ -90,14 +97,19 @@ final class ShortWay: Sendable {
         processes.withLock { $0[name] = process }
     }
 
+    /// Writes the file, and starts three nodes.
+    func startNodes(more: String = "", flags: [String] = []) async throws {
+        try describe(nodes: hosts.prefix(3), more: more)
+        for host in hosts.prefix(3) { try await startNode(host, flags: flags) }
+        try await waitFor("the feature level", "status", "-o", "json") { $0.text.contains(/"feature_level":([7-9]|\d\d)/) }
+    }
+
     /// Starts three nodes and a proxy, and applies the file.
     ///
     /// - Returns: what `apply` has printed.
     @discardableResult
     func start(more: String = "", flags: [String] = []) async throws -> String {
-        try describe(nodes: hosts.prefix(3), more: more)
-        for host in hosts.prefix(3) { try await startNode(host, flags: flags) }
-        try await waitFor("the feature level", "status", "-o", "json") { $0.text.contains(/"feature_level":([7-9]|\d\d)/) }
+        try await startNodes(more: more, flags: flags)
         let printed = try await insist("apply", "shop/shop.yaml", "--yes")
         try await install(on: "app", "shop/client.bundle")
         let files = folder.path("app/etc/kingbus/shop")
