@@ -1,3 +1,4 @@
+import Foundation
 import Testing
 
 @Suite struct LayerTests {
@@ -39,6 +40,17 @@ import Testing
         }
         #expect(withPublic.contains { $0.module == "Common" })
         #expect(withPublic.filter { !library.contains($0.module) }.map { "\($0.module)/\($0.path)" } == [], "write package instead")
+    }
+
+    /// If a server closes a connection while URLSession gives it up, libdispatch can end the whole process: "Source finalized twice".
+    @Test func `neither a program nor a test uses URLSession`() throws {
+        for folder in ["Sources", "Tests"] {
+            let paths = try FileManager.default.subpathsOfDirectory(atPath: Checkout.root.appending(path: folder).path)
+            let users = try paths.filter {
+                try $0.hasSuffix(".swift") && Checkout.text(of: "\(folder)/\($0)").contains("import " + "FoundationNetworking")
+            }
+            #expect(paths.count > 100 && users == [])
+        }
     }
 
     @Test func `the manifest states the purpose of each module, after those that it imports`() throws {

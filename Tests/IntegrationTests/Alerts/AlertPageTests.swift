@@ -58,7 +58,6 @@ private struct Browser: Sendable {
         try await request("POST", path, String(decoding: JSONSerialization.data(withJSONObject: body), as: UTF8.self))
     }
 
-    /// URLSession fails at chromedriver's headers.
     private func request(_ method: String, _ path: String, _ json: String? = nil) async throws -> Any? {
         let answer = try await onThread { try NamespaceClient(in: space, port: port, withinSeconds: 60).request(method, path, json).body }
         return (try JSONSerialization.jsonObject(with: answer) as? [String: Any])?["value"]

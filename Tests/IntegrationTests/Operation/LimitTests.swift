@@ -1,5 +1,4 @@
 import Foundation
-import FoundationNetworking
 import TestSupport
 import Testing
 
@@ -33,14 +32,10 @@ extension IntegrationTests {
             let head = try await node.get("/v1/status?" + String(repeating: "x", count: 81 << 10))
             #expect(head.status == 431 && String(decoding: head.body, as: UTF8.self).contains("81920 bytes"))
 
-            var request = URLRequest(url: try #require(URL(string: node.adminURL + "/v1/upstream")), timeoutInterval: 60)
-            request.httpMethod = "PUT"
-            request.setValue("application/json", forHTTPHeaderField: "Content-Type")
             for (count, status, text) in [(1 << 20, 400, "not valid JSON"), ((1 << 20) + 1, 413, "1048576 bytes")] {
-                request.httpBody = Data(repeating: 0x20, count: count)
-                let (body, response) = try await URLSession.shared.data(for: request)
-                #expect((response as? HTTPURLResponse)?.statusCode == status)
-                #expect(String(decoding: body, as: UTF8.self).contains(text), "\(count) bytes")
+                let answer = try await node.request("PUT", "/v1/upstream", String(repeating: " ", count: count), withinSeconds: 60)
+                #expect(answer.status == status)
+                #expect(String(decoding: answer.body, as: UTF8.self).contains(text), "\(count) bytes")
             }
             #expect(try await node.stop() == .code(0))
         }

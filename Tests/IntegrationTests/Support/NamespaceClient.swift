@@ -26,8 +26,13 @@ final class NamespaceClient {
     private func ask(_ request: String) throws -> (status: Int, body: Data) {
         do {
             let socket = try connection ?? connect()
-            let sent = Array(request.utf8).withUnsafeBytes { Glibc.send(socket, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL)) }
-            guard sent == request.utf8.count else { throw CommandFailed(description: "the HTTP client cannot send") }
+            var rest = Array(request.utf8)[...]
+            while !rest.isEmpty {
+                let sent = rest.withUnsafeBytes { Glibc.send(socket, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL)) }
+                // A server may refuse a request before it has read all of it.
+                if sent < 0, errno != EINTR { break }
+                rest = rest.dropFirst(max(sent, 0))
+            }
             return try answer(on: socket)
         } catch {
             disconnect()
@@ -70,6 +75,7 @@ final class NamespaceClient {
             }
             var chunk = [UInt8](repeating: 0, count: 16 << 10)
             let count = recv(socket, &chunk, chunk.count, 0)
+            if count < 0, errno == EINTR { continue }
             guard count > 0 else { throw CommandFailed(description: "the HTTP client got no whole answer") }
             received.append(contentsOf: chunk[..<count])
         }

@@ -1,5 +1,4 @@
 import Foundation
-import FoundationNetworking
 import Synchronization
 import TestSupport
 
@@ -153,17 +152,8 @@ final class NodeProcess: Sendable {
     func request(
         _ method: String, _ path: String, _ body: String? = nil, withinSeconds seconds: TimeInterval = 30
     ) async throws -> (status: Int, body: Data) {
-        if let space = machine?.space {
-            return try await onThread {
-                try NamespaceClient(in: space, port: adminPort, withinSeconds: Int(seconds)).request(method, path, body)
-            }
+        try await onThread {
+            try NamespaceClient(in: machine?.space, port: adminPort, withinSeconds: Int(seconds)).request(method, path, body)
         }
-        guard let url = URL(string: adminURL + path) else { throw CommandFailed(description: "\(path) is no path") }
-        var request = URLRequest(url: url, timeoutInterval: seconds)
-        request.httpMethod = method
-        request.httpBody = body.map { Data($0.utf8) }
-        if method != "GET" { request.setValue("application/json", forHTTPHeaderField: "Content-Type") }
-        let (answer, response) = try await URLSession.shared.data(for: request)
-        return ((response as? HTTPURLResponse)?.statusCode ?? 0, answer)
     }
 }
