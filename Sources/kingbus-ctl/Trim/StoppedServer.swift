@@ -37,7 +37,7 @@ final class StoppedServer {
         whole.l_whence = Int16(SEEK_SET)
         guard fcntl(lock, F_SETLK, &whole) == 0 else {
             close(lock)
-            throw ToolError(.failure, file: data, "the server runs", hint: "run this command before it starts, as in docs/rejoin.md")
+            throw ToolError(.failure, file: data, "the server runs", hint: "run this command before it starts, as in the page rejoin.md")
         }
         return StoppedServer(directory, uuid, lock: lock)
     }

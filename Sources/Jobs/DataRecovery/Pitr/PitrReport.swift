@@ -112,7 +112,7 @@ struct PitrReport: Encodable {
     /// A dump that was cut off has the GTIDs of a whole one.
     private var tablesText: String {
         guard let missingTables else {
-            return "Its list of tables was not compared with the primary's; docs/pitr.md says how to allow that.\n"
+            return "Its list of tables was not compared with the primary's; the page pitr.md says how to allow that.\n"
         }
         guard !missingTables.isEmpty else { return "" }
         return "It lacks these tables of the primary, so the backup may not be fully loaded: \(missingTables.briefList.onOneLine)\n"

@@ -18,7 +18,7 @@ enum VerdictText {
     static func advice(_ verdict: Verdict) -> String? {
         if let ambiguity = verdict.threadAmbiguity { return "nothing is undone: \(ambiguity)" }
         let restore =
-            "get the table as it was before the accident from a backup, with kingbus-ctl restore --before GTID (docs/recovery.md)"
+            "get the table as it was before the accident from a backup, with kingbus-ctl restore --before GTID (see recovery.md)"
         return switch verdict.outcome {
         case .reversible: nil
         case .undecidable: "nothing is undone: give what the lines above ask for, such as --schema or --old-schema; or \(restore)"

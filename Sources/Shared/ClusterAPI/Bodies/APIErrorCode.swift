@@ -1,4 +1,4 @@
-/// Why a request has failed, for programs. `docs/reference.md` prints this list, and a test keeps both equal.
+/// Why a request has failed, for programs. The manual prints this list, and a test keeps both equal.
 ///
 /// Scripts match the raw values, so a released one never changes. Errors carry their code as text, because a newer node may answer with
 /// one that this release does not know.

@@ -1,7 +1,7 @@
 import Common
 import LogFormat
 
-/// The table of what Kingbus needs from a MySQL server. docs/servers.md prints it.
+/// The table of what Kingbus needs from a MySQL server. The page servers.md prints it.
 extension Requirement {
     package static let all: [Requirement] =
         identity + binlog + durability + replication + semiSync + semiSyncUse + start + connections + user + percona
