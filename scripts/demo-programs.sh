@@ -17,7 +17,7 @@ installed_programs() {
 }
 
 # The counter of swift build counts a whole module like one file of C, and nearly reaches its end after a third of the time. So progress is
-# measured in object files. These are the number of them that the other packages have, and the processor time for each on the machine of docs/measured.md.
+# measured in object files. These are the number of them that the other packages have, and the processor time for each on the machine of docs/internals/measured.md.
 package_objects=1550
 milliseconds_per_object=300
 

@@ -72,5 +72,5 @@ start_servers() {
 # Runs the commands of the manual.
 create_secrets() {
     echo password | tee "$work/up.txt" >"$work/down.txt"
-    sed -n '/^    umask/,/^    kubectl create secret generic kingbus-tls/s/^    //p' docs/kubernetes.md | (cd "$work" && sh -e 2>secrets.log)
+    sed -n '/^    umask/,/^    kubectl create secret generic kingbus-tls/s/^    //p' docs/guides/kubernetes.md | (cd "$work" && sh -e 2>secrets.log)
 }

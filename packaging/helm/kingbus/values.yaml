@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains how to install and change a cluster.
+# docs/guides/kubernetes.md explains how to install and change a cluster.
 
 # The number of nodes, 1 to 9. Three continue when one fails, and five when two fail. Change it with helm upgrade.
 replicas: 3
@@ -27,7 +27,7 @@ tlsSecretName: ""
 #   log-format: json
 options: {}
 
-# The cluster's file of docs/install.md, without nodes, token-file and tls-ca. A Job applies it after each install and upgrade. The files
+# The cluster's file of docs/reference/cluster-file.md, without nodes, token-file and tls-ca. A Job applies it after each install and upgrade. The files
 # that it names are keys of the Secret. With prune, the Job also removes the servers and users that are missing in its lists.
 cluster: {}
 prune: false

@@ -2,7 +2,7 @@
 {{- $own := concat (include "kingbus.options" . | fromYaml | keys) (list "name" "initial-cluster" "join" "upstream" "peer-advertise" "mysql-advertise" "admin-advertise") }}
 {{- range $option, $_ := .Values.options }}
 {{- if has $option $own }}{{ fail (printf "options.%s cannot be set: the chart sets it" $option) }}{{ end }}
-{{- if eq $option "force-new-cluster" }}{{ fail "options.force-new-cluster would make a cluster of each pod; see docs/kubernetes.md" }}{{ end }}
+{{- if eq $option "force-new-cluster" }}{{ fail "options.force-new-cluster would make a cluster of each pod; see docs/guides/kubernetes.md" }}{{ end }}
 {{- end -}}
 apiVersion: v1
 kind: ConfigMap
