@@ -18,7 +18,7 @@ func orders(in path: String) throws -> [String] {
     return lines
 }
 
-/// ``RowChangeReader``, and the example of docs/library.md, which is the function above.
+/// ``RowChangeReader``, and the example of docs/reference/library.md, which is the function above.
 @Suite struct LibraryTests {
     static let (mysql, mariaDB) = ("changes-mysql-9.7.4.000002", "changes-mariadb-10.11.000002")
 
@@ -45,7 +45,7 @@ func orders(in path: String) throws -> [String] {
 
     @Test func `the page shows the same code`() throws {
         let source = URL(filePath: #filePath)
-        let page = source.deletingLastPathComponent().appending(path: "../../docs/library.md")
+        let page = source.deletingLastPathComponent().appending(path: "../../docs/reference/library.md")
         let blocks = try String(contentsOf: page, encoding: .utf8).components(separatedBy: "```")
         let example = try #require(blocks.first { $0.hasPrefix("swift\n///") }).dropFirst("swift\n".count)
         #expect(try String(contentsOf: source, encoding: .utf8).contains(example))

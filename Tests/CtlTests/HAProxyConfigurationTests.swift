@@ -17,7 +17,7 @@ import Testing
     @Test("the manual shows the configuration for the site of the short way")
     func manual() throws {
         let root = (0..<3).reduce(URL(filePath: #filePath)) { url, _ in url.deletingLastPathComponent() }
-        let page = try String(contentsOf: root.appending(path: "docs/after-failover.md"), encoding: .utf8)
+        let page = try String(contentsOf: root.appending(path: "docs/reference/load-balancers.md"), encoding: .utf8)
         let text = try Self.configuration(nodes: (1...3).map { "https://kb\($0):8707" }, "db1:3306", "db2:3306", "db3:3306").text
         let block = text.split(separator: "\n", omittingEmptySubsequences: false).map { $0.isEmpty ? "" : "    \($0)" }
         #expect(page.contains("\n\n" + block.joined(separator: "\n") + "\n"), "\(text)")

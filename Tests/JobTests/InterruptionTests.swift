@@ -1,6 +1,6 @@
 import Testing
 
-/// If a job is meant to send other statements now, record it again as `docs/developing.md` describes.
+/// If a job is meant to send other statements now, record it again as `docs/internals/developing.md` describes.
 ///
 /// Jobs catch the signals of the process, so they run one at a time.
 @Suite(.serialized) struct InterruptionTests {

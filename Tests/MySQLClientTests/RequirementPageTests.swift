@@ -2,7 +2,7 @@ import Foundation
 import MySQLClient
 import Testing
 
-/// Compares `docs/servers.md` with the table of requirements.
+/// Compares `docs/reference/servers.md` with the table of requirements.
 @Suite struct RequirementPageTests {
     private static let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
 
@@ -13,11 +13,11 @@ import Testing
     }
 
     @Test func `the manual has the line of each requirement, in the same order, and no other`() throws {
-        let page = try String(contentsOf: Self.root.appending(path: "docs/servers.md"), encoding: .utf8)
+        let page = try String(contentsOf: Self.root.appending(path: "docs/reference/servers.md"), encoding: .utf8)
         let printed: [String] = page.components(separatedBy: "\n").filter { $0.hasPrefix("| `") }
         let wanted: [String] = Requirement.all.map { Self.line(of: $0) }
         let missing: String = wanted.filter { !printed.contains($0) }.joined(separator: "\n")
-        try #require(missing.isEmpty, "docs/servers.md lacks these lines:\n\(missing)")
+        try #require(missing.isEmpty, "docs/reference/servers.md lacks these lines:\n\(missing)")
         #expect(printed == wanted)
     }
 }

@@ -40,11 +40,11 @@ import Testing
     }
 
     @Test func `the reference has every metric, and no other`() throws {
-        #expect(try Self.matches(#"`((?:kingbus|process)_\w+)`"#, in: Self.read("docs/reference.md")) == Self.metrics())
+        #expect(try Self.matches(#"`((?:kingbus|process)_\w+)`"#, in: Self.read("docs/reference/reference.md")) == Self.metrics())
     }
 
     @Test func `the reference has every error code with its meaning, and no other`() throws {
-        let sections = try Self.read("docs/reference.md").components(separatedBy: "\n## ")
+        let sections = try Self.read("docs/reference/reference.md").components(separatedBy: "\n## ")
         let table = sections.first { $0.hasPrefix("Error codes") } ?? ""
         let source = try Self.read("Sources/Shared/ClusterAPI/Bodies/APIErrorCode.swift")
         let rows: [String] = try APIErrorCode.allCases.map { code in
@@ -85,10 +85,10 @@ import Testing
     }
 
     @Test func `the pages for operators have every alert`() throws {
-        #expect(try Self.missing(Set(AlertCode.allCases.map(\.rawValue)), in: "docs/alerts.md") == [])
+        #expect(try Self.missing(Set(AlertCode.allCases.map(\.rawValue)), in: "docs/reference/alerts.md") == [])
     }
 
-    @Test(arguments: [("Sources", "docs/reference.md"), ("Tests", "docs/developing.md")])
+    @Test(arguments: [("Sources", "docs/reference/reference.md"), ("Tests", "docs/internals/developing.md")])
     func `every environment variable is described`(folder: String, page: String) throws {
         let variables = try Self.matches(#"(?:getenv\(|environment\[)"([A-Z_]+)""#, in: Self.code(in: folder))
         #expect(try Self.missing(variables.subtracting(["TMPDIR", "KINGBUS_TEST_STALL", "KINGBUS_TEST_LAST_STEP"]), in: page) == [])
@@ -110,12 +110,60 @@ import Testing
         for page in try Self.files(in: "docs", suffix: ".md") + front {
             for link in try Self.matches(#"\]\(((?!https?:)[^)\s]*(?:\.md|#)[^)\s]*)\)"#, in: Self.read(page)) {
                 let parts = link.split(separator: "#", omittingEmptySubsequences: false)
-                let path = parts[0].isEmpty ? page : page.hasPrefix("docs/") ? "docs/\(parts[0])" : String(parts[0])
+                let folder = page.split(separator: "/").dropLast()
+                let path: String = parts[0].isEmpty ? page : (Array(folder) + [parts[0]]).joined(separator: "/")
                 let text = try #require(try? Self.read(path), "\(page) links to \(link)")
                 let headings = text.split(separator: "\n").filter { $0.hasPrefix("#") }.map(Self.anchor)
                 #expect(parts.count == 1 || headings.contains(String(parts[1])), "\(page) links to \(link)")
             }
         }
+    }
+
+    @Test func `the index has each page of the folders, and no two of them have the same name`() throws {
+        let pages: [String] = try ["guides", "reference", "internals"].flatMap { try Self.files(in: "docs/\($0)", suffix: ".md") }
+        let linked: [String] = try Self.matches(#"\]\((\w+/[\w-]+\.md)\)"#, in: Self.read("docs/README.md")).map { "docs/\($0)" }
+        #expect(Set(pages).symmetricDifference(linked).sorted() == [])
+        // The messages of the programs name a page without its folder.
+        let names: [String] = pages.map { URL(filePath: $0).lastPathComponent }
+        #expect(Set(names).count == names.count)
+    }
+
+    @Test(arguments: ["after-failover", "install", "kubernetes", "library", "pitr", "placement", "recovery", "rejoin", "servers"])
+    func `a path that an older release names leads to its page`(name: String) throws {
+        let text = try Self.read("docs/\(name).md")
+        #expect(text.contains("/\(name).md)"))
+    }
+
+    @Test func `a guide has at most 1500 words`() throws {
+        for page in try Self.files(in: "docs/guides", suffix: ".md") {
+            let words: Int = try Self.read(page).split(whereSeparator: \.isWhitespace).count
+            #expect(words <= 1500, "\(page)")
+        }
+    }
+
+    @Test func `each alert about commits that stop or can be lost links to its entry in the runbook`() throws {
+        let rules = try Self.read("packaging/prometheus/kingbus.rules.yml")
+        let lists = try Self.matches(#"alert: Kingbus(?:CannotWrite|CommitsAtRisk)\n.*code=~"([\w|]+)""#, in: rules)
+        #expect(lists.count == 2)
+        var codes: [String] = [
+            "no_leader", "no_standby", "member_unreachable", "disk_space", "disk_too_small", "disk_stalled", "large_transaction",
+            "no_candidate", "failover_paused", "primary_isolated", "primary_purged", "server_settings",
+        ]
+        codes += lists.flatMap { $0.components(separatedBy: "|") }
+        // After these, Kingbus goes on reading.
+        let harmless: Set<String> = ["upstream_candidate_ahead", "upstream_candidate_waits", "upstream_cut_off", "upstream_moved"]
+        codes += AlertCode.allCases.map(\.rawValue).filter { $0.hasPrefix("upstream_") && !harmless.contains($0) }
+        let cells = try Self.matches(#"\n\|([^|\n]+)\|.*/runbook[\w-]*\.md#"#, in: Self.read("docs/reference/alerts.md"))
+        let linked: String = cells.joined(separator: " ")
+        let unlinked: [String] = codes.filter { !linked.contains("`\($0)`") }
+        #expect(unlinked == [])
+    }
+
+    @Test(arguments: ["NoLeader", "NotReading", "CannotWrite", "CommitsAtRisk", "DiskFillsUp"])
+    func `each rule about such commits links to the runbook`(rule: String) throws {
+        let sections = try Self.read("docs/monitoring.md").components(separatedBy: "\n### Kingbus")
+        let section: String = sections.first { $0.hasPrefix("\(rule)\n") } ?? ""
+        #expect(section.contains("](guides/runbook"))
     }
 
     /// How web pages of a repository name a heading.

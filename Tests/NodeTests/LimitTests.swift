@@ -133,7 +133,7 @@ import Testing
     }
 
     @Test func `the reference has every limit with its value`() throws {
-        let page = try Self.read("docs/reference.md")
+        let page = try Self.read("docs/reference/reference.md")
         let start = try #require(page.firstRange(of: "\n## Limits\n")).upperBound
         let section = page[start...].prefix(upTo: page[start...].firstRange(of: "\n## ")?.lowerBound ?? page.endIndex)
         var found: [String: String] = [:]

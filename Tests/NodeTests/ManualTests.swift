@@ -8,12 +8,17 @@ import Testing
     /// The commands, by the names of their programs. Each program runs only once.
     private static let commands = Result { try Dictionary(uniqueKeysWithValues: programs.map { ($0, try ProgramCommand(of: $0)) }) }
 
+    private static let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
+
+    private static func pages(in folder: String) throws -> [URL] {
+        let paths = try FileManager.default.subpathsOfDirectory(atPath: root.appending(path: folder).path(percentEncoded: false))
+        return paths.filter { $0.hasSuffix(".md") }.map { root.appending(path: "\(folder)/\($0)") }
+    }
+
     @Test(.enabled(if: runsAllTests))
     func `every command line of the manual can be used`() throws {
         let commands = try Self.commands.get()
-        let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-        let docs = try FileManager.default.contentsOfDirectory(at: root.appending(path: "docs"), includingPropertiesForKeys: nil)
-        let pages = docs.filter { $0.pathExtension == "md" } + [root.appending(path: "README.md")]
+        let pages = try Self.pages(in: "docs") + [Self.root.appending(path: "README.md")]
         var found: Set<String> = []
         for page in pages {
             for line in ManualLine.all(in: try String(contentsOf: page, encoding: .utf8)) {
@@ -27,6 +32,48 @@ import Testing
             }
         }
         #expect(found == Self.programs)
+    }
+
+    @Test func `the commands of the guides name the cluster, and its service and folders`() throws {
+        // The tour has a single node, and a pod knows its cluster.
+        let exceptions: Set<String> = ["start.md", "kubernetes.md"]
+        // These get a file, a folder or URLs instead of the name.
+        let beginnings = [
+            "-c ", "init ", "apply ", "backup ", "recover ", "archive list ", "archive fetch ", "servers trim ", "bypass mysql:",
+            "status --all",
+        ]
+        for page in try Self.pages(in: "docs/guides") where !exceptions.contains(page.lastPathComponent) {
+            let text = try String(contentsOf: page, encoding: .utf8)
+            let unnamed = text.firstMatch(of: #/(?:systemctl|journalctl) [a-z -]*kingbus[\s`]|/var/lib/kingbus[^-]|/etc/kingbus(?!/shop)/#)
+            let found: String? = unnamed.map { String($0.output) }
+            #expect(found == nil, "\(page.lastPathComponent)")
+            for words in ManualLine.all(in: text).flatMap(\.commands) {
+                guard let start = words.firstIndex(where: { Self.name($0) == "kingbus-ctl" }) else { continue }
+                let rest: String = words[(start + 1)...].joined(separator: " ")
+                let isNamed: Bool = rest.isEmpty || beginnings.contains { rest.hasPrefix($0) }
+                #expect(isNamed, "\(page.lastPathComponent): kingbus-ctl \(rest)")
+            }
+        }
+    }
+
+    @Test(.enabled(if: runsAllTests))
+    func `the reference has every command with its options, and no other`() throws {
+        let page = try String(contentsOf: Self.root.appending(path: "docs/reference/commands.md"), encoding: .utf8)
+        var printed: Set<String> = []
+        for row in page.split(separator: "\n") where row.hasPrefix("| `") {
+            let cells = row.split(separator: "|")
+            let command: String = cells[0].trimmingCharacters(in: CharacterSet(charactersIn: " `"))
+            printed.insert(command)
+            for option in cells[2].split(separator: "`") where option.hasPrefix("--") { printed.insert("\(command) \(option)") }
+        }
+        // The page names these once.
+        let common: Set<String> = ["cluster", "admin", "token-file", "tls-ca", "output", "log-level"]
+        var wanted: Set<String> = []
+        for (name, command) in try Self.commands.get() {
+            wanted.formUnion(command.entries(as: name, without: name == "kingbus-ctl" ? common : []))
+        }
+        wanted.remove("kingbus-ctl")
+        #expect(printed.symmetricDifference(wanted).sorted() == [])
     }
 
     /// The name of a program that may have a path, as in the service of a unit.
@@ -126,6 +173,7 @@ private struct ProgramCommand: Decodable {
         var allValues: [String]?
         var isOptional: Bool
         var isRepeating: Bool
+        var shouldDisplay: Bool
     }
 
     private struct Description: Decodable { var command: ProgramCommand }
@@ -150,6 +198,21 @@ private struct ProgramCommand: Decodable {
 
     /// The arguments of this command and those below it, one of which may be the default.
     private var allArguments: [Argument] { (arguments ?? []) + (subcommands ?? []).flatMap(\.allArguments) }
+
+    /// This command and those below it, alone and with each long option of their help: `kingbus-ctl top`, `kingbus-ctl top --once`.
+    func entries(as path: String, without common: Set<String>) -> [String] {
+        let omitted = common.union(["help", "version"])
+        var found = [path]
+        for argument in arguments ?? [] where argument.shouldDisplay {
+            for name in argument.names ?? [] where name.kind == "long" && !omitted.contains(name.name) {
+                found.append("\(path) \(name.typed)")
+            }
+        }
+        for command in subcommands ?? [] where command.commandName != "help" {
+            found += command.entries(as: "\(path) \(command.commandName)", without: common)
+        }
+        return found
+    }
 
     /// What is wrong with the words after this command's name; nil if nothing is.
     func problem(_ words: ArraySlice<String>, isComplete: Bool) -> String? {

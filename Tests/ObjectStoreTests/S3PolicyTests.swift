@@ -25,7 +25,8 @@ import Testing
 
     /// The block of JSON in the manual that has this text.
     private static func example(with text: String) throws -> String {
-        let manual = try String(contentsOf: URL(filePath: #filePath + "/../../../docs/archive.md").standardized, encoding: .utf8)
+        let manual = try String(
+            contentsOf: URL(filePath: #filePath + "/../../../docs/reference/archive-stores.md").standardized, encoding: .utf8)
         let block = manual.components(separatedBy: "```").first { $0.hasPrefix("json") && $0.contains(text) }
         return String(try #require(block).dropFirst("json".count))
     }

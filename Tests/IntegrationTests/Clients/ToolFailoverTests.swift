@@ -177,7 +177,7 @@ private struct ToolScene {
     /// - Parameter places: the test's servers and tables, by those of the manual.
     @discardableResult
     private func run(_ start: String, _ places: [String: String], _ more: [String], expecting code: Int32 = 0) async throws -> String {
-        let page = try String(contentsOfFile: Repository.root + "/docs/dba-tools.md", encoding: .utf8)
+        let page = try String(contentsOfFile: Repository.root + "/docs/guides/dba-tools.md", encoding: .utf8)
         let lines: [String] = page.components(separatedBy: "\n").filter { $0.hasPrefix("    \(start) ") }
         var line: String = try #require(lines.first)
         for (text, replacement) in places { line = line.replacing(text, with: replacement) }

@@ -5,7 +5,7 @@ import Testing
 
 /// A real HAProxy on the machine of the clients. It stops when the last reference is released.
 ///
-/// It has the configuration of `docs/after-failover.md`. `HAProxyConfigurationTests` shows that `export --haproxy` prints the same.
+/// It has the configuration of `docs/reference/load-balancers.md`. `HAProxyConfigurationTests` shows that `export --haproxy` prints the same.
 final class HAProxy: Sendable {
     private static let program = "/usr/sbin/haproxy"
     private static let installed = Task {
@@ -71,7 +71,7 @@ final class HAProxy: Sendable {
         let tls = " ssl verify required ca-file "
         replacements[tls + "/etc/haproxy/kingbus.pem"] = certificates == nil ? "" : tls + folder.path("ca.pem")
         // The manual has three servers.
-        var configuration = try ManualPage.block(with: "listen primary", in: "after-failover")
+        var configuration = try ManualPage.block(with: "listen primary", in: "reference/load-balancers")
         if site.names.count < 3 { configuration.replace(/\ *server db3.*\n/, with: "") }
         for name in site.names { replacements["\(name):3306"] = "\(site.address(of: name)):\(site[name].port)" }
         for (number, node) in zip(1..., site.cluster.nodes) {
@@ -93,7 +93,7 @@ final class HAProxy: Sendable {
         }
         for (text, replacement) in replacements {
             guard configuration.contains(text) else {
-                throw CommandFailed(description: "docs/after-failover.md does not configure \(text)")
+                throw CommandFailed(description: "docs/reference/load-balancers.md does not configure \(text)")
             }
             configuration = configuration.replacing(text, with: replacement)
         }

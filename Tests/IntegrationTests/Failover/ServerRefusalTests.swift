@@ -141,7 +141,7 @@ extension IntegrationTests {
 
         /// The codes of the manual's table.
         private static func documented() throws -> Set<String> {
-            let page = try String(contentsOfFile: Repository.root + "/docs/failover.md", encoding: .utf8)
+            let page = try String(contentsOfFile: Repository.root + "/docs/reference/failover-rules.md", encoding: .utf8)
             let section = page.components(separatedBy: "\n## ").first { $0.hasPrefix("When a command is refused\n") } ?? ""
             let cells = section.split(separator: "\n").filter { $0.hasPrefix("| `") }.map { $0.split(separator: "|")[0] }
             return Set(cells.flatMap { $0.split(separator: "`").map(String.init).filter { $0.contains { $0.isLetter } } })

@@ -82,7 +82,7 @@ extension IntegrationTests {
             #expect(everything.status == .code(1) && everything.text.contains("2,013 rows of `shop`.`items`"), "\(everything.text)")
             #expect(try await shop.state() == "1999 12")
 
-            let page = try String(contentsOfFile: Repository.root + "/docs/flashback.md", encoding: .utf8)
+            let page = try String(contentsOfFile: Repository.root + "/docs/guides/flashback.md", encoding: .utf8)
             let dialogue = try #require(page.components(separatedBy: "    $ \(Self.repair)\n").dropFirst().first)
             let (status, text) = try await shop.run(Self.repair, answers: ["1\n", "y\n"])
             #expect(Self.masked(text) == Self.masked(dialogue.components(separatedBy: "\n\n")[0]))

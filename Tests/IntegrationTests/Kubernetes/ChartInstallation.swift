@@ -1,7 +1,7 @@
 import Foundation
 import TestSupport
 
-/// The chart, installed as `docs/kubernetes.md` says, with a real primary.
+/// The chart, installed as `docs/guides/kubernetes.md` says, with a real primary.
 final class ChartInstallation {
     struct Status: Decodable {
         struct Member: Decodable { var name: String, role: String, reachable: Bool }
@@ -46,7 +46,7 @@ final class ChartInstallation {
         let chart = try await RenderedChart(values)
         kubernetes = try ImitatedKubernetes(network, chart)
         files = try TemporaryFolder("secrets")
-        let page = try String(contentsOfFile: Repository.root + "/docs/kubernetes.md", encoding: .utf8)
+        let page = try String(contentsOfFile: Repository.root + "/docs/guides/kubernetes.md", encoding: .utf8)
         commands = page.components(separatedBy: "\n\n").filter { $0.contains("openssl req") }.joined()
 
         try await Command.succeed("/bin/sh", ["-ec", "cd '\(files.path)'\n" + commands])

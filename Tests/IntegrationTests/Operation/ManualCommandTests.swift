@@ -94,12 +94,12 @@ extension IntegrationTests {
                 given: { try await $0.deleteOrderWithoutCluster() }, writes: "undo.sql", prints: ["INSERT INTO `shop`.`orders`"]),
         ]
 
-        @Test("the commands of binlog-inspect.md, audit.md and flashback.md do what the pages say")
+        @Test("the commands of binlog-inspect.md, audit.md and flashback-rules.md do what the pages say")
         func tools() async throws {
             // `RepairCommandTests` runs the dialogue with which flashback.md begins.
             let lines =
-                try Self.code(in: "binlog-inspect") + Self.code(in: "audit")
-                + Self.code(in: "flashback").drop { !$0.hasPrefix("flashback ") }
+                try Self.code(in: "reference/binlog-inspect") + Self.code(in: "guides/audit")
+                + Self.code(in: "reference/flashback-rules")
             let commands = lines.map { $0.components(separatedBy: "  #")[0].trimmingCharacters(in: .whitespaces) }
             // A command that is new in a page, or was changed there, needs its example above.
             try #require(commands == Self.examples.map(\.command))
@@ -134,7 +134,7 @@ extension IntegrationTests {
 
         @Test("the manifest in library.md uses a product of this package")
         func manifest() async throws {
-            let page = try String(contentsOfFile: Repository.root + "/docs/library.md", encoding: .utf8)
+            let page = try String(contentsOfFile: Repository.root + "/docs/reference/library.md", encoding: .utf8)
             let blocks = page.components(separatedBy: "```swift\n").dropFirst().map { $0.components(separatedBy: "```")[0] }
             // LibraryTests compiles and runs the second one.
             try #require(blocks.count == 2 && blocks[1].hasPrefix("///"))

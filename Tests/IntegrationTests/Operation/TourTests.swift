@@ -6,7 +6,7 @@ extension IntegrationTests {
     @Suite("Tour") struct Tour {
         @Test("the commands of start.md print what the page shows")
         func page() async throws {
-            let page = try String(contentsOfFile: Repository.root + "/docs/start.md", encoding: .utf8)
+            let page = try String(contentsOfFile: Repository.root + "/docs/guides/start.md", encoding: .utf8)
             let steps = TourStep.all(in: page)
             try #require(steps.count > 15)
             let shell = try await TourShell(setup: try #require(page.blocks(of: "sh").first))

@@ -1,7 +1,7 @@
 import Foundation
 import TestSupport
 
-/// Certificates for three nodes and their authority, made with the commands of `docs/install.md`. They are removed with the last reference.
+/// Certificates for three nodes and their authority, made with the commands of `docs/reference/by-hand.md`. They are removed with the last reference.
 final class CertificateFolder: Sendable {
     private let folder: TemporaryFolder
 
@@ -12,10 +12,10 @@ final class CertificateFolder: Sendable {
 
     /// Makes new ones of another authority.
     func make() async throws {
-        let page = try String(contentsOfFile: Repository.root + "/docs/install.md", encoding: .utf8)
+        let page = try String(contentsOfFile: Repository.root + "/docs/reference/by-hand.md", encoding: .utf8)
         let section = page.components(separatedBy: "\n\n").filter { $0.contains("openssl req") }
         guard section.count == 1 else {
-            throw CommandFailed(description: "docs/install.md makes certificates in \(section.count) places, not one")
+            throw CommandFailed(description: "docs/reference/by-hand.md makes certificates in \(section.count) places, not one")
         }
         let script = "cd '\(folder.path)'\n" + section[0]
         try await Command.succeed("/bin/sh", ["-ec", script])

@@ -4,7 +4,7 @@ import Foundation
 enum ManualPage {
     /// The first indented code block of a page that has this text, without its indentation.
     ///
-    /// - Parameter page: its name without `.md`.
+    /// - Parameter page: its folder and name, without `.md`.
     static func block(with text: String, in page: String) throws -> String {
         let content = try String(contentsOfFile: "\(Repository.root)/docs/\(page).md", encoding: .utf8)
         guard let block = content.matches(of: /\n(?:\n+    .*)+/).map(\.output).first(where: { $0.contains(text) }) else {

@@ -16,7 +16,7 @@ import Testing
 
     @Test(.enabled(if: runsAllTests))
     func `each alert is caused by a test`() throws {
-        let page = try String(contentsOf: Self.root.appending(path: "docs/alerts.md"), encoding: .utf8)
+        let page = try String(contentsOf: Self.root.appending(path: "docs/reference/alerts.md"), encoding: .utf8)
         let cells = page.split(separator: "\n").filter { $0.hasPrefix("| `") }.map { $0.split(separator: "|")[0] }
         let column: String = cells.joined(separator: " ")
         let codes = Set(column.matches(of: /`([a-z_]+)`/).map { String($0.output.1) })

@@ -11,7 +11,7 @@ import Testing
 @Suite struct FailoverHookTests {
     private func run(_ call: HookCall) throws -> FailoverHook.Result {
         let root = (0..<4).reduce(URL(filePath: #filePath)) { url, _ in url.deletingLastPathComponent() }
-        let page = try String(contentsOf: root.appending(path: "docs/after-failover.md"), encoding: .utf8)
+        let page = try String(contentsOf: root.appending(path: "docs/guides/hooks.md"), encoding: .utf8)
         let script = try #require(page.firstMatch(of: /(?s)```sh\n(.*?)```/)).1.replacing("/usr/local/bin/", with: "/bin/echo ")
         let path = FileManager.default.temporaryDirectory.appending(path: "kingbus-hook-\(UInt64.random(in: .min ... .max))").path
         defer { try? FileManager.default.removeItem(atPath: path) }

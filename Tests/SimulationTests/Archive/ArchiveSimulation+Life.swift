@@ -8,7 +8,7 @@ import TestSupport
 @testable import NodeArchive
 @testable import NodeConsensus
 
-/// What happens to an archive over the years, and the invariants 8 to 10 of docs/archive-design.md.
+/// What happens to an archive over the years, and the invariants 8 to 10 of docs/internals/archive-design.md.
 extension ArchiveSimulation {
     /// No run lasts so long.
     static let yearSeconds: UInt64 = 365 * 86_400

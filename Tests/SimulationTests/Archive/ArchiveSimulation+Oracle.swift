@@ -29,7 +29,7 @@ struct ArchiveOracle {
     }
 }
 
-/// The invariants of docs/archive-design.md, by their numbers.
+/// The invariants of docs/internals/archive-design.md, by their numbers.
 extension ArchiveSimulation {
     // MARK: - Commits
 
