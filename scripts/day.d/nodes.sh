@@ -8,16 +8,16 @@ install_on() {
     local machine
     for machine in "$@"; do
         send_package "$machine"
-        run "$machine" docs/install.md Install 1
+        run "$machine" docs/guides/install.md Install 1
     done
 }
 
 # join NUMBER MACHINE: lets a node with an empty data directory join the cluster of the node on MACHINE.
 join() {
     local options
-    options=$(taken docs/cluster.md Members 4 | sed -z "s/kb1/$2/; s/kb4/kb$1/; s/\\n$//; s/\\n/\\\\n/g")
+    options=$(taken docs/reference/by-hand.md Members 2 | sed -z "s/kb1/$2/; s/kb4/kb$1/; s/\\n$//; s/\\n/\\\\n/g")
     with "s/^n=1 .*/n=$1/
-s|^initial-cluster: .*|$options|" run "kb$1" docs/install.md "Three nodes" 2
+s|^initial-cluster: .*|$options|" run "kb$1" docs/reference/by-hand.md "Three nodes" 2
     wait_for 60 "n$1 to serve" serves "kb$1"
 }
 

@@ -11,25 +11,21 @@ adoption_part() {
 
     say "The short way"
     rm -f "$folder"/typed.*
-    run desk docs/install.md "The short way" 1
-    start_nodes shop
-    taken docs/install.md "The short way" 3 | write desk /home/admin/next-edit
-    run_lines desk 'editor shop/shop.yaml'
-    run desk docs/install.md "The short way" 4
+    take_short_way
     figures+=("the way in, without installing the package and copying the bundles: $(typed)")
     follow_primary &
     check_adopted
     [ "$(start_times)" = "$started" ] || fail "a MySQL server was restarted"
 
     say "A second cluster on the same machines"
-    run desk docs/install.md "Several clusters" 1
-    with 's/db1/db5/; s/shop/blog/' run desk docs/install.md "The short way" 1 '^mysql'
+    run desk docs/guides/install.md "Several clusters" 1
+    with 's/db1/db5/; s/shop/blog/' run desk docs/guides/install.md "The short way" 1 '^mysql'
     start_nodes blog
     # It has only one server.
     on desk sed -i 's/^failover: auto/failover: manual/; s/^retain-bytes: .*/retain-bytes: 10GiB/; /^#  db1:/{s/^#//; s/db1/db5/g}' /home/admin/blog/blog.yaml
     run_lines desk 'kingbus-ctl apply blog/blog.yaml'
     wait_for 60 "both clusters to be healthy" at_desk 'kingbus-ctl status --all'
-    run desk docs/install.md "Several clusters" 2
+    run desk docs/guides/install.md "Several clusters" 2
     prints '^blog +healthy +db5'
 
     say "The primary's machine loses its power, and an empty one takes its place"
@@ -37,28 +33,28 @@ adoption_part() {
     goes_on
     start_machine db1
     start_durable_database db1
-    with 's/db3/db1/g' run desk docs/failover.md "Replace a server" 1
+    with 's/db3/db1/g' run desk docs/guides/replace-server.md "Replace a server" 1
     check_adopted
-    run desk docs/install.md "The short way" 4
+    run desk docs/guides/install.md "The short way" 4
     prints 'nothing was changed'
 
     say "New certificates"
-    inline desk docs/install.md 'kingbus-ctl init shop --renew'
+    inline desk docs/guides/secrets.md 'kingbus-ctl init shop --renew'
     start_nodes shop
     run_lines desk 'kingbus-ctl -c shop failover --to db1'
     wait_for 30 "the clients to follow" grep -qx db1 "$folder/primary"
     check_adopted
 
-    with 's/^kingbus-ctl (maintenance|failover)/kingbus-ctl -c shop \1/' second_day
+    second_day
     if [ "$(<"$folder/primary")" != db1 ]; then run_lines desk 'kingbus-ctl -c shop failover --to db1'; fi
     wait_for 30 "the clients to follow" grep -qx db1 "$folder/primary"
     check_adopted
 
     say "Leave, remove the package, and restart every server"
     echo plain | write desk /home/admin/repl.txt
-    run desk docs/failover.md Leave 1
+    run desk docs/guides/leave.md "Leave Kingbus" 1
     run_lines desk 'kingbus-ctl -c blog leave'
-    for server in "${nodes[@]}"; do inline "$server" docs/install.md "sudo apt remove kingbus"; done
+    for server in "${nodes[@]}"; do inline "$server" docs/guides/install.md "sudo apt remove kingbus"; done
     # The successor was last started with this option, in the middle of its copy.
     check_as_before --ignore-matching-lines='^skip_.*_start'
     for server in db1 db2 db3; do
@@ -68,6 +64,14 @@ adoption_part() {
     check_as_before
     end_traffic
     compare_servers
+}
+
+take_short_way() {
+    run desk docs/guides/install.md "The short way" 1
+    start_nodes shop
+    taken docs/guides/install.md "The short way" 3 | write desk /home/admin/next-edit
+    run_lines desk 'editor shop/shop.yaml'
+    run desk docs/guides/install.md "The short way" 4
 }
 
 # at_desk COMMAND [NAME]: runs it as the administrator. After an error, the script shows the last output for each name.
@@ -91,7 +95,7 @@ start_plain_replication() {
     sql db1 'FLUSH BINARY LOGS'
     goes_on
     for server in "${replicas[@]}"; do has_all "$server"; done
-    sql db1 "PURGE BINARY LOGS TO '$(sql db1 'SHOW MASTER STATUS' | cut -f 1)'"
+    sql db1 "PURGE BINARY LOGS TO '$(sql db1 'SHOW BINARY LOGS' | tail -n 1 | cut -f 1)'"
     [ -n "$(sql db1 'SELECT @@gtid_purged')" ] || fail "db1 has purged nothing"
 }
 
@@ -100,7 +104,7 @@ start_nodes() {
     local machine
     for machine in "${nodes[@]}"; do
         on desk cat "/home/admin/$1/$machine.bundle" | write "$machine" "/home/admin/$machine.bundle"
-        with "s/kb1/$machine/; s/shop/$1/" run "$machine" docs/install.md "The short way" 2
+        with "s/kb1/$machine/; s/shop/$1/" run "$machine" docs/guides/install.md "The short way" 2
     done
 }
 

@@ -1,4 +1,4 @@
-# The part of scripts/day for docs/archive.md.
+# The part of scripts/day for docs/guides/archive.md.
 # shellcheck shell=bash
 
 # prepare_archive: gives all machines the programs that read an archive's objects. Each mounts this folder at /mnt/archive.
@@ -8,7 +8,7 @@ prepare_archive() {
 }
 
 archive_part() {
-    local machine object page=docs/archive.md
+    local machine object page=docs/guides/archive.md
     say "Archive the log in a folder"
     run desk "$page" Encryption 1
     for machine in "${nodes[@]}"; do
@@ -33,13 +33,13 @@ archive_part() {
     say "Lose all nodes, and restore the cluster from its archive"
     for machine in "${nodes[@]}"; do lose "$machine"; done
     copy desk kb1 archive.key
-    run kb1 "$page" "Restore a lost cluster" 1
+    run kb1 docs/guides/lost-nodes.md "Restore from the archive" 1
     wait_for 60 "n1 to serve" serves kb1
-    run desk "$page" "Restore a lost cluster" 2
+    run desk docs/guides/lost-nodes.md "Restore from the archive" 2
     for machine in 2 3; do join "$machine" kb1; done
     check
     wait_for_archive
 }
 
 # wait_for_archive: waits until the archive has all transactions of the primary.
-wait_for_archive() { with "s/mysql -NBe/mysql -h $(<"$folder/primary") -pup -NBe/" run desk docs/archive.md Status 2; }
+wait_for_archive() { with "s/mysql -NBe/mysql -h $(<"$folder/primary") -pup -NBe/" run desk docs/guides/archive.md Status 2; }

@@ -1,16 +1,16 @@
-# The part of scripts/day for docs/failover.md, docs/after-failover.md and docs/rejoin.md.
+# The part of scripts/day for docs/guides/failover.md, docs/guides/after-failover.md and docs/guides/rejoin.md.
 # shellcheck shell=bash
 
 failover_part() {
     local server
     say "Register the servers for a failover"
     for server in db1 db2 db3; do sql "$server" 'SET PERSIST sync_binlog = 1, PERSIST innodb_flush_log_at_trx_commit = 1'; done
-    run_sql db1 docs/failover.md "Set up" 1
+    run_sql db1 docs/reference/by-hand.md "Register servers for a failover" 1
     sql db1 'GRANT TRANSACTION_GTID_TAG ON *.* TO kingbus'
     for server in db2 db3; do has_all "$server"; done
     echo up | write desk /home/admin/kingbus.password
-    run desk docs/failover.md "Set up" 2
-    run desk docs/install.md "The cluster's file" 1
+    run desk docs/reference/by-hand.md "Register servers for a failover" 2
+    run desk docs/reference/by-hand.md "Give the cluster a name" 1
     # Clients follow what the script for ProxySQL writes there.
     write desk /home/admin/bin/mysql <<'END'
 #!/bin/sh
@@ -18,43 +18,43 @@ for last; do :; done
 case $last in *UPDATE*) echo "$last" | sed -n "s/.*SET hostname = '\(.*\)', .*/\1/p" >~/primary ;; esac
 END
     on desk chmod +x /home/admin/bin/mysql
-    with "s/ -c shop//" open_terminal desk proxy docs/after-failover.md ProxySQL 1
+    open_terminal desk proxy docs/guides/after-failover.md ProxySQL 1
     follow_proxy &
 
     say "Change the primary on request"
-    run desk docs/failover.md "Choose the next primary" 1
-    run desk docs/failover.md "Change the primary" 1
+    run desk docs/guides/failover.md "Choose the next primary" 1
+    run desk docs/guides/failover.md "Change the primary" 1
     check_failover
 
     say "Leave a replica alone for some time, and look at what only it has"
-    run desk docs/failover.md "Maintenance" 1
+    run desk docs/guides/failover.md "Maintenance" 1
     prints 'new disks'
-    run desk docs/rejoin.md "Errant GTIDs" 1
+    run desk docs/guides/rejoin.md "Errant GTIDs" 1
 
     say "Change the primary automatically"
-    run desk docs/failover.md "When the primary fails" 1
-    run desk docs/failover.md "When the primary fails" 2
+    run desk docs/guides/failover.md "When the primary fails" 1
+    run desk docs/guides/failover.md "When the primary fails" 2
     server=$(<"$folder/primary")
     sql "$server" 'GRANT SET_ANY_DEFINER ON *.* TO kingbus'
-    run desk docs/after-failover.md "Scheduled events" 1
+    run desk docs/guides/after-failover.md "Scheduled events" 1
     install_on "$server"
     copy desk "$server" token ca.pem
     on "$server" install -D -o mysql -m 600 /home/admin/token /etc/mysql/kingbus.token
     on "$server" install -m 644 /home/admin/ca.pem /etc/mysql/kingbus.pem
-    taken docs/rejoin.md "Trim the binlog after a crash" 1 | write "$server" /home/admin/next-edit
-    with "s/^systemctl/sudo &/" inline "$server" docs/rejoin.md "systemctl edit mysql"
+    taken docs/guides/rejoin.md "Trim the binlog after a crash" 1 | write "$server" /home/admin/next-edit
+    inline "$server" docs/guides/rejoin.md "sudo systemctl edit mysql"
     on "$server" systemctl kill --signal=KILL mysql
     goes_on
     on "$server" systemctl start mysql
     wait_for 60 "MySQL on $server" sql "$server" 'SELECT 1'
     on "$server" journalctl --unit=mysql | grep ']: kingbus-ctl: ' || fail "kingbus-ctl has not looked at the binlog of $server"
     check_failover
-    run desk docs/failover.md "See what happened" 1
+    run desk docs/guides/failover.md "See what happened" 1
     prints "is the primary instead of $server"
 
     say "Copy the data of another server"
-    with "s/db3/$server/g; s/ --login root//" run desk docs/failover.md "Replace a server" 1
-    with "s/db1/$server/" run desk docs/rejoin.md "A server is held" 1
+    with "s/db3/$server/g; s/ --login root//" run desk docs/guides/replace-server.md "Replace a server" 1
+    with "s/db1/$server/" run desk docs/guides/rejoin.md "A server is held" 1
     check_failover
 }
 

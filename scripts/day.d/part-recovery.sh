@@ -1,4 +1,4 @@
-# The part of scripts/day for docs/pitr.md and the end of docs/recovery.md.
+# The part of scripts/day for docs/guides/pitr.md and the end of docs/guides/recovery.md.
 # shellcheck shell=bash
 
 # The data directory that the part "purged" leaves on kb4 is the backup of a replica.
@@ -17,12 +17,12 @@ recovery_part() {
     )'" | grep -B 1 'DROP TABLE .*coupons' | grep -oE '[0-9a-f-]{36}:[0-9]+')
     goes_on
     names="s/db9/kb4/; s/db1/$primary/; s/14:05/${time}Z/; s/UUID:8123/$drop/"
-    with "$names" run desk docs/pitr.md "Bring it to the moment before" 1
+    with "$names" run desk docs/guides/pitr.md "Bring it to the moment before" 1
     prints 'Nothing was changed'
-    with "$names" run desk docs/pitr.md "Bring it to the moment before" 2
-    with "$names" run desk docs/pitr.md "Bring it to the moment before" 3
+    with "$names" run desk docs/guides/pitr.md "Bring it to the moment before" 2
+    with "$names" run desk docs/guides/pitr.md "Bring it to the moment before" 3
     prints 'is at the end of the log'
-    with "$names" run desk docs/recovery.md "Bring the data back"
+    with "$names" run desk docs/guides/recovery.md "Use a spare server"
     [ "$(sql "$primary" 'SELECT COUNT(*) FROM shop_restored.coupons')" -eq 3 ] || fail "the table is not back"
     on kb4 systemctl stop mysql
     check

@@ -1,4 +1,4 @@
-# The part of scripts/day that upgrades a cluster from the package of an older release, as docs/cluster.md describes.
+# The part of scripts/day that upgrades a cluster from the package of an older release, as docs/guides/cluster.md describes.
 # shellcheck shell=bash
 
 upgrade_part() {
@@ -8,21 +8,21 @@ upgrade_part() {
     say "A new cluster of release $old"
     primary=$(<"$folder/primary")
     for machine in "${nodes[@]}"; do
-        inline "$machine" docs/install.md "sudo apt purge kingbus"
+        inline "$machine" docs/guides/install.md "sudo apt purge kingbus"
         on "$machine" sh -c 'rm /home/admin/kingbus_*.deb'
     done
     sql "$primary" "SET PERSIST rpl_semi_sync_source_enabled = OFF"
     package=$older_package install_on "${nodes[@]}"
     for machine in "${nodes[@]}"; do
         on "$machine" sh -c 'rm /home/admin/kingbus_*.deb'
-        with "s/^n=1 .*/n=${machine#kb}/; s/@db1/@$primary/" run "$machine" docs/install.md "Three nodes" 2
+        with "s/^n=1 .*/n=${machine#kb}/; s/@db1/@$primary/" run "$machine" docs/reference/by-hand.md "Three nodes" 2
     done
     wait_for 60 "the old release" is_healthy
     for machine in "${replicas[@]}"; do
-        sql "$machine" "STOP REPLICA; $(taken docs/replication.md Replicas 2 '^(CHANGE|START)')"
+        sql "$machine" "STOP REPLICA; $(taken docs/guides/replication.md Replicas 2 '^(CHANGE|START)')"
     done
     leave_alone "${replicas[@]}"
-    run_sql "$primary" docs/replication.md "Commits that are never lost"
+    run_sql "$primary" docs/reference/by-hand.md "Commits that are never lost"
     wait_for 90 "the cluster to report semi-sync" reports_semi_sync
     check
 
@@ -30,7 +30,7 @@ upgrade_part() {
     leader=kb$(cluster_status | awk '/^leader/ { print $2 }' | tr -dc 0-9)
     level=$(feature_level)
     # As in the example, with other releases and nodes.
-    pattern=$(taken docs/cluster.md Upgrade | sed -E "s/ +/ +/; s/\(.*\)/\\\\($old, .*\\\\)/; s/level [0-9]+/level [0-9]+/; s/n3/.*/")
+    pattern=$(taken docs/guides/cluster.md Upgrade | sed -E "s/ +/ +/; s/\(.*\)/\\\\($old, .*\\\\)/; s/level [0-9]+/level [0-9]+/; s/kb3/.*/")
     for machine in $(printf '%s\n' "${nodes[@]}" | grep -vx "$leader") "$leader"; do
         install_on "$machine"
         check

@@ -4,9 +4,7 @@
 second_day() {
     local server databases=(db1 db2 db3)
     say "The client connects through the proxy, and the database machines get their bundle"
-    with 's/^sudo/cd shop; &/;' run desk docs/install.md "The short way" 5 install
-    run desk docs/install.md "The short way" 5 systemctl
-    enter_at --host=127.0.0.1 --port=6446
+    enter_at_proxy
     install_on "${databases[@]}"
     install_bundle database "${databases[@]}"
     on desk cp -a /home/admin/shop /home/admin/old
@@ -20,7 +18,7 @@ second_day() {
     say "A colleague has only the checkout and the read token"
     on desk runuser --login admin --command 'mkdir -p ci/shop; cp shop/{shop.yaml,ca.pem,read-token} ci/shop'
     # shellcheck disable=SC2016 # expanded on the machine
-    with 's|^kingbus-ctl .*|(cd ci; XDG_CONFIG_HOME=$PWD &)|' run desk docs/secrets.md "Work as a team" 1
+    with 's|^kingbus-ctl .*|(cd ci; XDG_CONFIG_HOME=$PWD &)|' run desk docs/guides/secrets.md "Work as a team" 1
     enter_at
     on desk systemctl disable --now kingbus-proxy@shop
     for server in "${databases[@]}"; do on "$server" systemctl disable kingbus-handover@shop; done
@@ -46,13 +44,19 @@ enter_at() {
     goes_on
 }
 
+enter_at_proxy() {
+    with 's/^sudo/cd shop; &/;' run desk docs/guides/install.md "The short way" 5 install
+    run desk docs/guides/install.md "The short way" 5 systemctl
+    enter_at --host=127.0.0.1 --port=6446
+}
+
 # install_bundle NAME MACHINE…
 install_bundle() {
     local name=$1 machine
     shift
     for machine in "$@"; do
         on desk cat "/home/admin/shop/$name.bundle" | write "$machine" "/home/admin/$name.bundle"
-        with "s/kb1/$name/" run "$machine" docs/secrets.md "Change the tokens, the authority and the secret" 2
+        with "s/kb1/$name/" run "$machine" docs/guides/secrets.md "Change the tokens, the authority and the secret" 2
     done
 }
 
@@ -66,7 +70,7 @@ change_passwords() {
     of_replicas=$(sql db2 'SELECT User_password FROM mysql.slave_master_info')
     logs_in kingbus "$of_servers" db1 3306 || fail "the password of the servers does not work"
     logs_in kingbus.servers "$of_replicas" kb1 3307 || fail "the password of the replicas does not work"
-    run desk docs/secrets.md "Change the passwords" 1
+    run desk docs/guides/secrets.md "Change the passwords" 1
     for machine in "${databases[@]}"; do
         wait_for 10 "$machine to refuse the old password" is_refused logs_in kingbus "$of_servers" "$machine" 3306
     done
@@ -89,10 +93,10 @@ install_bundles() {
 
 change_bundles() {
     local machine token heading="Change the tokens, the authority and the secret"
-    run desk docs/secrets.md "$heading" 1
+    run desk docs/guides/secrets.md "$heading" 1
     prints 'round 1 of 2'
     install_bundles
-    run desk docs/secrets.md "$heading" 3
+    run desk docs/guides/secrets.md "$heading" 3
     prints 'round 2 of 2'
     install_bundles
     for machine in "${nodes[@]}"; do
@@ -115,12 +119,12 @@ update_packages() {
     sql db1 "CREATE USER $account"
     for server in db2 db3 db1; do
         if [ "$server" = db1 ]; then
-            inline desk docs/placement.md 'kingbus-ctl failover'
+            inline desk docs/guides/placement.md 'kingbus-ctl -c shop failover'
             wait_for 30 "the clients to follow" grep -qx 'db[23]' "$folder/primary"
         fi
         wait_for 90 "the cluster to be healthy" at_desk 'kingbus-ctl -c shop status'
         has_all "$server"
-        with "s/db2/$server/" run desk docs/placement.md "Upgrade MySQL" 1 'maintenance on'
+        with "s/db2/$server/" run desk docs/guides/placement.md "Upgrade MySQL" 1 'maintenance on'
         # The package stops the server, and starts one with such a file. It waits until that has ended.
         printf "ALTER USER %s IDENTIFIED BY 'of %s';\nSHUTDOWN;\n" "$account" "$server" | write "$server" /tmp/tmp.0123456789
         on "$server" systemctl stop mysql
@@ -128,13 +132,13 @@ update_packages() {
             --log-error=/var/lib/mysql/error.log --server-id="${server#db}" --init-file=/tmp/tmp.0123456789 || fail "the update of $server does not end"
         on "$server" systemctl start mysql
         wait_for 60 "MySQL on $server" sql "$server" 'SELECT 1'
-        with "s/db2/$server/" run desk docs/placement.md "Upgrade MySQL" 1 'maintenance off'
+        with "s/db2/$server/" run desk docs/guides/placement.md "Upgrade MySQL" 1 'maintenance off'
     done
 }
 
 reboot_machines() {
     local machine
-    for machine in "${databases[@]}" "${nodes[@]}"; do run "$machine" docs/placement.md "Reboot a machine" 2; done
+    for machine in "${databases[@]}" "${nodes[@]}"; do run "$machine" docs/guides/placement.md "Reboot a machine" 2; done
     for machine in "${databases[@]}" "${nodes[@]}" desk; do
         wait_for 120 "the cluster to be healthy" at_desk 'kingbus-ctl status --all'
         note "$machine reboots"
@@ -151,10 +155,10 @@ replace_machine() {
     cut_power kb3
     nodes=(kb1 kb2 kb4)
     on desk sed -i '/^nodes:/s/kb3/kb4/' /home/admin/shop/shop.yaml
-    run desk docs/cluster.md Members 1
+    run desk docs/guides/cluster.md Members 1
     on desk cat /home/admin/shop/kb4.bundle | write kb4 /home/admin/kb4.bundle
-    with s/kb1/kb4/ run kb4 docs/install.md "The short way" 2
-    run desk docs/cluster.md Members 2
+    with s/kb1/kb4/ run kb4 docs/guides/install.md "The short way" 2
+    run desk docs/guides/cluster.md Members 2
     for server in "${databases[@]}"; do
         [ "$server" = "$(<"$folder/primary")" ] ||
             [ "$(sql "$server" 'SELECT GROUP_CONCAT(Host ORDER BY Host) FROM mysql.replication_asynchronous_connection_failover')" = kb1,kb2,kb4 ] ||
