@@ -18,6 +18,7 @@ for last; do :; done
 case $last in *UPDATE*) echo "$last" | sed -n "s/.*SET hostname = '\(.*\)', .*/\1/p" >~/primary ;; esac
 END
     on desk chmod +x /home/admin/bin/mysql
+    run desk docs/guides/after-failover.md "Follow the primary without the proxy"
     open_terminal desk proxy docs/guides/after-failover.md ProxySQL 1
     follow_proxy &
 
