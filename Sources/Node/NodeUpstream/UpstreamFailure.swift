@@ -93,7 +93,8 @@ extension UpstreamFailure {
     static func stalledLogin(_ message: String) -> UpstreamFailure {
         var failure = retry(
             .upstreamSilent, message,
-            hint: "\(lockOut) If its commits wait and nobody can log in, switch semi-sync off in a session that is open.")
+            hint: "\(lockOut) If it is still the primary, its commits wait and nobody can log in, switch semi-sync off and on again "
+                + "in a session that is open. The waiting commits are then reported before the cluster has them.")
         failure.isLoginStalled = true
         return failure
     }

@@ -7,6 +7,7 @@ import Testing
 
 @testable import NodeFailover
 @testable import NodeStatus
+@testable import NodeUpstream
 
 /// Commits that wait, or will wait after the next step, are an alert.
 @Suite struct StallAlertTests {
@@ -56,20 +57,30 @@ import Testing
         #expect(overview.answer.servers[0].surplusGTIDSet?.isEmpty == waits)
     }
 
-    @Test func `a node that may have missed a failover does not advise to make the new primary read-only`() {
-        var overview = ServerSamples.overview(seen: { ($0.facts["db2"]!.isReadOnly, $0.facts["db2"]!.channels) = (false, []) })
-        func advisesReadOnly() -> Bool? { overview.alerts.first { $0.has(.serverWritable) }?.hint.contains("super_read_only") }
-        #expect(advisesReadOnly() == true)
+    @Test func `a node that may have missed a failover advises neither to close the new primary nor to open the former one`() {
+        var overview = ServerSamples.overview(seen: {
+            ($0.facts["db1"]!.isReadOnly, $0.facts["db2"]!.isReadOnly, $0.facts["db2"]!.channels) = (true, false, [])
+        })
+        func withSQL() -> Set<String> { Set(overview.alerts.filter { $0.hint.contains("Run on") }.map(\.code)) }
+        #expect(withSQL().isSuperset(of: ["primary_closed", "server_writable"]))
+        // In the middle of a change, the leader names no primary.
+        let changing = ClusterFixture.report("n2", role: .leader)
         var leader = ClusterFixture.report("n2", role: .leader)
         leader.failover = FailoverReport(primary: .init(name: "db2", ageSeconds: 0, unstored: "", isWritable: true))
         for cluster in [
             ClusterFixture.view(own: ClusterFixture.report("n1"), leader: nil, heard: []),
             ClusterFixture.view(own: ClusterFixture.report("n1"), leader: "n2", heard: [(leader, .seconds(1))]),
             ClusterFixture.view(own: ClusterFixture.report("n1", role: .leader), leader: "n1", heard: []),
+            ClusterFixture.view(own: ClusterFixture.report("n1"), leader: "n2", heard: [(changing, .seconds(1))]),
         ] {
             overview.cluster = cluster
-            #expect(advisesReadOnly() == false)
+            #expect(withSQL() == [] && overview.alerts.contains { $0.has(.serverWritable) })
         }
+    }
+
+    @Test func `the log's hint for a lock-out names its condition and its risk`() {
+        let hint = UpstreamFailure.stalledLogin("no answer").hint
+        #expect(hint.contains("If it is still the primary") && hint.contains("reported before the cluster has them"))
     }
 
     @Test func `two voters are a warning`() {

@@ -121,10 +121,10 @@ extension ClusterView: PrimaryWitnesses {
     /// What the leader reports about the change of the primary.
     var failover: FailoverReport { leaderReport?.failover ?? FailoverReport() }
 
-    /// Whether the cluster may have made this server the primary, although this node's log has another one.
-    func mayHaveMissedChange(to server: String) -> Bool {
+    /// Whether the cluster may have another primary than the open one in this node's log.
+    func mayHaveMissedChange(from primary: String?) -> Bool {
         guard let leaderReport else { return true }
-        guard leader == own.name else { return leaderReport.failover?.primary?.name == server }
+        guard leader == own.name else { return leaderReport.failover?.primary?.name != primary }
         // A leader that was paused believes that it still leads.
         let voters = membership.members.filter { $0.role != .learner }
         return 2 * voters.count { isReachable($0) && report(of: $0)?.term ?? 0 <= own.term } <= voters.count

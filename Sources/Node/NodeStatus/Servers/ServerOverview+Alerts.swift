@@ -36,11 +36,25 @@ extension ServerOverview {
         }
         return causes(at: server).map { alert in
             var alert = alert
-            if !isPrimary(server), alert.needsCopy || alert.code == .serverHeld {
+            if mayBeOutdated(alert, about: server) {
+                alert.hint =
+                    "This node may have missed a failover. Before you change \(server.name), look at the status of the leader, "
+                    + "or without one at read_only of all servers."
+            } else if !isPrimary(server), alert.needsCopy || alert.code == .serverHeld {
                 alert.hint += " The command \(Self.clone(server)) replaces its data with a copy, and does the rest."
             }
             return alert
         }
+    }
+
+    /// A node that has missed a failover would advise to open the former primary, and to make the new one a replica again.
+    private func mayBeOutdated(_ alert: ServerAlert, about server: RegisteredServer) -> Bool {
+        guard !alert.hint.isEmpty, cluster.mayHaveMissedChange(from: settings.openPrimary?.name) else { return false }
+        let opened = settings.servers.filter { other in
+            !isPrimary(other) && [.member, .held].contains(other.standing)
+                && view.facts[other.name].map { !$0.isReadOnly && !$0.isReplicating } == true
+        }
+        return isPrimary(server) ? alert.code == .primaryClosed || !opened.isEmpty : opened.contains { $0.name == server.name }
     }
 
     private static func clone(_ server: RegisteredServer) -> String {
@@ -369,12 +383,6 @@ extension ServerOverview {
             return nil
         }
         let name = server.name
-        // A node that has missed a failover must not advise to stop the writes of the new primary.
-        guard facts.isReplicating || !cluster.mayHaveMissedChange(to: name) else {
-            return ServerAlert(
-                code: .serverWritable, predicate: "accepts writes, and is not the last primary that \(cluster.own.name) knows",
-                hint: "This node may have missed a failover. Look at the status of the leader before you change \(name).")
-        }
         let canBeAdopted = decision.isPromotedByHand(name) && decision.reasonNotToChoose(server, isNamed: true) == nil
         // No other alert says why a change waits for the server that it has chosen.
         let isChosen = settings.primary?.server == name && settings.primary?.step == .chosen
