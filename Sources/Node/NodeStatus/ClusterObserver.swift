@@ -331,7 +331,7 @@ package struct ClusterObserver: Sendable {
             AlertAnswer(
                 code: .consumerPurged, subject: consumer.name,
                 message:
-                    "the log that the consumer '\(consumer.name)' needs next is purged: it was behind by more than the \(consumer.holdBytes) bytes that are kept for it",
+                    "the log that the consumer '\(consumer.name)' needs next is purged: it was behind by more than the \(consumer.holdBytes) bytes that are kept for it, or a purge was forced",
                 hint:
                     "Set the consumer up again and let it connect, or remove it with kingbus-ctl consumers remove \(ShellText.word(consumer.name)). With a higher --hold-bytes more is kept."
             )

@@ -79,7 +79,7 @@ extension IntegrationTests {
             #expect(try await archived.archiveStatus().segments >= 3)
             try await cluster.control("archive", "purge", "--keep-bytes", "1", "--yes")
             try await eventually("only the last segment to be left") { archived.place.files(containing: "/segments/") == objects.suffix(1) }
-            try await archived.waitForAlert("consumer_purged")
+            #expect(try await archived.waitForAlert("consumer_purged").message.hasSuffix("or a purge was forced"))
         }
 
         @Test("the keys outlast a change of the secret, and a new key does not replace the old one", .enabled(if: isLongRun))
