@@ -18,6 +18,8 @@ enum FailoverSabotage: CaseIterable, Sendable {
     case trustsShutdown
     /// What was written to a replica is covered as if it were harmless.
     case coversErrantRows
+    /// A FLUSH at a replica is taken for a change of data.
+    case holdsHarmless
     /// What was written during the undoing counts as undone.
     case countsLaterWrites
     /// A primary is replaced automatically although it was seen to report commits without an ACK.

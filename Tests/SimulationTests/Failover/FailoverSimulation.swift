@@ -109,6 +109,7 @@ final class FailoverSimulation {
         // Otherwise a member runs release 0.4.0, perhaps until some time in the run.
         settings.featureLevel = .four
         if chance(70) || hasBypasses { upgrade() } else if chance(50) { later(draw(0...Self.duration)) { $0.upgrade() } }
+        if sabotage.map({ $0 == .holdsHarmless }) ?? seed.isMultiple(of: 4) { flush() }
     }
 
     // MARK: - Running
@@ -213,6 +214,14 @@ final class FailoverSimulation {
         }
         // After the faults there must be times without transactions in flight.
         later(isHealed ? draw(1_000_000...3_000_000) : draw(20_000...300_000)) { $0.write() }
+    }
+
+    /// Cron runs FLUSH at all servers, first before they are registered.
+    private func flush() {
+        guard !isHealed else { return }
+        note("cron runs FLUSH")
+        for server in servers { server.flush() }
+        later(draw(2_000_000...20_000_000)) { $0.flush() }
     }
 
     // MARK: - The log and the servers
@@ -393,6 +402,10 @@ final class FailoverSimulation {
         if sabotage != .skipsHistory || chance(90) { next.recordChanges(since: settings, at: now / 1000, by: author) }
         next.featureLevel = settings.featureLevel
         if let violation = ControlRules.violation(inEntry: next, after: settings) { fail(violation) }
+        for server in servers where settings.failover[server.name]?.standing == .member {
+            guard next.failover[server.name]?.standing == .held, !server.hasFilter, !server.hasGap else { continue }
+            if server.differences(from: log).allSatisfy({ $0.row == nil }) { fail("\(server.name) is held, and has no rows of its own") }
+        }
         settings = next
         return true
     }

@@ -76,7 +76,7 @@ final class SimulatedServer {
     /// Transactions with rows that it has left out because of their `server_id`.
     private var skipped = GTIDSet()
     /// Whether it has applied a row after it had skipped an earlier one.
-    private var hasGap = false
+    private(set) var hasGap = false
     /// Whether it has applied a row after a later one. A real server would have overwritten newer data.
     private(set) var isOutOfOrder = false
 
@@ -127,7 +127,12 @@ final class SimulatedServer {
         write(row)
     }
 
-    private func write(_ row: Int) {
+    /// Cron runs FLUSH, which gets a GTID even at a read-only server.
+    func flush() {
+        if isRunning, !isOffline { write(nil) }
+    }
+
+    private func write(_ row: Int?) {
         for item in items where item.transaction.gtid.source == uuid { lastNumber = max(lastNumber, item.transaction.gtid.number) }
         lastNumber += 1
         guard let gtid = GTID(source: uuid, number: lastNumber) else { return }
@@ -315,6 +320,7 @@ final class SimulatedServer {
             let isCrash =
                 unprovedReason == nil && !isLate && (sabotage == .trustsShutdown || changes.allSatisfy { crashed.contains($0.gtid) })
             let isCovered = sabotage == .coversErrantRows && unprovedReason?.contains("replica") == true
+            if sabotage == .holdsHarmless, changes.isEmpty { return failed("they are unknown", needsPerson: true) }
             return changes.isEmpty || isCrash || isCovered ? .init(expendable: surplus) : failed("they may be reported", needsPerson: true)
         case .undo(let surplus):
             guard !hasDDL else { return failed("a table was created", needsPerson: true) }
