@@ -59,6 +59,16 @@ enum SampleStatus {
         )
     }
 
+    @Test("the commands in a hint name the cluster as the person has")
+    func namedHints() throws {
+        let alert =
+            #"{"code":"x","message":"m","hint":"Run kingbus-ctl failover. Or kingbus-ctl apply FILE, or kingbus-ctl -c shop bypass."}"#
+        var text = StatusText(status: try SampleStatus.status(SampleStatus.json(alerts: alert)), palette: Palette(isOn: false))
+        #expect(text.text.contains("Run kingbus-ctl failover."))
+        text.cluster = "./my shop"
+        #expect(text.text.hasSuffix("Run kingbus-ctl -c './my shop' failover. Or kingbus-ctl apply FILE, or kingbus-ctl -c shop bypass.\n"))
+    }
+
     @Test("a cluster without an upstream is healthy")
     func noUpstream() throws {
         let json = SampleStatus.json(upstream: SampleStatus.upstream(state: "stopped", host: "null"))

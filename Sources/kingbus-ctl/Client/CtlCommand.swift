@@ -42,6 +42,8 @@ extension CtlCommand {
     func exitAfter(_ work: () async throws(ToolError) -> CtlOutcome) async throws {
         let outcome: CtlOutcome
         do throws(ToolError) { outcome = try await work() } catch {
+            var error = error
+            if connection.output == .table { error.hint = error.hint?.naming(cluster: connection.cluster) }
             error.report(as: connection.output)
             throw ExitCode(error.code.exitCode)
         }

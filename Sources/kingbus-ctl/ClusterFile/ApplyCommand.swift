@@ -25,7 +25,7 @@ struct ApplyCommand: CtlCommand {
             A password whose file is missing stays as it is, and so does one whose file has a former password. For --dry-run, the read \
             token is enough.
 
-            The page install.md of the manual has all keys. Afterwards, -c shop finds the cluster.
+            The page cluster-file.md of the manual has all keys. Afterwards, -c shop finds the cluster.
 
             EXAMPLES
               kingbus-ctl apply shop/shop.yaml --dry-run

@@ -36,7 +36,7 @@ struct FailoverCommand: AsyncParsableCommand {
                   kingbus-ctl failover --away
 
                 EXIT CODES
-                  0 the new primary accepts writes, 1 refused, given up, or ended with another server than the named one (with --dry-run: would be refused), 69 no node answers, 75 timed out, 77 not permitted
+                  0 the new primary accepts writes, 1 refused, given up, or ended with another server than the named one (with --dry-run: would be refused), 2 with --away: the other nodes are no majority, 69 no node answers, 75 timed out, 77 not permitted
                 """
         )
 

@@ -23,7 +23,7 @@ struct BackupCommand: AsyncParsableCommand {
             The copy is not for the cluster that it was made in. It begins a new one, after kingbus-ctl recover --force-new-cluster.
 
             EXAMPLES
-              sudo -u kingbus kingbus-ctl backup /var/lib/kingbus /backup/kingbus
+              sudo -u kingbus kingbus-ctl backup /var/lib/kingbus-shop /backup/kingbus
             """
     )
 

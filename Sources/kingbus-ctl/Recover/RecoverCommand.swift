@@ -23,9 +23,9 @@ struct RecoverCommand: AsyncParsableCommand, Sendable {
             If the command is interrupted, run it again. While the old cluster runs, use only --detached.
 
             EXAMPLES
-              sudo -u kingbus kingbus-ctl recover --force-new-cluster /var/lib/kingbus --dry-run
-              sudo -u kingbus kingbus-ctl recover --force-new-cluster /var/lib/kingbus
-              sudo -u kingbus kingbus-ctl recover --from-archive s3://logs/shop /var/lib/kingbus --name n1 --key-file archive.key
+              sudo -u kingbus kingbus-ctl recover --force-new-cluster /var/lib/kingbus-shop --dry-run
+              sudo -u kingbus kingbus-ctl recover --force-new-cluster /var/lib/kingbus-shop
+              sudo -u kingbus kingbus-ctl recover --from-archive s3://logs/shop /var/lib/kingbus-shop --name kb1 --key-file archive.key
               kingbus-ctl recover --from-archive file:///mnt/archive ./copy --name copy --detached
             """
     )

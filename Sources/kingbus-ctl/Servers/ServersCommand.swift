@@ -33,7 +33,7 @@ struct ServersCommand: AsyncParsableCommand {
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let answer = try await client.request(API.servers)
-            try print(answer) { () throws(ToolError) in try answer.decoded().text }
+            try print(answer) { () throws(ToolError) in try answer.decoded().text.naming(cluster: connection.cluster) }
             return .success
         }
     }

@@ -11,7 +11,8 @@ struct StatusCommand: RepeatedCommand {
         discussion: """
             If the leader or the primary has just changed, this waits up to two seconds until the change is complete.
 
-            Each alert ends with its code in brackets. The page alerts.md of the manual explains the codes.
+            Each alert ends with its code in brackets. The page alerts.md of the manual explains the codes. If commits hang, see \
+            runbook.md.
 
             Long lists and GTID sets are shortened. --output json has them in full, but not the registered MySQL servers: see \
             kingbus-ctl servers list.
@@ -61,7 +62,9 @@ struct StatusCommand: RepeatedCommand {
             let isChanging = status.isTakingOver || status.mayLackSemiSync && servers.contains { $0.role == .primary }
             guard isChanging, .now < deadline else {
                 return CommandView(answer: answer.raw, outcome: status.complaints.isEmpty ? .success : .degraded) {
-                    StatusText(status: status, palette: Palette(isOn: StandardStreams.showsColour), servers: servers).text
+                    StatusText(
+                        status: status, palette: Palette(isOn: StandardStreams.showsColour), servers: servers, cluster: connection.cluster
+                    ).text
                 }
             }
             // If the task is cancelled, the next request reports it.

@@ -7,6 +7,8 @@ struct StatusText {
     let status: StatusAnswer
     let palette: Palette
     var servers: [ServerStatus] = []
+    /// The value of `-c`.
+    var cluster: String?
 
     /// Problems of servers are broken into lines of this length.
     private static let columns = 80
@@ -122,7 +124,9 @@ struct StatusText {
             counts[alert.code, default: 0] += 1
             let number = counts[alert.code, default: 0]
             guard number <= Self.maxAlertsPerCode else { continue }
-            text += palette.bad("degraded") + ": \(alert.headline)\n" + (alert.hint.isEmpty ? "" : "  \(Wording.brief(alert.hint))\n")
+            text +=
+                palette.bad("degraded") + ": \(alert.headline)\n"
+                + (alert.hint.isEmpty ? "" : "  \(Wording.brief(alert.hint).naming(cluster: cluster))\n")
             if number == Self.maxAlertsPerCode, let total = totals[alert.code], total > number {
                 text += "… and \(total - number) more with this code; --output json lists all\n"
             }

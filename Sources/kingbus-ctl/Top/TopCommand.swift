@@ -57,7 +57,9 @@ struct TopCommand: CtlCommand {
             let size = LiveScreen.size
             if let shown {
                 let note = isPaused ? "paused; p continues, q ends" : "p pauses, q ends"
-                LiveScreen.draw(TopText(view: shown, palette: palette).lines(columns: size.columns, rows: size.rows, note: note))
+                LiveScreen.draw(
+                    TopText(view: shown, palette: palette, cluster: connection.cluster).lines(
+                        columns: size.columns, rows: size.rows, note: note))
             } else {
                 let failures = poll.read(\.failures) ?? []
                 LiveScreen.draw(["no node has answered yet; q ends"] + failures.map(\.message))
@@ -73,7 +75,8 @@ struct TopCommand: CtlCommand {
         await poll.run { poll.read(\.isComplete) || .now >= deadline }
         guard let view = poll.read({ $0.view(at: .now) }) else { throw AdminClient.noAnswer(poll.read(\.failures) ?? []) }
         try print(result: view) {
-            TopText(view: view, palette: Palette(isOn: StandardStreams.showsColour)).lines().map { $0 + "\n" }.joined()
+            TopText(view: view, palette: Palette(isOn: StandardStreams.showsColour), cluster: connection.cluster).lines().map { $0 + "\n" }
+                .joined()
         }
         return view.outcome
     }

@@ -6,6 +6,8 @@ import LogFormat
 struct TopText {
     let view: TopView
     let palette: Palette
+    /// The value of `-c`.
+    var cluster: String?
 
     /// The lines that fit into a window.
     ///
@@ -78,7 +80,9 @@ struct TopText {
     private func alerts(columns: Int) -> [String] {
         view.status.alerts.flatMap { alert in
             let message = Wording.wrapped(alert.headline, columns: columns).map(palette.bad)
-            return message + (alert.hint.isEmpty ? [] : Wording.wrapped(Wording.brief(alert.hint), columns: columns, first: "  "))
+            return message
+                + (alert.hint.isEmpty
+                    ? [] : Wording.wrapped(Wording.brief(alert.hint).naming(cluster: cluster), columns: columns, first: "  "))
         }
     }
 

@@ -70,7 +70,13 @@ struct RecoverReport {
         return warnings
     }
 
-    var nextSteps: [String] {
+    /// How to start the node. One that `kingbus-node install` has set up has its secret, and a service.
+    static func startSteps(of name: String, in directory: String, secretFile: String?) -> [String] {
+        if let installed = directory.wholeMatch(of: #/(.*)/var/lib/kingbus-([\w-]+)/?/#),
+            FileState("\(installed.1)/etc/kingbus/\(installed.2)") != nil
+        {
+            return ["Start the node: sudo systemctl start kingbus@\(installed.2)."]
+        }
         var steps: [String] = []
         if secretFile == nil, FileState("\(directory)/secret") == nil {
             steps.append(
@@ -79,6 +85,11 @@ struct RecoverReport {
         }
         steps.append(
             "Start the node: kingbus-node --name \(ShellText.word(name)) --data-dir \(ShellText.word(directory)), with your other options.")
+        return steps
+    }
+
+    var nextSteps: [String] {
+        var steps = Self.startSteps(of: name, in: directory, secretFile: secretFile)
         if let step = login.nextStep { steps.append(step) }
         if case let commands = secretCommands, !commands.isEmpty {
             steps.append((["Only if the secret is new, set these again:"] + commands).joined(separator: "\n"))
