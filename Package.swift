@@ -358,8 +358,8 @@ for target in package.targets where ["Raft", "LogStore", "NodeConsensus", "NodeP
 // does, so it optimises the whole product ("all"). Packages that depend on this one never see the flag.
 if let optimised = Context.environment["KINGBUS_OPTIMISED"] {
     let hot = [
-        "CChecksums", "Common", "MySQLWire", "LogFormat", "BinlogReader", "Raft", "LogStore", "NodeArchive", "NodeFailover", "NodeServing",
-        "NodeUpstream", "TestSupport",
+        "CChecksums", "Common", "MySQLWire", "LogFormat", "BinlogReader", "Raft", "LogStore", "Archive", "NodeArchive", "NodeFailover",
+        "NodeServing", "NodeUpstream", "TestSupport",
     ]
     let all = package.targets.filter { $0.type == .regular || $0.type == .executable }.map(\.name) + ["SimulationTests"]
     // A change of a job must be tested within two minutes, so these are compiled file by file; see scripts/swiftc.
