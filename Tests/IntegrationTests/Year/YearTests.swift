@@ -46,6 +46,7 @@ enum Lives {
         say(
             " (\(began.duration(to: .now).components.seconds) s, \(outcome.commits) commits): \(result); hints followed: \(outcome.followed)"
         )
+        for error in outcome.repeated { say(" has repeated a job: \(error)") }
         for violation in outcome.violations { Issue.record("\(plan.name): \(violation); the logs are in \(logs)") }
         guard shortens, shortenings > 0, let kind = outcome.violations.first?.kind else { return }
         let parts = await plan.partsNeeded(tries: shortenings) { await Life.live($0, logs: logs + "-short").violations.first?.kind == kind }

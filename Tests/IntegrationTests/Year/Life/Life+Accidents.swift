@@ -119,8 +119,9 @@ extension Life {
     func drill(_ person: Person) async throws -> Work {
         if plan.has(.storedObjects) {
             let command = try await site.drill(of: try await site.backUp(for: application, withRoutines: false))
-            if try await site.shell(command, as: person).status == .code(0) {
-                record(Violation(.untrue, "a backup without the routine passes"))
+            let result = try await site.shell(command, as: person)
+            if result.status == .code(0) || !(result.text + result.errors).contains("routines") {
+                record(Violation(.untrue, "the drill does not miss the routine: \(result.status) \(result.errors.suffix(600))"))
             }
         }
         let backup = try await site.backUp(for: application)

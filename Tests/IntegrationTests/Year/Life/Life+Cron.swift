@@ -21,6 +21,8 @@ extension Life {
     func stopCron() { runsCron = false }
 
     private func repeatOnce(_ habit: Habit, round: Int) async throws {
+        // A team corrects its playbook after that has spoilt a replica. Otherwise no new copy would last.
+        if habit == .playbook, await onCall.followed.contains("server_held") { return }
         if habit != .accountJob { site.journal.add("cron: \(habit)") }
         switch habit {
         case .nightlyDump:

@@ -97,14 +97,17 @@ extension Life {
 
     // MARK: - Judging
 
-    /// Waits for a commit. If none is promised, it waits only until the judge of pauses has had its look.
+    /// Waits for a commit. If none is promised, it waits only until the pause has a name.
     private func judgeWrites(arePromised: Bool) async throws {
         let began = ContinuousClock.now
         var status: NodeReport?
         while !application.hasCommitted(after: began) {
             status = try await onCall.look()
-            if !arePromised, site.soundNodes.count < 2 || application.pause > YearJudge.longPause * 1.3 { return }
-            guard began + Self.writeDeadline > .now else { throw Violation(.unannounced, status?.complaints ?? "no status") }
+            let hasName = application.pause > YearJudge.longPause && !judge.causes(in: status).isEmpty
+            if !arePromised, site.soundNodes.count < 2 || hasName { return }
+            guard began + Self.writeDeadline > .now else {
+                throw Violation(arePromised ? .unannounced : .unnamed, status?.complaints ?? "no status")
+            }
             try await Task.sleep(for: .milliseconds(500))
         }
         site.journal.add("writes go on")

@@ -157,10 +157,10 @@ extension Life {
                     try await site.succeed(command + " --force", as: person)
                 }
                 let began = ContinuousClock.now
-                try await eventually("a commit during the bypass", within: .seconds(15)) { application.hasCommitted(after: began) }
+                try await eventually("a commit during the bypass", within: .seconds(15).ifQuiet) { application.hasCommitted(after: began) }
             } catch  where isDisturbed {}
             try await onCall.followHints { $0?.leader != nil }
-            try await site.shell("kingbus-ctl bypass --end", as: person)
+            do { try await site.succeed("kingbus-ctl bypass --end", as: person) } catch  where isDisturbed {}
         }
     }
 

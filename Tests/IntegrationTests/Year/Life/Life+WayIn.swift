@@ -41,6 +41,7 @@ extension Life {
         for (machine, server) in site.servers.enumerated() {
             for setting in plan.settings(at: machine) {
                 if let sql = setting.preparation?.sql { try await site.run(sql, on: server) }
+                if setting.comesAfterSchema { try await site.configure(server, writing: setting.preparation?.lines ?? [], removing: []) }
                 guard setting.action != nil else { continue }
                 try await make(setting, at: server, primary: primary)
                 server.options += (setting.preparation?.lines ?? []).map { "--\($0)" }

@@ -10,6 +10,8 @@ actor Life {
         var violations: [Violation] = []
         /// The codes of the alerts and refusals that the operator had to follow.
         var followed: [String] = []
+        /// The errors of jobs that had to be repeated, although only the habits of the site disturbed them.
+        var repeated: [String] = []
         var commits = 0
     }
 
@@ -22,6 +24,7 @@ actor Life {
     /// The supervisors, cron, and the judge of pauses.
     private var background: [Task<Void, Never>] = []
     private var violations: [Violation] = []
+    private var repeated: [String] = []
     var runsCron = false
 
     /// - Parameter logs: the folder that gets the logs if a promise is broken.
@@ -62,7 +65,7 @@ actor Life {
         for task in background { await task.value }
         // A supervisor may have started its server once more.
         await site.stop()
-        return Outcome(violations: violations, followed: await onCall.followed, commits: application.reported.count)
+        return Outcome(violations: violations, followed: await onCall.followed, repeated: repeated, commits: application.reported.count)
     }
 
     /// Runs `work` until the life ends.
@@ -93,10 +96,11 @@ actor Life {
         async let first = Self.attempt(work, isDisturbed: !episode.events.isEmpty)
         try await strike(episode, at: hosts)
         var failure = await first
-        if let sequel = episode.sequel { try await strike(sequel, notBefore: settled) }
+        if let sequel = episode.sequel, failure == nil { try await strike(sequel, notBefore: settled) }
         // The operator tries once more, and twice after a fault. A job that was interrupted can leave alerts, whose remedy is to run it again.
         for _ in 0..<(episode.events.isEmpty ? 1 : 2) where failure != nil && failure?.kind != .untrue && failure?.kind != .unnamed {
             site.journal.add("the job has failed: \(failure?.evidence ?? "")")
+            if episode.events.isEmpty { repeated.append(failure?.evidence ?? "") }
             if work?.leavesAlerts == true { try await waitForServers() } else { try await onCall.reachHealth() }
             failure = await Self.attempt(work, isDisturbed: false)
         }

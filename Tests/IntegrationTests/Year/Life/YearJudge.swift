@@ -57,7 +57,7 @@ struct YearJudge {
                 continue
             }
             let status = try? await printedStatus()
-            let causes = status?.alerts.map(\.code).filter(explainsPause) ?? []
+            let causes = causes(in: status)
             if !causes.isEmpty { named = .now }
             if causes != last { site.journal.add("no commit for \(application.pause.components.seconds) s: \(causes)") }
             last = causes
@@ -67,6 +67,9 @@ struct YearJudge {
         }
         return nil
     }
+
+    /// The codes of the alerts that explain a pause.
+    func causes(in status: NodeReport?) -> [String] { status?.alerts.map(\.code).filter(explainsPause) ?? [] }
 
     /// Alerts during which commits go on do not count, and neither do causes that this site cannot have.
     private func explainsPause(_ code: String) -> Bool {

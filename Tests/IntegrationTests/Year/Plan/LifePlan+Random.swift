@@ -29,6 +29,10 @@ extension LifePlan {
             episodes = [Episode(job: .upgrade, events: random.oneIn(2) ? [Event(fault: fault, start: .after(milliseconds: 3000))] : [])]
         }
         while episodes.count < count { episodes.append(episode(job: random.below(5) < 3 ? jobs.removeFirst() : nil, using: &random)) }
+        // A job may leave something undone that only the next fault shows.
+        for index in episodes.indices.dropFirst(3) where episodes[index].events.isEmpty {
+            episodes[index].sequel = Sequel(fault: episodes[index].person == .ann ? .kill(0) : .killedLeader, waitsForHealth: true)
+        }
     }
 
     private func episode(job: LifeJob?, using random: inout SeededGenerator) -> Episode {

@@ -77,4 +77,7 @@ struct ServerSetting: Sendable {
         setting.weakensCommits = true
         return setting
     }
+
+    /// Whether it would keep the tables and the accounts from the replicas, so that there would be no site.
+    var comesAfterSchema: Bool { name.contains("_do_db") }
 }

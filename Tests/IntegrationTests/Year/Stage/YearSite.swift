@@ -73,7 +73,7 @@ final class YearSite: Sendable {
         }
         let started = try await withThrowingTaskGroup(of: MySQLServer.self) { group in
             for index in 0..<plan.servers {
-                let own = plan.settings(at: index).filter { $0.action == nil }.compactMap(\.preparation)
+                let own = plan.settings(at: index).filter { $0.action == nil && !$0.comesAfterSchema }.compactMap(\.preparation)
                 let all = lines.filter { !own.flatMap(\.omitted).contains($0) } + ["server_id=\(index + 1)"] + own.flatMap(\.lines)
                 let space = network.members[index].space
                 group.addTask { try await .start("db\(index + 1)", release: plan.release, options: all.map { "--\($0)" }, in: space) }
