@@ -7,9 +7,9 @@ extension IntegrationTests {
     @Suite("Large sites", .serialized, .enabled(if: isLongRun)) struct LargeSites {
         private typealias Costs = [(job: String, cost: MeteredSite.Cost)]
 
-        /// The jobs whose question is the whole binlog, log, backup or database. A repair lets the primary scan its current binlog file, with
-        /// a cluster only at its end, for its own GTIDs.
-        private static let readingAll: Set = ["first apply", "repair", "repair with -c", "backup", "drill", "restore", "clone"]
+        /// The jobs whose question is the whole binlog, log, backup or database. A repair without a cluster has no index, and lets the
+        /// primary scan its current binlog file.
+        private static let readingAll: Set = ["first apply", "repair", "backup", "drill", "restore", "clone"]
 
         @Test("each job, with a ten times larger binlog, log, schema and database")
         func tenTimes() async throws {

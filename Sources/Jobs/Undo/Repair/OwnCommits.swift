@@ -7,14 +7,21 @@ import MySQLWire
 /// Finds the GTIDs of the transactions that a repair commits, with which it can be taken back.
 final class OwnCommits {
     private let target: Target
-    private let before: GTIDSet
+    private let start: DumpRequest.Start
     private var count: UInt64 = 0
     private var mariaDBGTIDs = MariaDBGTIDSet()
 
     /// Queries the target. The session must commit nothing but parts of the repair afterwards.
     init(on target: Target) throws(ToolError) {
         self.target = target
-        before = try target.executed().gtids
+        // For a request by GTIDs, the server reads its current binlog file from the beginning.
+        if let status = target.binlogStatus(), let file = status.text(row: 0, column: 0),
+            let position = status.text(row: 0, column: 1).flatMap({ UInt32($0) })
+        {
+            start = .file(file, position: UInt64(position))
+        } else {
+            start = .gtids(lacking: try target.executed().gtids)
+        }
     }
 
     /// Notes that the session has just committed a part.
@@ -43,7 +50,7 @@ final class OwnCommits {
         guard session.text(row: 0, column: 2) == "ON" else { return found }
         let source = try GTID(parsing: "\(uuid ?? ""):1").source
         var open: GTID?
-        try target.binlog.read(from: .gtids(lacking: before)) { header, walk, _ in
+        try target.binlog.read(from: start) { header, walk, _ in
             let action = try walk.advance(header)
             if let head = try walk.begunTransaction(header, action) {
                 open = head.gtid

@@ -162,9 +162,7 @@ extension Target {
 
     /// Whether the filters of the binlog keep the progress from the replicas; false if the user may not see them.
     func filtersProgress() -> Bool {
-        guard progressDatabase == RunProgress.database,
-            let status = (try? query("SHOW MASTER STATUS")) ?? (try? query("SHOW BINARY LOG STATUS")), status.columns.count > 3
-        else { return false }
+        guard progressDatabase == RunProgress.database, let status = binlogStatus(), status.columns.count > 3 else { return false }
         let lists = [2, 3].map { (status.text(row: 0, column: $0) ?? "").split(separator: ",").map(String.init) }
         return lists[0].isEmpty ? lists[1].contains(progressDatabase) : !lists[0].contains(progressDatabase)
     }

@@ -58,6 +58,11 @@ extension Target {
 
     var binlog: BinlogServer { BinlogServer(credentials, tool: "flashback") }
 
+    /// The end of the binlog, and its filters; nil if the user may not see them.
+    func binlogStatus() -> ResultSet? {
+        (try? query("SHOW MASTER STATUS")) ?? (try? query("SHOW BINARY LOG STATUS"))
+    }
+
     func executed() throws(ToolError) -> Executed {
         let names = isMariaDB ? ["gtid_binlog_pos", "gtid_binlog_state"] : ["gtid_executed", "gtid_purged", "gtid_mode"]
         let answer = try query("SELECT " + (["server_id", "log_bin"] + names).map { "@@GLOBAL.\($0)" }.joined(separator: ", "))
