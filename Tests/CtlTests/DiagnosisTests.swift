@@ -125,6 +125,17 @@ import Testing
         #expect(Diagnosis(of: self.server(["version": "5.7.44-log"]), forFailover: true).findings.map(\.name) == ["version"])
     }
 
+    @Test("a server that pads CHAR columns loses that mode, and the namespace that it has padded", arguments: ["kb1", "kb1  "])
+    func padding(source: String) {
+        var (server, channel) = (server(["sql_mode": "ANSI_QUOTES,PAD_CHAR_TO_FULL_LENGTH"]), ReplicationChannel())
+        (channel.source.host, channel.isReceiving, channel.isApplying) = (source, true, true)
+        server.channels = [channel]
+        server.checkRequirements()
+        let repair = source == "kb1" ? [] : ["CHANGE REPLICATION SOURCE TO NETWORK_NAMESPACE = ''"]
+        let wanted: [String] = ["STOP REPLICA"] + repair + ["SET PERSIST sql_mode = 'ANSI_QUOTES'", "START REPLICA"]
+        #expect(server.findings(for: .replica, .warning).flatMap(\.remedy.statements) == wanted)
+    }
+
     @Test("the script has all explanations in comments, whatever the server sends")
     func script() {
         let lines = Diagnosis(of: server(["binlog_format": "x\nDROP DATABASE shop;", "sync_binlog": "0"])).script.split(separator: "\n")

@@ -198,6 +198,10 @@ extension IntegrationTests {
             try await site["db2"].execute("INSERT INTO safe.t VALUES (2, 0)")
             try await new.waitToApply(try await site["db2"].executedGTIDSet())
             #expect(try await new.tableChecksums("safe") == site["db2"].tableChecksums("safe"))
+            // With its sql_mode, it could not go to another node.
+            let remedy = "STOP REPLICA; SET PERSIST sql_mode = ''; START REPLICA"
+            try await eventually("the alert") { try await site.cluster.tryControl(["status"]).text.contains("Run on db1: \(remedy)") }
+            try await new.execute(remedy)
             try await site.insist("status") { $0.hasSuffix("healthy\n") }
         }
 

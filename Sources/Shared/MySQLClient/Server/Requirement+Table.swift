@@ -197,6 +197,21 @@ extension Requirement {
             "The server cuts values that do not fit into its columns."
         ) { value, facts in value.contains("ALL_LOSSY") ? facts.setting("replica_type_conversions", to: "''") : nil },
         variable(
+            "sql_mode", "without PAD_CHAR_TO_FULL_LENGTH", [.replica: .warning, .registered: .warning, .primary: .warning],
+            "The server cannot go to another node, because MySQL adds spaces to the addresses in its list of sources."
+        ) { value, facts in
+            let padding = "PAD_CHAR_TO_FULL_LENGTH"
+            guard value.contains(padding), ReplicationWords(of: facts.release).hasSource else { return nil }
+            let others = value.split(separator: ",").filter { $0 != padding }.joined(separator: ",")
+            var remedy = facts.settingForApplier("sql_mode", to: SQLText.quoted(others))
+            // After its first attempt, the channel keeps a namespace that consists of spaces.
+            if facts.channel?.source.host.hasSuffix(" ") == true {
+                remedy.statements.insert("CHANGE REPLICATION SOURCE TO NETWORK_NAMESPACE = ''", at: 1)
+            }
+            remedy.remark = "An application that needs the mode can set it in its sessions."
+            return remedy
+        },
+        variable(
             "replica_max_allowed_packet", atLeast: 1 << 30, better: 1 << 30, [.replica: .advice, .primary: .advice],
             "Replication stops at a larger event."),
         variable(
