@@ -129,6 +129,14 @@ with_locked_account() {
     inline_sql db1 "$runbook_risks" 'ALTER USER kingbus ACCOUNT UNLOCK'
     check_adopted
     run desk "$runbook_risks" "The primary refuses Kingbus" 2
+
+    at_desk 'kingbus-ctl -c shop failover auto off'
+    sql db1 'SET sql_log_bin = 0; ALTER USER kingbus ACCOUNT LOCK'
+    on db1 systemctl kill --signal=KILL mysql
+    on db1 systemctl restart mysql
+    wait_for 60 "db1 to answer" sql db1 'DO 0'
+    run_sql db1 "$runbook_risks" "The primary refuses Kingbus" 3
+    at_desk 'kingbus-ctl -c shop failover auto on'
 }
 
 with_read_only_primary() {

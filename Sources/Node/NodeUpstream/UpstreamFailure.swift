@@ -85,7 +85,8 @@ extension UpstreamFailure {
 
     /// For each hint to change Kingbus's account at a primary. A statement that waits for its ACK holds MySQL's lock of the accounts.
     package static let accountCaution =
-        "If commits wait, begin with SET sql_log_bin = 0: otherwise the statement waits, too, and nobody can log in."
+        "If commits wait, begin with SET sql_log_bin = 0: otherwise the statement waits, too, and nobody can log in. "
+        + "If the server is read-only after a restart, runbook-risks.md has the statements."
 
     private static let lockOut = "The server may be slow or stand still, or a CREATE USER or GRANT waits for an ACK and blocks all logins."
 

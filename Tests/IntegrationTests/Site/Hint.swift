@@ -21,6 +21,7 @@ struct Hint: Hashable, Sendable {
         /// Ends it with SIGKILL, and starts it.
         case kill(Server)
         case copy(to: Server)
+        case copyToReplicas
     }
 
     /// In the order in which to do them.
@@ -65,7 +66,7 @@ struct Hint: Hashable, Sendable {
         if let match = sentence.wholeMatch(of: /[Gg]ive (\S+) a new copy of (?:another server's|the primary's) data/) {
             return .copy(to: server(match.1))
         }
-        return nil
+        return sentence == "Give each replica a new copy of its data" ? .copyToReplicas : nil
     }
 
     private static func server(_ words: Substring) -> Server {

@@ -105,7 +105,7 @@ import Testing
             text: "no free connection"),
         Case(
             title: "the primary logs only some databases", seen: { $0.facts["db1"]!.binlogFilters = ["binlog_ignore_db": "a"] },
-            alerts: ["server_settings"], text: "Remove binlog_ignore_db from the my.cnf of db1"),
+            alerts: ["server_settings"], text: "Remove binlog_ignore_db from the my.cnf of db1, and restart it. Its replicas lack"),
         Case(
             title: "three primaries were replaced",
             change: { settings in
@@ -183,6 +183,7 @@ import Testing
         for name in ["db1", "db2"] { overview.loginFailures[name] = ClientError(.refused(.accountLocked), at: name, "Account is locked") }
         #expect(overview.alerts.map(\.code) == ["server_login", "primary_login", "server_login"])
         #expect(overview.alerts.map { $0.hint.contains("SET sql_log_bin = 0") } == [true, false, false])
+        #expect(overview.alerts.first?.hint.contains("read-only after a restart") == true)
     }
 
     @Test func `advice is listed at its server, and is no alert`() {

@@ -83,7 +83,13 @@ extension Requirement {
         Requirement(
             name: "binlog_do_db, binlog_ignore_db", wanted: "not set", levels: [.upstream: .warning, .primary: .obstacle],
             meaning: "Changes of the other databases are in no binary log, so only this server has them.", reads: []
-        ) { facts in facts.binlogFilters.sorted { $0.key < $1.key }.map { Finding($0.key, is: $0.value, Remedy(option: .remove($0.key))) }
+        ) { facts in
+            // Once the filter is gone, nothing shows that the replicas differ.
+            let remark =
+                !facts.isReplicating ? "Its replicas lack what the filter has left out. Give each replica a new copy of its data." : nil
+            return facts.binlogFilters.sorted { $0.key < $1.key }.map {
+                Finding($0.key, is: $0.value, Remedy(option: .remove($0.key), remark: remark))
+            }
         },
         variable(
             "binlog_error_action", is: "ABORT_SERVER", [.upstream: .warning, .primary: .warning],

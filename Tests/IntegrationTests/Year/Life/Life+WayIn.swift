@@ -83,6 +83,7 @@ extension Life {
         await onCall.expect(loss: plan.settings.contains(where: \.setting.isHazard))
         if !plan.has(.olderRelease) { startCron() }
         for person in Person.allCases { try await onCall.insist(on: "apply shop/shop.yaml --yes", as: person) }
+        try await onCall.makeOwedCopies()
         if plan.has(.archive), plan.has(.manySegments) {
             // The archive takes one segment after the other, with a low priority. On a busy machine, it is rightly behind for minutes.
             let executed = try await site.servers[0].executedGTIDSet()

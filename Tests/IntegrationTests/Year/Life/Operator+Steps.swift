@@ -16,7 +16,9 @@ extension Operator {
         case .kill(let server): try await site.mysqld[site.machine(of: try await find(server, subject))].whileDown {}
         case .copy(let server):
             let server = try await find(server, subject)
+            guard owedCopies == nil else { return owedCopies = (owedCopies ?? []) + [server] }
             try await take(.control("servers add \(server.name) \(site.url(of: server)) --clone"), about: server)
+        case .copyToReplicas: owedCopies? += site.servers.dropFirst()
         case .control(Self.drill): try await site.succeed(try await site.drill(of: try await site.backUp(for: judge.application)), as: .ann)
         case .control(let command):
             let named = command.split(separator: " ").lazy.compactMap(site.server(named:)).first
@@ -32,6 +34,17 @@ extension Operator {
                 try await take(next, about: named ?? subject)
             }
             throw CommandFailed(description: refusal.message)
+        }
+    }
+
+    /// A server that still needs its copy must not give one.
+    func makeOwedCopies() async throws {
+        let owed = site.servers.filter { server in owedCopies?.contains { $0 === server } == true }
+        owedCopies = nil
+        for server in owed.dropFirst() { try await insist(on: "maintenance on \(server.name) --for 10m --reason copy") }
+        for server in owed {
+            if server !== owed.first { try await insist(on: "maintenance off \(server.name)") }
+            try await insist(on: "servers add \(server.name) \(site.url(of: server)) --clone")
         }
     }
 

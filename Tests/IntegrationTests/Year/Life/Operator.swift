@@ -21,6 +21,8 @@ actor Operator {
     let judge: YearJudge
     /// Whether the manual allows that only a held server has reported commits. The operator then repeats them on the primary.
     var excusesLoss = false
+    /// The copies that hints have asked for before `apply` has ended. Only a cluster with a primary can make them.
+    var owedCopies: [MySQLServer]? = []
     /// Since when each hint of the present alerts stands.
     private var standing: [Hint: ContinuousClock.Instant] = [:]
     private var attempts: [Hint: Int] = [:]
