@@ -45,13 +45,15 @@ private actor Turns {
         IntegrationTests.LongRestore.self, IntegrationTests.KilledNodes.self, IntegrationTests.SemiSync.self,
         IntegrationTests.LiveRepair.self, IntegrationTests.AlteredFlashback.self,
     ]
+    /// Nodes need processor time even while they wait, so five sites at once hardly advance. Suites without nodes run beside the two lives.
     private static let longestOfNormalRun: [Any.Type] = [
-        IntegrationTests.SiteYear.self, IntegrationTests.Failover.self, IntegrationTests.Fencing.self, IntegrationTests.OlderReleases.self,
-        IntegrationTests.ThreeNodes.self,
-        IntegrationTests.FlashbackApply.self, IntegrationTests.ClusterFaults.self,
-        IntegrationTests.Clients.self, InspectSQLTests.self, InspectServerTests.self, IntegrationTests.Traffic.self,
-        IntegrationTests.Retention.self, IntegrationTests.UpstreamCandidates.self, IntegrationTests.Flashback.self,
-        IntegrationTests.NetworkFaults.self, IntegrationTests.FullDisks.self, IntegrationTests.RandomFlashback.self,
+        IntegrationTests.SiteYear.self, IntegrationTests.FlashbackApply.self, InspectSQLTests.self, InspectServerTests.self,
+        IntegrationTests.Flashback.self, IntegrationTests.RandomFlashback.self, IntegrationTests.FlashbackValues.self,
+        IntegrationTests.AlteredFlashback.self, IntegrationTests.RepairOfApplications.self, IntegrationTests.Fencing.self,
+        IntegrationTests.ThreeNodes.self, IntegrationTests.Restore.self, IntegrationTests.Failover.self,
+        IntegrationTests.RestoreHabits.self, IntegrationTests.OlderReleases.self, IntegrationTests.ClusterFaults.self,
+        IntegrationTests.Clients.self, IntegrationTests.Traffic.self, IntegrationTests.Retention.self,
+        IntegrationTests.UpstreamCandidates.self, IntegrationTests.NetworkFaults.self, IntegrationTests.FullDisks.self,
     ]
 
     private var free = count

@@ -5,7 +5,9 @@ import Testing
 extension IntegrationTests {
     /// Three nodes choose the primary among real MySQL servers, while clients write.
     @Suite("Failover", .serialized) struct Failover {
-        @Test("no commit that a client was told about is lost when the primary is killed, changed on request, and cut off from the cluster")
+        @Test(
+            "no commit that a client was told about is lost when the primary is killed, changed on request, and cut off from the cluster",
+            .enabled(if: isLongRun))
         func ordinary() async throws {
             let servers = try await Site.forFailover()
             let clients = servers.failoverClients()
