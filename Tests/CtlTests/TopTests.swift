@@ -151,14 +151,17 @@ import Testing
             name: "cdc", state: .held, connected: true, holdBytes: 1, neededIndex: 1, behindBytes: 2048, expandCompressed: false)
         consumer.lagTransactions = 14
         picture.consumers = [consumer]
-        picture.servers = servers(problems: ["it is slow"])
+        picture.servers = servers(problems: ["run kingbus-ctl failover"])
         let view = try #require(picture.view(at: start + .seconds(2)))
         #expect(view.transactionsPerSecond == 10)
         #expect(view.replicaRates == ["n2/7": 5])
         let lines = TopText(view: view, palette: Palette(isOn: false)).lines()
         #expect(lines.contains("log       committed to 9, 10 transactions/s"))
         #expect(lines.contains("cdc       held   yes        14 transactions  2.0 KiB      5 transactions/s"))
-        #expect(lines.contains("db1: it is slow"))
+        #expect(lines.contains("db1: run kingbus-ctl failover"))
+        var named = TopText(view: view, palette: Palette(isOn: false))
+        named.cluster = "shop"
+        #expect(named.lines().contains("db1: run kingbus-ctl -c shop failover"))
         #expect(lines.contains("cdc@a    n2    streaming  14 transactions  5 transactions/s"))
         let json = String(decoding: try JSON.encode(view), as: UTF8.self)
         #expect(json.contains(#""replica_transactions_per_second":{"n2\/7":5}"#) && json.contains(#""transactions_per_second":10"#))

@@ -33,7 +33,7 @@ struct ArchiveCommand: AsyncParsableCommand {
                 let answer = try await client.request(API.archive)
                 let archive = try answer.decoded()
                 guard archive.state == .unknown, .now < deadline else {
-                    try print(answer) { archive.text }
+                    try print(answer) { archive.text.naming(cluster: connection.cluster) }
                     return archive.needsAttention ? .degraded : .success
                 }
                 try? await Task.sleep(for: .milliseconds(100))

@@ -22,7 +22,7 @@ struct StatusText {
         var parts = [summary, MemberTable.text(status.members)]
         let table = ServerTable(servers: servers, alerts: status.alerts)
         if !servers.isEmpty {
-            let problems = table.problems.flatMap { Wording.wrapped($0, columns: Self.columns) }
+            let problems = table.problems.flatMap { Wording.wrapped($0.naming(cluster: cluster), columns: Self.columns) }
             parts.append((table.lines + problems).map { $0 + "\n" }.joined())
         }
         if !status.replicas.isEmpty { parts.append(replicas) }

@@ -106,7 +106,7 @@ struct TopText {
         }
         let maintenance = (view.status.maintenance ?? []).map(\.line)
         let problems = ServerTable(servers: view.servers, alerts: view.status.alerts).problems
-        return table.lines + (maintenance + problems).flatMap { Wording.wrapped($0, columns: columns) }
+        return table.lines + (maintenance + problems).flatMap { Wording.wrapped($0.naming(cluster: cluster), columns: columns) }
     }
 
     private static let maxEvents = 10

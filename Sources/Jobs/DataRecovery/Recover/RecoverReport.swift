@@ -70,13 +70,8 @@ struct RecoverReport {
         return warnings
     }
 
-    /// How to start the node. One that `kingbus-node install` has set up has its secret, and a service.
     static func startSteps(of name: String, in directory: String, secretFile: String?) -> [String] {
-        if let installed = directory.wholeMatch(of: #/(.*)/var/lib/kingbus-([\w-]+)/?/#),
-            FileState("\(installed.1)/etc/kingbus/\(installed.2)") != nil
-        {
-            return ["Start the node: sudo systemctl start kingbus@\(installed.2)."]
-        }
+        if let installed = InstalledNode(directory: directory) { return ["Start the node: \(installed.startCommand)."] }
         var steps: [String] = []
         if secretFile == nil, FileState("\(directory)/secret") == nil {
             steps.append(
@@ -88,7 +83,13 @@ struct RecoverReport {
         return steps
     }
 
+    /// The name of the cluster would not lead to a detached copy.
     var nextSteps: [String] {
+        let cluster = restored.isDetached ? nil : InstalledNode(directory: directory)?.cluster
+        return unnamedSteps.map { $0.naming(cluster: cluster) }
+    }
+
+    private var unnamedSteps: [String] {
         var steps = Self.startSteps(of: name, in: directory, secretFile: secretFile)
         if let step = login.nextStep { steps.append(step) }
         if case let commands = secretCommands, !commands.isEmpty {

@@ -4,7 +4,7 @@ extension String {
     /// A hint in which the commands name the cluster as the person has. Without that, a copied command would find no cluster, or another one.
     ///
     /// - Parameter cluster: the value of `-c`; nil leaves the hint as it is.
-    func naming(cluster: String?) -> String {
+    package func naming(cluster: String?) -> String {
         guard let cluster else { return self }
         let program = "kingbus-ctl "
         // These get the cluster from a file or a folder.
