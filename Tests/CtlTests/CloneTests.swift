@@ -100,10 +100,11 @@ import Testing
     }
 
     @Test func `a sound replica gives the copy, or else the primary, if its release fits`() {
-        func donor(_ name: String, _ release: String) -> String? {
-            CloneSubject.donor(for: name, release: ServerVersion(parsing: release), Self.servers)?.name
+        func donor(_ name: String, _ release: String, onlyPrimary: Bool = false) -> String? {
+            CloneSubject.donor(for: name, release: ServerVersion(parsing: release), Self.servers, onlyPrimary: onlyPrimary)?.name
         }
         #expect(donor("db4", "8.0.33") == "db2" && donor("db2", "8.0.33") == "db1")
+        #expect(donor("db4", "8.0.33", onlyPrimary: true) == "db1")
         #expect(donor("db4", "8.0.40") == nil && donor("db4", "8.4.2") == nil)
         #expect(CloneSubject.canCopy(between: ServerVersion(8, 0, 37), ServerVersion(8, 0, 41)))
     }

@@ -59,6 +59,9 @@ extension ServersCommand {
         @Flag(help: "First replace all data of the server with a copy of another one.")
         var clone = false
 
+        @Flag(help: "With --clone: copy the primary, because the replicas lack rows.")
+        var fromPrimary = false
+
         @Option(
             help: ArgumentHelp(
                 "With --clone: an administrator of the server, if it does not know the user of the URL yet.", valueName: "user"))
@@ -73,6 +76,7 @@ extension ServersCommand {
         func validate() throws {
             do throws(ToolError) { _ = try UpstreamURLs(parsing: [url]) } catch { throw ValidationError(error.description) }
             guard clone || login == nil else { throw ValidationError("--login needs --clone") }
+            guard clone || !fromPrimary else { throw ValidationError("--from-primary needs --clone") }
             guard login != nil || loginPasswordFile == nil else { throw ValidationError("--login-password-file needs --login") }
         }
 
@@ -85,7 +89,8 @@ extension ServersCommand {
             let dialogue = connection.dialogue(with: confirmation)
             let answer: AdminClient.Reply<ServersAnswer>?
             if clone {
-                answer = try await CloneJob(addition, logins: logins(for: addition), client, dialogue: dialogue).run(in: dialogue)
+                answer = try await CloneJob(addition, logins: logins(for: addition), fromPrimary: fromPrimary, client, dialogue: dialogue)
+                    .run(in: dialogue)
             } else {
                 answer = try await AddServerJob(addition, client, dialogue: dialogue).run(in: dialogue)
             }

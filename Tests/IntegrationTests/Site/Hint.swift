@@ -66,7 +66,7 @@ struct Hint: Hashable, Sendable {
         if let match = sentence.wholeMatch(of: /[Gg]ive (\S+) a new copy of (?:another server's|the primary's) data/) {
             return .copy(to: server(match.1))
         }
-        return sentence == "Give each replica a new copy of its data" ? .copyToReplicas : nil
+        return sentence == "Give each one a copy with servers add --clone --from-primary" ? .copyToReplicas : nil
     }
 
     private static func server(_ words: Substring) -> Server {

@@ -172,6 +172,17 @@ import Testing
         #expect(alerts.first.map { "\($0.message). \($0.hint)".contains(given.text) } ?? true, "\(alerts)")
     }
 
+    @Test func `the binlog filter of a stopped replica is no reason to copy the others`() {
+        let overview = ServerSamples.overview(
+            { _ in },
+            seen: { view in
+                view.facts["db2"]!.binlogFilters = ["binlog_ignore_db": "a"]
+                view.facts["db2"]!.channels = [ReplicationChannel(name: "")]
+            })
+        let hints = overview.alerts.map(\.hint).joined()
+        #expect(hints.contains("Remove binlog_ignore_db") && !hints.contains("--from-primary"), "\(hints)")
+    }
+
     @Test func `a password that no longer works is reported while the old connection still answers`() {
         var overview = ServerSamples.overview()
         overview.loginFailures["db2"] = ClientError(.refused(.accessDenied), at: "db2:3306", "Access denied")

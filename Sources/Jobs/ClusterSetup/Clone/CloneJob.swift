@@ -12,6 +12,7 @@ package struct CloneJob: PlannedJob {
 
     private let join: ServerJoin
     private let copy: CloneCopy
+    private let fromPrimary: Bool
     /// See ``TLSSettings/replicas``.
     private var replicaTLS: LinkTLS?
     /// The server as the plan has found it; nil if its copy was begun before.
@@ -23,9 +24,14 @@ package struct CloneJob: PlannedJob {
     private var name: String { join.addition.name }
     private var password: SecretBytes? { join.addition.password.map { SecretBytes($0.utf8) } }
 
-    /// - Parameter logins: one or two users of the server, in the order in which they are tried.
+    /// - Parameters:
+    ///   - logins: one or two users of the server, in the order in which they are tried.
+    ///   - fromPrimary: whether no replica may give the copy.
     /// - Throws: if the server must not be overwritten, or no server can give a copy.
-    package init(_ addition: ServerAddition, logins: [CloneCopy.Login], _ client: AdminClient, dialogue: Dialogue) async throws(ToolError) {
+    package init(
+        _ addition: ServerAddition, logins: [CloneCopy.Login], fromPrimary: Bool = false, _ client: AdminClient, dialogue: Dialogue
+    ) async throws(ToolError) {
+        self.fromPrimary = fromPrimary
         join = ServerJoin(addition: addition, client: client, report: dialogue.report)
         copy = CloneCopy(logins: logins, report: dialogue.report)
         let (found, state, status) = try await checkedRecipient()
@@ -131,10 +137,10 @@ package struct CloneJob: PlannedJob {
         for recipient: CloneSubject
     ) async throws(ToolError) -> (name: String, login: CloneCopy.Login, tls: LinkTLS, plugins: [ServerPlugin]) {
         let servers = try await client.call(API.servers)
-        guard let donor = CloneSubject.donor(for: name, release: recipient.facts.release, servers),
+        guard let donor = CloneSubject.donor(for: name, release: recipient.facts.release, servers, onlyPrimary: fromPrimary),
             let url = try? MySQLURL(parsing: donor.url ?? "")
         else {
-            let versions = servers.servers.filter { $0.name != name }.map {
+            let versions = servers.servers.filter { $0.name != name && (!fromPrimary || $0.role != .replica) }.map {
                 "\($0.name) \($0.version.map { "runs \($0)" } ?? "does not answer")"
             }
             throw ToolError(

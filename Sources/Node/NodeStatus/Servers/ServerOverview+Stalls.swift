@@ -71,7 +71,7 @@ extension ServerOverview {
                 "is the primary, and has transactions that are not in its binary log, as after the import of a dump: \(missing.brief); "
                 + "no other server gets their rows",
             hint: "Run kingbus-ctl upstream skip --gtid \(ShellText.word("\(missing)".filter { !$0.isWhitespace })). "
-                + "Each replica then needs a new copy of the data, unless the dump was imported there, too.")
+                + "Each replica then needs servers add --clone --from-primary, unless the dump was imported there, too.")
     }
 
     /// The log of a follower may be behind the primary's own transactions.

@@ -85,10 +85,10 @@ extension Requirement {
             meaning: "Changes of the other databases are in no binary log, so only this server has them.", reads: []
         ) { facts in
             // Once the filter is gone, nothing shows that the replicas differ.
-            let remark =
-                !facts.isReplicating ? "Its replicas lack what the filter has left out. Give each replica a new copy of its data." : nil
+            let isSource = facts.channel == nil || !facts.isReplicating && !facts.isReadOnly
+            let remark = "Its replicas lack what the filter has left out. Give each one a copy with servers add --clone --from-primary."
             return facts.binlogFilters.sorted { $0.key < $1.key }.map {
-                Finding($0.key, is: $0.value, Remedy(option: .remove($0.key), remark: remark))
+                Finding($0.key, is: $0.value, Remedy(option: .remove($0.key), remark: isSource ? remark : nil))
             }
         },
         variable(

@@ -41,11 +41,7 @@ extension Operator {
     func makeOwedCopies() async throws {
         let owed = site.servers.filter { server in owedCopies?.contains { $0 === server } == true }
         owedCopies = nil
-        for server in owed.dropFirst() { try await insist(on: "maintenance on \(server.name) --for 10m --reason copy") }
-        for server in owed {
-            if server !== owed.first { try await insist(on: "maintenance off \(server.name)") }
-            try await insist(on: "servers add \(server.name) \(site.url(of: server)) --clone")
-        }
+        for server in owed { try await insist(on: "servers add \(server.name) \(site.url(of: server)) --clone --from-primary") }
     }
 
     private func find(_ server: Hint.Server, _ subject: MySQLServer?) async throws -> MySQLServer {
