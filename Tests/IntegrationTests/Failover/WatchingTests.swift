@@ -47,7 +47,8 @@ extension IntegrationTests {
             try await replica.execute("SET GLOBAL replica_exec_mode = STRICT")
             try await waitForProblem("replica_exec_mode", isShown: false, in: site)
 
-            // Only a new login finds the variables of a new plugin.
+            // Only a new login finds the variables of a new plugin. The server's limits for queries must not stop it.
+            try await replica.execute("SET GLOBAL max_join_size = 1, GLOBAL max_execution_time = 1")
             try await replica.execute(
                 """
                 SET sql_log_bin = 0; SET GLOBAL super_read_only = OFF; INSTALL PLUGIN group_replication SONAME 'group_replication.so';

@@ -41,6 +41,9 @@ struct ServerLogin {
         let last = known.map { Set($0.variables.keys) } == variableNames ? plugins : nil
         var (hasTask, found) = (false, last)
         let (connection, facts) = try logIn(onGreeting: onGreeting) { connection throws(ClientError) in
+            // The server's own limits, such as max_execution_time, would end the next questions, and that would look like a refused login.
+            // Another kind of server refuses these settings, which `ObservedServer` reports.
+            do throws(ClientError) { try connection.use(.standard) } catch { guard case .server = error.code else { throw error } }
             hasTask = try TaskLock.isHeld(at: connection)
             if let known { found = try Self.plugins(at: connection, of: known) } else { found = nil }
             var facts = try ObservedServer(of: connection, isUnattended: isUnattended, known: found != nil && found == last ? known : nil)
@@ -62,10 +65,9 @@ struct ServerLogin {
     ///
     /// - Returns: nil if another server answers than the known one.
     private static func plugins(at connection: MySQLConnection, of known: ObservedServer) throws(ClientError) -> [String]? {
-        // The LIMIT overrides the server's sql_select_limit.
         let rows = try connection.query(
             "SELECT PLUGIN_NAME, @@GLOBAL.server_uuid FROM information_schema.PLUGINS "
-                + "WHERE PLUGIN_LIBRARY IS NOT NULL OR PLUGIN_NAME = 'InnoDB' LIMIT 1000")
+                + "WHERE PLUGIN_LIBRARY IS NOT NULL OR PLUGIN_NAME = 'InnoDB'")
         guard rows.text(row: 0, column: 1) == known.serverUUID else { return nil }
         return rows.rows.indices.compactMap { rows.text(row: $0, column: 0) }.sorted()
     }
