@@ -115,10 +115,10 @@ actor Operator {
         while true {
             let status = try await look()
             if isDone(status) { return }
-            if let status { try await react(to: status) }
             guard lastAction + Self.maxIdleTime > .now, end > .now else {
                 throw await judge.loss() ?? Violation(lastComplaints == "healthy" ? .noCommit : .stuck, lastComplaints)
             }
+            if let status { try await react(to: status) }
             try await Task.sleep(for: Self.pollInterval)
         }
     }
