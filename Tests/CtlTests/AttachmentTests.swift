@@ -213,7 +213,7 @@ import Testing
         replica.facts.variables.merge(["binlog_format": "STATEMENT", "log_bin": "ON", "log_replica_updates": "OFF"]) { $1 }
         #expect(replica.hintForStoppedApplier.hasPrefix("correct that there"))
         replica.facts.variables["log_replica_updates"] = "ON"
-        #expect(replica.hintForStoppedApplier.contains("Run there: SET PERSIST binlog_format = ROW."))
+        #expect(replica.hintForStoppedApplier.contains("Run there: SET GLOBAL binlog_format = ROW."))
         replica.waitingFilters = ["replicate_do_db": "shop"]
         #expect(replica.hintForStoppedApplier.contains("Remove replicate_do_db from its my.cnf"))
     }

@@ -41,7 +41,7 @@ import Testing
             ("enforce_gtid_consistency", "WARN", true, ["SET PERSIST enforce_gtid_consistency = ON"]),
             ("log_bin", "OFF", true, []),
             ("server_id", "0", true, ["SET PERSIST server_id = \(ObservedServer().unusedServerID)"]),
-            ("binlog_format", "MIXED", true, ["SET PERSIST binlog_format = ROW"]),
+            ("binlog_format", "MIXED", true, ["SET GLOBAL binlog_format = ROW"]),
             ("binlog_row_image", "MINIMAL", false, ["SET PERSIST binlog_row_image = FULL"]),
             ("binlog_row_metadata", "MINIMAL", false, ["SET PERSIST binlog_row_metadata = FULL"]),
             ("binlog_checksum", "NONE", false, ["SET PERSIST binlog_checksum = CRC32"]),
@@ -139,7 +139,7 @@ import Testing
     @Test("the script has all explanations in comments, whatever the server sends")
     func script() {
         let lines = Diagnosis(of: server(["binlog_format": "x\nDROP DATABASE shop;", "sync_binlog": "0"])).script.split(separator: "\n")
-        #expect(lines.filter { !$0.hasPrefix("-- ") } == ["SET PERSIST binlog_format = ROW;", "SET PERSIST sync_binlog = 1;"])
+        #expect(lines.filter { !$0.hasPrefix("-- ") } == ["SET GLOBAL binlog_format = ROW;", "SET PERSIST sync_binlog = 1;"])
         #expect(lines.first == "-- necessary: binlog_format is x?DROP DATABASE shop;")
     }
 

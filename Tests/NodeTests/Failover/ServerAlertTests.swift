@@ -158,6 +158,16 @@ import Testing
             title: "a former primary is not back", change: ServerSamples.replace, seen: ServerSamples.replaced,
             alerts: ["server_returning"], text: "db1"),
         Case(
+            title: "a replica has saved its binlog_format",
+            seen: { $0.facts["db2"]!.persisted = ["binlog_format": "ROW", "super_read_only": "ON"] },
+            alerts: ["server_settings"], text: "RESET PERSIST IF EXISTS binlog_format"),
+        Case(
+            title: "a former primary lets nobody in", change: { ServerSamples.replace(&$0) },
+            seen: { view in
+                ServerSamples.replaced(&view)
+                view.facts["db1"] = nil
+            }, silent: ["db1"], alerts: ["server_unsuitable"], text: "end db1 with SIGKILL"),
+        Case(
             title: "a former primary waits for a person",
             change: { settings in
                 ServerSamples.replace(&settings)

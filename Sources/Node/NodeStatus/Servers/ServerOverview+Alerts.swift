@@ -302,7 +302,9 @@ extension ServerOverview {
         }
         return ServerAlert(
             code: .serverUnsuitable, predicate: "does not answer",
-            hint: "Start \(name) again. If it is gone for good, remove it with kingbus-ctl servers remove \(name). "
+            hint: "Start \(name) again. "
+                + (server.standing == .left ? "If it runs and lets nobody in, end \(name) with SIGKILL and start it. " : "")
+                + "If it is gone for good, remove it with kingbus-ctl servers remove \(name). "
                 + Self.successor(server))
     }
 

@@ -303,6 +303,15 @@ extension Requirement {
     // MARK: - The next start
 
     private static let start: [Requirement] = [
+        Requirement(
+            name: "saved binlog_format", wanted: "none", levels: [.replica: .warning, .registered: .warning, .primary: .warning],
+            meaning: "At its start, a replica fails to set it, and skips the saved settings after it. So it can start writable.", reads: []
+        ) { facts in
+            guard facts.persisted?["binlog_format"] != nil else { return [] }
+            // A script must not run the statement by itself, because my.cnf may have another format.
+            let remark = "First write binlog_format=ROW into its my.cnf. Then run there: RESET PERSIST IF EXISTS binlog_format."
+            return [Finding("saved binlog_format", "it could start writable, because binlog_format is saved", Remedy(remark: remark))]
+        },
         variable(
             "persisted_globals_load", "ON", [.primary: .obstacle],
             "The server ignores SET PERSIST, so a former primary would start writable, and its commits would not wait for Kingbus."

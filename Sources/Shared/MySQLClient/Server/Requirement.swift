@@ -205,7 +205,8 @@ extension ObservedServer {
     }
 
     func setting(_ variable: String, toEach values: [String]) -> Remedy {
-        let canPersist = release >= ServerVersion(8, 0, 11)
+        // See the requirement "saved binlog_format".
+        let canPersist = release >= ServerVersion(8, 0, 11) && variable != "binlog_format"
         return Remedy(
             values.map { "SET \(canPersist ? "PERSIST" : "GLOBAL") \(name(of: variable)) = \($0)" },
             remark: canPersist ? nil : "Also change it in my.cnf, or the next restart undoes it.")

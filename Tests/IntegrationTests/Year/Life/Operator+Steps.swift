@@ -8,7 +8,11 @@ extension Operator {
 
     func take(_ step: Hint.Step, about subject: MySQLServer?) async throws {
         switch step {
-        case .sql(let sql, let server): try await site.run(sql, on: try await find(server, subject))
+        case .sql(let sql, let server):
+            let server = try await find(server, subject)
+            try await site.run(sql, on: server)
+            // "Also change it in my.cnf."
+            if sql.contains("SET GLOBAL binlog_format") { server.options.removeAll { $0.contains("binlog_format") } }
         case .configure(let server, let written, let removed):
             try await site.configure(try await find(server, subject), writing: written, removing: removed)
         // The supervisor starts it.
