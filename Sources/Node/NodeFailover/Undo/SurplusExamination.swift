@@ -118,11 +118,14 @@ extension SurplusExamination {
                 _ = try binlog.read(Int(BinlogDumpGTIDCommand.firstEventPosition))
                 while let event = try binlog.nextEvent() { try examination.take(event.span.bytes) }
             }
-        } catch let error as ClientError {
+        } catch let error as ClientError where error.code != .server(.fatalErrorReadingBinlog) {
             throw ServerTaskError(reason: "its binary log cannot be read: \(error.reason)")
         } catch {
+            // Later attempts would usually fail at the same event.
+            let reason = (error as? ClientError)?.reason ?? "\(error)"
             throw ServerTaskError(
-                reason: "its binary log cannot be read: \(error). \(Remedy(needsCopy: true).hint(at: nil))", needsPerson: true)
+                reason: "its binary log cannot be read: \(reason). Only it has \(surplus.brief), which may have been reported to clients, "
+                    + "and which a copy deletes. \(Remedy(needsCopy: true).hint(at: nil))", needsPerson: true)
         }
         if let reason = examination.reasonToKeep(unprovedReason: unprovedReason) {
             throw ServerTaskError(reason: reason, needsPerson: true, holdCause: .ownTransactions)
