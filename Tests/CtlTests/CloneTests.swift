@@ -99,6 +99,12 @@ import Testing
         #expect(error?.has(.notCopied) == true)
     }
 
+    @Test func `the donor of a copy that was begun is known`() {
+        var facts = ObservedServer()
+        facts.persisted = ["clone_valid_donor_list": "db1:33060,\(ObservedServer.copyMarker)"]
+        #expect(CloneCopy.isBegun(at: facts, from: "db1:33060") && !CloneCopy.isBegun(at: facts, from: "db1:3306"))
+    }
+
     @Test func `a sound replica gives the copy, or else the primary, if its release fits`() {
         func donor(_ name: String, _ release: String, onlyPrimary: Bool = false) -> String? {
             CloneSubject.donor(for: name, release: ServerVersion(parsing: release), Self.servers, onlyPrimary: onlyPrimary)?.name

@@ -58,6 +58,11 @@ package struct CloneCopy {
         }
     }
 
+    /// Whether the copy that was begun for a server comes from this `host:port`.
+    static func isBegun(at recipient: ObservedServer, from address: String) -> Bool {
+        recipient.persisted?[marker]?.hasPrefix("\(address),") == true
+    }
+
     static func state(at session: MySQLSession) throws(ClientError) -> State {
         let rows: ResultSet
         do throws(ClientError) {
@@ -124,6 +129,7 @@ package struct CloneCopy {
             + SQLText.quoted(password) + (tls.mode == .preferred || tls.mode == .disabled ? "" : " REQUIRE SSL")
         do throws(ToolError) {
             for session in [session, copying] { try session.use(.standard) }
+            try keepOutWriters(in: session, besides: [session, copying].map(\.connection.connectionID), nodeUser: donor.url.user)
             for statement in statements { try session.query(statement) }
         } catch { throw failure(error.reason, of: recipient) }
         let end = Ending()
@@ -148,6 +154,21 @@ package struct CloneCopy {
                 throw failure(error.failure(of: clone), of: recipient)
             }
             return try await wait()
+        }
+    }
+
+    /// Without `super_read_only`, an account with ALL, SUPER or CONNECTION_ADMIN could commit rows that the copy then deletes. So new sessions
+    /// begin read-only until the server restarts, and the present ones are ended.
+    ///
+    /// - Parameter nodeUser: its sessions stay.
+    private func keepOutWriters(in session: MySQLSession, besides own: [UInt32], nodeUser: String) throws(ToolError) {
+        try session.query("SET GLOBAL transaction_read_only = ON")
+        for row in try session.rows("SHOW PROCESSLIST")
+        where row.count > 1 && ![nodeUser, "system user", "event_scheduler"].contains(row[1]) {
+            guard let id = UInt32(row[0]), !own.contains(id), let refusal = try session.refusal(of: "KILL \(id)"),
+                refusal.code != .noSuchThread
+            else { continue }
+            throw ToolError(.failure, "the session \(id) of \(row[1]) could write during the copy, and cannot be ended: \(refusal.message)")
         }
     }
 
@@ -205,6 +226,7 @@ package struct CloneCopy {
         var statements = saved + now.plugins.filter { !recipient.plugins.contains($0) }.map { "UNINSTALL PLUGIN \($0.name)" }
         statements += recipient.plugins.filter { !now.plugins.contains($0) }.map(\.installation)
         if facts.isSuperReadOnly { statements.append("SET GLOBAL super_read_only = ON") }
+        if facts["transaction_read_only"] != "ON" || facts.hasUnfinishedCopy { statements.append("SET GLOBAL transaction_read_only = OFF") }
         if facts.isReplicating { statements.append("START REPLICA") }
         for statement in statements { _ = try? session.query(statement) }
         return ToolError(

@@ -36,8 +36,14 @@ package struct CloneJob: PlannedJob {
         copy = CloneCopy(logins: logins, report: dialogue.report)
         let (found, state, status) = try await checkedRecipient()
         replicaTLS = status.tlsSettings.replicas
+        let primary = fromPrimary ? try await client.call(API.servers).primary.address : nil
+        let mayGoOn = !fromPrimary || CloneCopy.isBegun(at: found.facts, from: primary ?? "")
         switch state {
-        case .complete(isUntouched: true), .copying: changes = ["go on with the copy that was begun"]
+        case .complete(isUntouched: true) where mayGoOn, .copying where mayGoOn: changes = ["go on with the copy that was begun"]
+        case .copying:
+            throw ToolError(
+                .failure, "\(name) is getting a copy of another server than the primary",
+                hint: "wait until it has restarted, and run the command again")
         default:
             let donor = try await checkedDonor(for: found)
             let surplus = found.surplus(try await client.call(API.status))

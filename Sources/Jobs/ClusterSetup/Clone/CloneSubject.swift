@@ -91,7 +91,9 @@ struct CloneSubject {
 
     /// Why the server could not be registered with a copy; nil if it could. The copy brings the accounts, the plugins and the channel.
     func settingsRefusal(isCandidate: Bool) -> ToolError? {
-        let replaced = ["privileges", "semi-sync", "SOURCE_DELAY", "SOURCE_AUTO_POSITION", "IGNORE_SERVER_IDS"]
+        var replaced = ["privileges", "semi-sync", "SOURCE_DELAY", "SOURCE_AUTO_POSITION", "IGNORE_SERVER_IDS"]
+        // An interrupted copy leaves it on until the restart.
+        if facts.persisted?["transaction_read_only"] != "ON" { replaced.append("transaction_read_only") }
         var obstacles = facts.findings(for: isCandidate ? .primary : .registered, .obstacle).filter { !replaced.contains($0.name) }
         if isCandidate {
             obstacles += replica.waitingFilters.sorted { $0.key < $1.key }.map {
