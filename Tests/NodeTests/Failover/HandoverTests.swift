@@ -138,6 +138,7 @@ import Testing
         #expect(primary.settings.contains("SET PERSIST_ONLY read_only = OFF") && primary.settings.contains("RESET REPLICA ALL"))
         let former = handback("db1", taken("db1", isPrimary: false), settings)
         #expect(former.settings.contains("SET PERSIST_ONLY read_only = ON") && former.source?.source == "db2:3306")
+        #expect(former.warnings.contains { $0.contains("gets no super_read_only") })
     }
 
     @Test(arguments: [(2, false), (1, true)])

@@ -188,6 +188,10 @@ package struct Handback: Sendable {
             warnings.append(
                 "Kingbus's user cannot see its events; if it has been the primary, they may write there without super_read_only")
         }
+        if !staysSuperReadOnly, own?.wasPrimary == true {
+            warnings.append(
+                "it was the primary, and gets no super_read_only; a client with ALL or SUPER that still uses it can write there")
+        }
         guard !inventory.enabledEvents.isEmpty else { return }
         // Uninstalling switches super_read_only off for a moment.
         plugins = []
