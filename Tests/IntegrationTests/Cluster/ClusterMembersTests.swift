@@ -198,8 +198,11 @@ extension IntegrationTests.ThreeNodes {
         try await joining.stop()
         try FileManager.default.removeItem(atPath: joining.dataDirectory)
         try await joining.start()
-        try await cluster.nodes[1].waitToReport("n4 as a voter again") { report in
-            report.members.contains { $0.name == "n4" && $0.reachable && $0.role == "follower" }
+        // The others can make it a voter before it has learnt that.
+        for node in [cluster.nodes[1], joining] {
+            try await node.waitToReport("n4 as a voter again") { report in
+                report.members.contains { $0.name == "n4" && $0.reachable && $0.role == "follower" }
+            }
         }
         try await joining.stop()
         try await cluster.control("members", "remove", "n4", "--yes")

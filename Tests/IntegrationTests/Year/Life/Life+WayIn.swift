@@ -117,6 +117,8 @@ extension Life {
         site.journal.add("THE WAY OUT")
         let servers = try await site.roles()
         stopCron()
+        // The replicas get their own settings back, which do not keep out a client with all privileges.
+        if plan.has(.privilegedApplication) { application.forgetFormerPrimaries() }
         _ = try site.folder.writePrivate(Site.plainReplicaUser.password, to: "ann/plain")
         try await onCall.insist(on: "leave --yes --replica-user plain --replica-password-file plain")
         for node in site.nodes { await node.hold() }

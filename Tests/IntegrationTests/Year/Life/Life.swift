@@ -146,6 +146,13 @@ actor Life {
 
     func make(_ setting: ServerSetting, at server: MySQLServer, primary: MySQLServer) async throws {
         site.journal.add("at \(server.name): \(setting.name)")
+        // A replica that gets the primary's server_id in the middle of a transaction skips its rest, and MySQL's STOP REPLICA then hangs.
+        if setting.name.hasPrefix("server_id=") {
+            application.isPaused = true
+            try? await eventually(within: .seconds(5)) { application.waiting == 0 }
+            try? await server.waitToApply(try await primary.executedGTIDSet(), within: .seconds(10))
+        }
+        defer { application.isPaused = false }
         switch setting.action {
         case nil: break
         case .sql(let sql): try await site.run(sql, on: server)

@@ -162,6 +162,8 @@ actor Operator {
             for step in hint.ways[attempt % hint.ways.count] {
                 site.journal.add("the operator follows \(code): \(step)")
                 try await take(step, about: subject)
+                // The operator copies with the command that "does the rest".
+                if case .copy = step, owedCopies == nil { break }
             }
         } catch let violation as Violation { throw violation } catch { site.journal.add("that has failed: \(error)") }
     }

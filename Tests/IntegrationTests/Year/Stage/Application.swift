@@ -60,6 +60,8 @@ final class Application: Sendable {
     /// Lets stale clients write to a server that Kingbus has never named.
     func learn(of server: MySQLServer) { state.withLock { _ = $0.known.insert(server.port) } }
 
+    func forgetFormerPrimaries() { state.withLock { $0.known = [] } }
+
     var isPaused: Bool {
         get { state.withLock { $0.isPaused } }
         set {

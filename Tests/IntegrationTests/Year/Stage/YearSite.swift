@@ -141,7 +141,9 @@ final class YearSite: Sendable {
     }
 
     func waitToAnswer(_ server: MySQLServer) async throws {
-        try await eventually("\(server.name) to answer") { try await run("DO 0", on: server).isEmpty }
+        try await eventually("\(server.name) to answer", within: .seconds(isLongRun ? 60 : 120)) {
+            try await run("DO 0", on: server, within: .seconds(10)).isEmpty
+        }
     }
 
     /// Changes the my.cnf of a server, and restarts it.
