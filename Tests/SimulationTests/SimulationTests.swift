@@ -12,7 +12,7 @@ import Testing
     private static let count = environment["KINGBUS_SEEDS"].flatMap { UInt64($0) } ?? (isLongRun ? 5000 : 50)
     /// The number of seeds with which a mutant must be found.
     private static let mutantSeeds: UInt64 = 150
-    private static let runsMutants = isLongRun || environment["KINGBUS_MUTANTS"] != nil
+    static let runsMutants = isLongRun || environment["KINGBUS_MUTANTS"] != nil
 
     @Test func `nothing that is acknowledged is lost, and all nodes come to agree`() throws {
         if let seed = Self.seed { return try replay(seed) }

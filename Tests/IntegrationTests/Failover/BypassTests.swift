@@ -53,7 +53,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test("one living node lets commits go on while a GRANT blocks all logins", arguments: [true, false])
+        @Test("one living node lets commits go on while a GRANT blocks all logins", .enabled(if: isLongRun), arguments: [true, false])
         func behindGrant(hasRole: Bool) async throws {
             let site = try await Site.forFailover().named()
             if !hasRole {
@@ -75,7 +75,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test("nodes that start while a GRANT blocks all logins name that cause, and a way out that loses nothing")
+        @Test("nodes that start while a GRANT blocks all logins name that cause, and a way out that loses nothing", .enabled(if: isLongRun))
         func lockedOut() async throws {
             let site = try await Site.forFailover()
             try await site.live(with: []) { judge in

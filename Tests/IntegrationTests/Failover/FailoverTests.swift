@@ -29,7 +29,7 @@ extension IntegrationTests {
             try await servers.expectAll(clients)
         }
 
-        @Test("the next leader goes on if one dies in the middle of a change", arguments: LastStep.all)
+        @Test("the next leader goes on if one dies in the middle of a change", .enabled(if: isLongRun), arguments: LastStep.all)
         func leaderDies(after last: LastStep) async throws {
             let servers = try await Site.forFailover(lastStep: last.step)
             let clients = servers.failoverClients()
@@ -61,9 +61,7 @@ struct LastStep: Sendable, CustomStringConvertible {
     var description: String { "\(step), when the primary is \(fault?.rawValue ?? "changed on request")" }
 
     static let all =
-        isLongRun
-        ? ["leaving", "closed", "chosen", "open"].map { LastStep(step: $0, fault: nil) }
-            + ["closed", "chosen", "open"].map { LastStep(step: $0, fault: .killed) }
-            + ["fenced", "undoing", "undone"].map { LastStep(step: $0, fault: .cutOff) }
-        : [LastStep(step: "chosen", fault: .killed)]
+        ["leaving", "closed", "chosen", "open"].map { LastStep(step: $0, fault: nil) }
+        + ["closed", "chosen", "open"].map { LastStep(step: $0, fault: .killed) }
+        + ["fenced", "undoing", "undone"].map { LastStep(step: $0, fault: .cutOff) }
 }

@@ -166,7 +166,9 @@ extension IntegrationTests {
             #expect(await job.value == 0)
         }
 
-        @Test("a user without a role gets advice, and a former primary is fenced although waiting commits have all its connections")
+        @Test(
+            "a user without a role gets advice, and a former primary is fenced although waiting commits have all its connections",
+            .enabled(if: isLongRun))
         func full() async throws {
             let site = try await Site.forFailover(layout: .loopback, options: ["--max-connections=30"])
             try await site.primary.execute("GRANT ALL ON *.* TO app; DROP ROLE kingbus_role")

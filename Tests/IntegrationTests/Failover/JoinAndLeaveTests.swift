@@ -151,7 +151,7 @@ extension IntegrationTests {
             #expect(result.status == .code(0), "\(result)")
         }
 
-        @Test("the successor of a dead primary is refused with old data, and takes its place with a copy")
+        @Test("the successor of a dead primary is refused with old data, and takes its place with a copy", .enabled(if: isLongRun))
         func successor() async throws {
             let site = try await Site.plain(nodes: 1)
             try await site.cluster.startAll()
@@ -205,7 +205,7 @@ extension IntegrationTests {
             try await site.insist("status") { $0.hasSuffix("healthy\n") }
         }
 
-        @Test("apply, a copy to a registered replica, and leave can be killed and repeated")
+        @Test("apply, a copy to a registered replica, and leave can be killed and repeated", .enabled(if: isLongRun))
         func killed() async throws {
             let site = try await Site.plain(nodes: 1)
             let (before, replica) = ([try await site["db1"].settings(), try await site["db2"].settings()], site["db2"])

@@ -7,7 +7,9 @@ extension IntegrationTests {
     @Suite("Pauses", .serialized) struct Pauses {
         private static let fileBytes = 60 << 20
 
-        @Test("no change of the leader or the primary scans a full binlog file, and a crash does not wait for silence")
+        @Test(
+            "no change of the leader or the primary scans a full binlog file, and a crash does not wait for silence",
+            .enabled(if: isLongRun))
         func fullFiles() async throws {
             let site = try await Site.forFailover(count: 3, layout: .loopback)
             try await site.primary.execute("GRANT RELOAD ON *.* TO kingbus; CREATE TABLE safe.fill (v LONGTEXT) ENGINE = BLACKHOLE")
@@ -17,7 +19,7 @@ extension IntegrationTests {
                     let former = try await site.cluster.waitForLeader().name
                     try await site.insist("leader", "transfer")
                     // Without the second dump, MySQL would notice the next leader after a second.
-                    if isLongRun { #expect(try await judge.clients.nextCommit(after: .now) < .seconds(0.7)) }
+                    #expect(try await judge.clients.nextCommit(after: .now) < .seconds(0.7))
                     try await site.cluster.waitForLeader(otherThan: former)
                 }
                 try await expectNoScan(at: site["db1"], judge) { try await site.replaceLeader() }

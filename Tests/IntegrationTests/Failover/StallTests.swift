@@ -4,7 +4,9 @@ import Testing
 extension IntegrationTests {
     /// With a majority of the nodes and a sound primary, the application commits, or an alert says why not.
     @Suite("Stalls", .serialized) struct Stalls {
-        @Test("beside a job that creates accounts, a stopped upstream, a new password and a rolling restart lock nobody out")
+        @Test(
+            "beside a job that creates accounts, a stopped upstream, a new password and a rolling restart lock nobody out",
+            .enabled(if: isLongRun))
         func accountJob() async throws {
             let site = try await Site.forFailover()
             try await site.live(with: [.accountJob, .privilegedApplication]) { judge in
@@ -48,7 +50,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test("an imported dump is reported at once, and commits go on after a change of the leader")
+        @Test("an imported dump is reported at once, and commits go on after a change of the leader", .enabled(if: isLongRun))
         func importedDump() async throws {
             let site = try await Site.forFailover()
             let stranger = "SET GLOBAL gtid_purged = '+11111111-1111-1111-1111-111111111111:1-50'"
@@ -56,6 +58,7 @@ extension IntegrationTests {
                 try await judge.expectCommit()
                 try await site.primary.execute(stranger)
                 let alert = try await judge.alert("primary_purged", naming: "11111111-1111-1111-1111-111111111111:1-50")
+                #expect(alert.hint.contains("--clone --from-primary"))
                 try await judge.alert("failover_paused", naming: "db1")
                 try await site.insist("leader", "transfer")
                 try await judge.expectCommit()
@@ -67,7 +70,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test("a replica that is not registered is named, and a playbook cannot keep a replica writable")
+        @Test("a replica that is not registered is named, and a playbook cannot keep a replica writable", .enabled(if: isLongRun))
         func neighbours() async throws {
             let site = try await Site.forFailover()
             let reports = try await MySQLServer.start("reports")

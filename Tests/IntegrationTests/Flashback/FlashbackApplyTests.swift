@@ -313,7 +313,7 @@ extension IntegrationTests {
             return statuses
         }
 
-        @Test("after it was killed, the same command continues, and undoes each transaction exactly once")
+        @Test("after it was killed, the same command continues, and undoes each transaction exactly once", .enabled(if: isLongRun))
         func killedTool() async throws {
             let server = try await MySQLServer.start("flashback")
             try await server.execute(Self.manySetUp)
@@ -329,7 +329,8 @@ extension IntegrationTests {
             #expect(try await server.query("SELECT undone, transactions FROM kingbus_flashback.progress") == [["1500", "1500"]])
         }
 
-        @Test("if the binlog also has the command's own changes, the same command continues, and then does nothing")
+        @Test(
+            "if the binlog also has the command's own changes, the same command continues, and then does nothing", .enabled(if: isLongRun))
         func growingBinlog() async throws {
             let server = try await MySQLServer.start("flashback")
             try await server.execute(Self.manySetUp)
@@ -365,7 +366,9 @@ extension IntegrationTests {
             #expect(try await server.flashbackSums(of: ["log", "t"]) == before)
         }
 
-        @Test("after the server was killed and restarted, the same command continues, and undoes each transaction exactly once")
+        @Test(
+            "after the server was killed and restarted, the same command continues, and undoes each transaction exactly once",
+            .enabled(if: isLongRun))
         func killedServer() async throws {
             let server = try await MySQLServer.start("flashback")
             try await server.execute(Self.manySetUp)

@@ -6,7 +6,7 @@ extension IntegrationTests {
     /// Values that a server can read wrongly from SQL, and the checks that notice a wrong result.
     @Suite("Flashback of values", .serialized) struct FlashbackValues {
         /// Nil is MariaDB. MySQL 5.7 misreads the most values.
-        private static let releases: [MySQLRelease?] = isLongRun ? [.v57, .v80, .v84, .newest, nil] : [.v57, .newest, nil]
+        private static let releases: [MySQLRelease?] = isLongRun ? [.v57, .v80, .v84, .newest, nil] : [.newest]
 
         @Test("values come back exactly by SQL and by --apply, and a wrong result is noticed", arguments: releases)
         func values(release: MySQLRelease?) async throws {

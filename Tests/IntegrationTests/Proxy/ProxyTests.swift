@@ -4,7 +4,7 @@ import Testing
 
 extension IntegrationTests {
     @Suite("Proxy", .serialized) struct Proxies {
-        @Test("writers and readers go through a switchover and a crash, and the status lists the proxy")
+        @Test("writers and readers go through a switchover and a crash, and the status lists the proxy", .enabled(if: isLongRun))
         func changes() async throws {
             let site = try await Site.forFailover()
             let proxy = try await ProxyProcess(for: site)

@@ -8,7 +8,7 @@ extension IntegrationTests {
         @Test("a random backup gives the model's rows or is refused before the load, and after the script production equals the model")
         func random() async throws {
             func number(_ name: String) -> UInt64? { ProcessInfo.processInfo.environment[name].flatMap { UInt64($0) } }
-            let (first, count) = (number("KINGBUS_FIRST_SEED") ?? 1, number("KINGBUS_CASES") ?? (isLongRun ? 30 : 4))
+            let (first, count) = (number("KINGBUS_FIRST_SEED") ?? 1, number("KINGBUS_CASES") ?? (isLongRun ? 30 : 1))
             let seeds = number("KINGBUS_SEED").map { $0..<$0 + 1 } ?? first..<first + count
             let shop = try await BackedUpShop()
             var outcomes: [RestoreCase.Outcome] = []

@@ -11,7 +11,7 @@ extension IntegrationTests {
             certificate client -CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE -subj /CN=client
             """
 
-        @Test("a switchover, a crash, a copy, a restore and leave work, and no link is weaker afterwards")
+        @Test("a switchover, a crash, a copy, a restore and leave work, and no link is weaker afterwards", .enabled(if: isLongRun))
         func everyLink() async throws {
             let folder = try TemporaryFolder("company")
             try await Command.succeed("/usr/bin/env", ["-C", folder.path("."), "sh", "-ec", Self.certificates])

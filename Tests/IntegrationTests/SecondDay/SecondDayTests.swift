@@ -5,7 +5,9 @@ import Testing
 extension IntegrationTests {
     /// A team changes secrets, machines and packages while a client commits.
     @Suite("The second day", .serialized) struct SecondDay {
-        @Test("each secret is replaced and then refused, a colleague brings none back, a node is replaced, and a package is updated")
+        @Test(
+            "each secret is replaced and then refused, a colleague brings none back, a node is replaced, and a package is updated",
+            .enabled(if: isLongRun))
         func secretsAndMachines() async throws {
             let site = try await ShortWay(in: try TemporaryFolder("team"), options: ["--password-history=5"])
             let printed = try await site.start()

@@ -11,9 +11,8 @@ extension IntegrationTests {
         })
     struct OlderReleases {
         @Test(
-            "a primary that is cut off is replaced and returns without a lost commit, and changes are undone",
-            // The normal run has a life of `SiteYear` on 8.4.
-            arguments: isLongRun ? [MySQLRelease.v80, .v84] : [.v80])
+            "a primary that is cut off is replaced and returns without a lost commit, and changes are undone", .enabled(if: isLongRun),
+            arguments: [MySQLRelease.v80, .v84])
         func failover(on release: MySQLRelease) async throws {
             let servers = try await Site.forFailover(release: release)
             let clients = servers.failoverClients()

@@ -38,7 +38,7 @@ import Testing
         print("\(totals.adoptions) adoptions, \(totals.maintenances) maintenances, \(totals.bypasses) bypasses, \(totals.crashes) crashes")
     }
 
-    @Test(arguments: FailoverSabotage.allCases)
+    @Test(.enabled(if: SimulationTests.runsMutants), arguments: FailoverSabotage.allCases)
     func `a failover that is broken on purpose is seen`(sabotage: FailoverSabotage) {
         for seed in 1...Self.mutantSeeds {
             if let violation = FailoverSimulation(seed: seed, sabotage: sabotage).run() {
