@@ -93,14 +93,25 @@ extension Upstream {
         }
         let (catalog, limit, state) = (consensus.log.catalog, committed.visibleIndex, committed.snapshot.state)
         let serverEpoch = isSource(serverUUID, of: state) == true ? state.epoch : nil
-        var earlier = GTIDSet()
-        earlier.insert(source: gtid.source, tag: gtid.tag, range: 1...gtid.number)
-        let gtids = earlier.intersection(sendable).intersection(state.executed).subtracting(state.settings.failover.undone)
+        let gtids = sendable.run(upTo: gtid).intersection(state.executed).subtracting(state.settings.failover.undone)
         NIOThreadPool.singleton.runIfActive(eventLoop: loop) {
             try catalog.lastComparable(of: gtids, serverEpoch: serverEpoch, through: limit)
         }
         .assumeIsolated()
         // If the log cannot be read, the dumps to replicas report that.
         .whenComplete { completion((try? $0.get()).flatMap { $0 }) }
+    }
+}
+
+extension GTIDSet {
+    /// Its last numbers without a gap, up to `gtid`.
+    ///
+    /// Numbers before a gap in a binlog prove nothing. `CLONE INSTANCE` resets the GTIDs when it begins, so a FLUSH during the copy gets the
+    /// number 1 again, and stays in the binlog.
+    func run(upTo gtid: GTID) -> GTIDSet {
+        var (earlier, run) = (GTIDSet(), GTIDSet())
+        earlier.insert(source: gtid.source, tag: gtid.tag, range: 1...gtid.number)
+        if let last = earlier.intersection(self).entries.first?.ranges.last { run.insert(source: gtid.source, tag: gtid.tag, range: last) }
+        return run
     }
 }
