@@ -80,6 +80,8 @@ extension Life {
         if isEmpty {
             try await site.mysqld[site.machine(of: server)].whileDown {
                 try FileManager.default.removeItem(atPath: server.folder.path("data"))
+                // A wrong server_id was corrected only in the data directory.
+                server.options.append("--server_id=\(site.machine(of: server) + 1)")
             }
             try await site.waitToAnswer(server)
             try await site.run("SET sql_log_bin = OFF; CREATE USER admin; GRANT ALL ON *.* TO admin WITH GRANT OPTION", on: server)

@@ -49,10 +49,11 @@ struct YearJudge {
 
     /// Returns only when the task is cancelled, or with the first pause that has no name although a majority of the nodes runs.
     func watchPauses() async -> Violation? {
-        var named = ContinuousClock.now
+        var (named, majoritySince) = (ContinuousClock.now, ContinuousClock.now)
         var last: [String] = []
         while (try? await Task.sleep(for: .seconds(1))) != nil {
-            guard application.pause > Self.longPause, site.soundNodes.count >= 2 else {
+            if site.soundNodes.count < 2 { majoritySince = .now }
+            guard application.pause > Self.longPause, majoritySince + Self.longPause < .now else {
                 (named, last) = (.now, [])
                 continue
             }
