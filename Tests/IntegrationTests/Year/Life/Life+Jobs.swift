@@ -155,7 +155,7 @@ extension Life {
                 try await eventually("commits to wait") { application.pause > .seconds(2) }
                 let command = "kingbus-ctl bypass --reason 'two nodes are down' --yes"
                 // The manual: a replica has transactions of its own, as after a FLUSH.
-                if try await site.shell(command, as: person).errors.contains("transactions of its own"), !isDisturbed {
+                if try await site.shell(command, as: person).errors.contains("A FLUSH at a replica"), !isDisturbed {
                     try await site.succeed(command + " --force", as: person)
                 }
                 let began = ContinuousClock.now
