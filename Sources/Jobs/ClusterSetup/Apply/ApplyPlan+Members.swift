@@ -14,7 +14,7 @@ extension ApplyPlan {
         for (endpoint, address) in zip(endpoints, addresses) {
             let member = status.members.first { $0.admin == "\(address)" }
             if let member { listed.insert(member.name) }
-            guard member?.reachable != true else { continue }
+            // Each node is asked, because a member counts as reachable for some seconds after an empty node has taken its place.
             do throws(ToolError) {
                 let name = try await client.request(API.status, from: endpoint, within: Self.answerTime).decoded().node
                 listed.insert(name)
@@ -31,6 +31,8 @@ extension ApplyPlan {
                 } else if member == nil {
                     warnings.append(
                         "\(address) is not the address of a member, and no node answers there; install its bundle, and start it")
+                } else if let member, error.isTemporary || !member.reachable {
+                    warnings.append("node \(member.name) does not answer; if it has lost its data, start it, and run the command again")
                 }
                 guard member == nil, additions.last?.peer != NodeAddress(admin: address, among: addresses).map({ "\($0.peer)" }) else {
                     continue
@@ -64,7 +66,8 @@ extension ApplyPlan {
             let change = addition.rejoin == true ? "it has lost its log; give it a new copy" : "add it, and wait until it has the log"
             changesChannels = true
             add(["node \(addition.name): \(change)"]) { [client, report] () throws(ToolError) in
-                try await client.requestWithRetries(API.addMember, addition)
+                // The name is free when its former owner has been silent for some seconds.
+                try await client.requestWithRetries(API.addMember, addition, alsoAfter: addition.rejoin == true ? [.nameTaken] : [])
                 try await client.waitUntilVoting(addition.name, report: report)
             }
             if addition.rejoin != true { planNextRemoval(in: &self) }

@@ -108,8 +108,13 @@ struct ServerJoin {
 
 extension AdminClient {
     /// Sends a change that can be repeated, again if the leader changes or needs longer than a request may take.
+    ///
+    /// - Parameter codes: more refusals that end by themselves within seconds.
     @discardableResult
-    func requestWithRetries<Body, Value>(_ route: Route<Body, Value>, _ body: Body) async throws(ToolError) -> Reply<Value> {
+    func requestWithRetries<Body, Value>(_ route: Route<Body, Value>, _ body: Body, alsoAfter codes: [APIErrorCode] = [])
+        async throws(ToolError) -> Reply<Value>
+    {
+        let temporary = codes + [.noLeader, .leaderTimeout, .leaderUnreachable, .undecided, .stillSearching]
         var deadline = Deadline(after: .seconds(40), pollingEvery: .milliseconds(500))
         while true {
             do throws(ToolError) { return try await request(route, body) } catch {
@@ -118,9 +123,7 @@ extension AdminClient {
                     deadline.restart()
                     continue
                 }
-                guard error.has(.noLeader, .leaderTimeout, .leaderUnreachable, .undecided, .stillSearching), await deadline.pause() else {
-                    throw error
-                }
+                guard temporary.contains(where: { error.has($0) }), await deadline.pause() else { throw error }
             }
         }
     }
