@@ -269,8 +269,10 @@ let package = Package(
         .target(name: "CAllocations", path: "Tests/CAllocations", cSettings: cSettings),
         // What several targets of tests need: sample events and logs, a simulated disk, and stores with faults.
         module("TestSupport", in: "Tests", ["Common", "LogFormat", "LogStore", "ObjectStore"]),
-        // The layers of the sources, and the public declarations of the library.
-        tests("StructureTests", ["CQuickRun", "KingbusBinlog"], exclude: ["library.txt"]),
+        // The layers of the sources, the public declarations of the library, and those of the programs' options.
+        tests(
+            "StructureTests", ["CQuickRun", "KingbusBinlog", "binlog-inspect", "flashback", "kingbus-ctl", "kingbus-node", argumentParser],
+            exclude: ["library.txt"]),
         // The library, with bytes that real servers have written.
         tests(
             "CommonTests",

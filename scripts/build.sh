@@ -1,7 +1,7 @@
 # The build that scripts/demo and scripts/test share. A script sources this file in the root of the checkout.
 #
-# It is a debug build of a copy of the checkout, in the cache that all checkouts use. The other packages are never optimised, so they are compiled
-# only once. Package.swift names the modules that are optimised for the tests, and for a demo after them.
+# It is a debug build of a copy of the checkout, in the cache that all checkouts use. The other packages always get the same flags, so they are
+# compiled only once. Package.swift names the modules that are optimised for the tests, and for a demo after them.
 # shellcheck shell=bash
 
 cache=${KINGBUS_SERVERS:-$HOME/.cache/kingbus}
