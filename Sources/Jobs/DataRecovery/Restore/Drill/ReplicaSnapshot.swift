@@ -78,11 +78,6 @@ struct ReplicaSnapshot {
 
     /// The transactions that are committed or being committed. A GTID is owned first and executed later, so they are read in this order.
     private static func begun(in session: MySQLSession) throws(ToolError) -> GTIDSet {
-        let row = try session.rows("SELECT @@GLOBAL.gtid_owned, @@GLOBAL.gtid_executed").first ?? []
-        do {
-            return try GTIDSet(parsing: row.map { $0.replacing(/#[0-9]+/, with: "") }.filter { !$0.isEmpty }.joined(separator: ","))
-        } catch {
-            throw ToolError(.failure, "\(session.name): its GTIDs cannot be read: \(error)")
-        }
+        try session.gtids("@@GLOBAL.gtid_owned").union(session.gtids())
     }
 }

@@ -61,6 +61,12 @@ struct RestoreLog {
     /// The name of the cluster's replica with this `server_uuid`; nil if there is none.
     func replica(_ uuid: String) -> String? { status.replicas.first { $0.serverUUID == uuid }?.shownName }
 
+    /// Whether the server with this `server_uuid` reads from the nodes now, and did not at the beginning. False if no node answers.
+    func hasBecomeReplica(_ uuid: String) async -> Bool {
+        guard replica(uuid) == nil, let now = try? await source.client.call(API.status) else { return false }
+        return now.replicas.contains { $0.serverUUID == uuid }
+    }
+
     /// The transactions that the log has now.
     func executed() throws(ToolError) -> GTIDSet { try retrying(nodes.log).executed }
 
@@ -144,9 +150,11 @@ struct RestoreLog {
         }
         guard !planning(before: cut.next).missing.isEmpty else { return [] }
         let node = try retrying { () throws(ToolError) in try nodes.node(for: planning(before: cut.next)) }
-        // At the end of the log, the primary's next transaction ends the dump, whenever it comes.
+        // The cut may have been the end of the log before the load. What has come since can have another tag, or be from another primary.
+        let next = cut.next == nil ? (try? await self.cut(after: cut.goal))?.next : cut.next
+        // If it is still the end, the primary's next transaction ends the dump, whenever it comes.
         let last = cut.answer.previous.flatMap { try? GTID(parsing: $0.gtid) }
-        let plan = planning(before: cut.next ?? last.flatMap { GTID(tsid: $0.tsid, number: $0.number + 1) })
+        let plan = planning(before: next ?? last.flatMap { GTID(tsid: $0.tsid, number: $0.number + 1) })
         var skipped: [SkippedStatement] = []
         var run = PitrRun(plan: plan, mysql: session, nodes: nodes, dialogue: dialogue)
         run.leavesOut = { failure in

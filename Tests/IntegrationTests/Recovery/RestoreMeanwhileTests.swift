@@ -1,0 +1,60 @@
+import Foundation
+import TestSupport
+import Testing
+
+extension IntegrationTests {
+    @Suite("A site that changes during a restore") struct RestoreMeanwhile {
+        @Test("a drill passes if other sources commit meanwhile, and a server that has become a replica gets no tables")
+        func meanwhile() async throws {
+            let shop = try await BackedUpShop(others: ["former"])
+            let (site, primary) = (shop.site, shop.primary)
+            let dump = try await shop.dump()
+            try await primary.execute("INSERT INTO shop.visits VALUES (3)")
+            try await shop.waitUntilStored()
+
+            // MySQL writes no separator between the UUIDs of gtid_owned.
+            let gtids = (1...3).map { "\($0)0000000-1111-1111-1111-111111111111:1" }
+            let owners = gtids.dropFirst().map { gtid in
+                Task { try await primary.execute("SET gtid_next = '\(gtid)'; BEGIN; SELECT SLEEP(600)") }
+            }
+            defer { for owner in owners { owner.cancel() } }
+            try await eventually { try await gtids.dropFirst().allSatisfy(primary.value("SELECT @@GLOBAL.gtid_owned").contains) }
+            for compare in [[], ["--compare", site.url(of: primary.name, user: "root")]] {
+                let drill = try await restore(["--drill", "--backup", dump] + compare, at: shop) {
+                    try await primary.execute("SET gtid_next = '\(gtids[0])'; BEGIN; COMMIT")
+                    try await shop.waitUntilStored()
+                }
+                #expect(drill.status == .code(0), "\(drill.errors)")
+            }
+
+            _ = try await shop.lose([.coupons], by: "DROP TABLE shop.coupons")
+            let into = ["--into", site.url(of: "former", user: "root"), "--yes"]
+            let refused = try await restore(["shop.coupons", "--backup", dump] + into, at: shop) {
+                try await site["former"].replicate(fromPort: site.node.mysqlPort)
+                try await site["former"].waitToApply(try await primary.executedGTIDSet())
+            }
+            #expect(refused.status == .code(1) && refused.errors.contains("has become a replica"), "\(refused.errors)")
+            #expect(try await site["former"].query("SHOW DATABASES LIKE '%restored%'") == [])
+        }
+
+        /// Runs `body` after the command has chosen its cut, and before it starts its private server.
+        private func restore(_ arguments: [String], at shop: BackedUpShop, body: () async throws -> Void) async throws -> CommandResult {
+            let (folder, home) = (shop.site.folder, try #require(try await RealServers.home(of: .default)))
+            let gate = try folder.write("", to: "gate")
+            let script = """
+                #!/bin/sh
+                case "$*" in *--initialize*) echo 'at the gate'; while [ -e '\(gate)' ]; do sleep 0.1; done ;; esac
+                exec '\(home)/stock/mysqld' "$@"
+                """
+            let wrapper = try folder.write(script, to: "wrapper")
+            try FileManager.default.setAttributes([.posixPermissions: 0o700], ofItemAtPath: wrapper)
+            async let result = shop.tryRestore(arguments + ["--mysqld", wrapper])
+            try await eventually("the private server") {
+                try await Command.run("/bin/grep", ["-rq", "at the gate", shop.scratch.path]).status == .code(0)
+            }
+            try await body()
+            try FileManager.default.removeItem(atPath: gate)
+            return try await result
+        }
+    }
+}
