@@ -89,6 +89,11 @@ extension Life {
             let executed = try await site.servers[0].executedGTIDSet()
             try await site.shell("kingbus-ctl wait --gtid '\(executed)' --for archive --timeout 15m", as: .ann, within: .seconds(1000))
         }
+        if plan.has(.manySegments) {
+            // The replicas also need a minute or more for so many files. One that never applies them is left to the operator.
+            let executed = try await site.servers[0].executedGTIDSet()
+            for replica in site.servers.dropFirst() { try? await replica.waitToApply(executed, within: .seconds(180)) }
+        }
         try await connectApplication()
         if plan.has(.absentConsumer) { try await onCall.insist(on: "consumers add cdc") }
         try await onCall.reachHealth()

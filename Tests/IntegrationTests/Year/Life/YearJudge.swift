@@ -59,7 +59,8 @@ struct YearJudge {
             }
             let status = try? await printedStatus()
             let causes = causes(in: status)
-            if !causes.isEmpty { named = .now }
+            // A status takes seconds if a host is silent. So the time counts from the first answer without a name.
+            if !causes.isEmpty || !last.isEmpty { named = .now }
             if causes != last { site.journal.add("no commit for \(application.pause.components.seconds) s: \(causes)") }
             last = causes
             if named + Self.maxNameless < .now, application.pause > Self.longPause {
