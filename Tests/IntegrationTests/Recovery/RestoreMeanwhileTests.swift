@@ -33,8 +33,28 @@ extension IntegrationTests {
                 try await site["former"].replicate(fromPort: site.node.mysqlPort)
                 try await site["former"].waitToApply(try await primary.executedGTIDSet())
             }
-            #expect(refused.status == .code(1) && refused.errors.contains("has become a replica"), "\(refused.errors)")
+            #expect(refused.status == .code(1) && refused.errors.contains("is the replica"), "\(refused.errors)")
             #expect(try await site["former"].query("SHOW DATABASES LIKE '%restored%'") == [])
+        }
+
+        @Test("a writable former primary that reads from no node gets no tables, from a backup or from a spare server")
+        func formerPrimary() async throws {
+            let site = try await Site.forFailover()
+            try await site.change(to: "db2")
+            try await site.waitForHealth()
+            try await site.insist("maintenance", "on", "db1", "--for", "10m", "--reason", "playbook")
+            try await site["db1"].execute("STOP REPLICA; SET GLOBAL read_only = OFF")
+            try await site.node.waitToReport("no replica") { $0.replicas.isEmpty }
+            for origin in [
+                ["--backup", site.folder.path("absent.sql"), "--replica-user", site.account.name],
+                ["--spare", site.url(of: "db2", user: "root")],
+            ] {
+                let (ctl, words) = try site.cluster.controlCommand(
+                    ["restore", "shop.t", "--into", site.url(of: "db1", user: "root"), "--yes"] + origin)
+                let refused = try await Command.run(
+                    ctl, words, environment: ["KINGBUS_REPLICA_PASSWORD": site.account.password, "MYSQL_PWD": nil])
+                #expect(refused.status == .code(1) && refused.errors.contains("db1, which is not the primary now"), "\(refused)")
+            }
         }
 
         /// Runs `body` after the command has chosen its cut, and before it starts its private server.

@@ -56,12 +56,7 @@ struct RestoreJob: PlannedJob {
         }
         report.leftOut = loaded.volatile.map(\.plain).sorted()
         do throws(ToolError) {
-            // After a failover, a playbook may have made the former primary writable again. No other server would get the tables.
-            if let target = delivery.target, await replay.log.hasBecomeReplica(target.serverUUID) {
-                throw ToolError(
-                    .failure, "nothing was changed: \(target.name) has become a replica meanwhile", hint: "name the primary with --into")
-            }
-            let shapes = try delivery.deliver(
+            let shapes = try await delivery.deliver(
                 from: try replay.server.connect(), removedKeys: loaded.removedKeys, aftermath: await aftermath(),
                 trialServer: keeps ? nil : replay.server, into: &report, dialogue)
             if replay.backup.isSQL { report.roundedColumns = shapes.flatMap(\.shortFloats) }

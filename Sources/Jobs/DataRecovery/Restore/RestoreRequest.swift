@@ -62,15 +62,13 @@ package struct RestoreRequest {
     package func run(_ source: LogSource, into target: Credentials?, spare: Credentials?) async throws(ToolError) {
         if let spare {
             let session = try MySQLSession.copying(at: spare)
-            let delivery = try TableDelivery(self, into: target, ignoresLetterCase: session.value("SELECT @@lower_case_table_names") == "1")
+            let delivery = try await TableDelivery(
+                self, into: target, source,
+                ignoresLetterCase: session.value("SELECT @@lower_case_table_names") == "1")
             try await RestoreSpareJob(from: session, delivery).run(in: dialogue)
         } else {
             let log = try await RestoreLog(source, dialogue: dialogue, login: login)
-            let delivery = try TableDelivery(self, into: target, ignoresLetterCase: log.ignoresLetterCase)
-            if let target = delivery.target, let replica = log.replica(target.serverUUID) {
-                throw ToolError(
-                    .failure, "nothing was changed: \(target.name) is the replica \(replica)", hint: "name the primary with --into")
-            }
+            let delivery = try await TableDelivery(self, into: target, source, ignoresLetterCase: log.ignoresLetterCase)
             try await restore(from: try backups(for: log), log, delivery)
         }
     }

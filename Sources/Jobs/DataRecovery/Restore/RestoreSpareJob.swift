@@ -26,9 +26,9 @@ struct RestoreSpareJob: PlannedJob {
 
     func propose(in dialogue: Dialogue) throws(ToolError) -> Bool { try delivery.propose(RestoreReport(spare: source.name), in: dialogue) }
 
-    func perform(in dialogue: Dialogue) throws(ToolError) {
+    func perform(in dialogue: Dialogue) async throws(ToolError) {
         var report = RestoreReport(spare: source.name)
-        try delivery.deliver(from: source, into: &report, dialogue)
+        try await delivery.deliver(from: source, into: &report, dialogue)
         try dialogue.print(result: report) { report.resultText }
     }
 }

@@ -10,12 +10,16 @@ struct TableDelivery {
     let selection: TableSelection
     /// Nil without `--into`.
     let target: CopyTarget?
+    /// Nil also if the log comes from an archive.
+    private var role: TargetRole?
 
     /// - Throws: if the server of `credentials` would not take the tables.
-    init(_ request: RestoreRequest, into credentials: Credentials?, ignoresLetterCase: Bool) throws(ToolError) {
+    init(_ request: RestoreRequest, into credentials: Credentials?, _ source: LogSource, ignoresLetterCase: Bool) async throws(ToolError) {
         let selection = request.selection(ignoresLetterCase: ignoresLetterCase)
         target = try credentials.map { login throws(ToolError) in try CopyTarget(login, for: selection.databases ?? []) }
         (self.request, self.selection) = (request, selection)
+        guard let target, source.isCluster else { return }
+        role = try await TargetRole(of: target, source.client, allowsUnregistered: request.backup == nil, request.dialogue)
     }
 
     /// Whether to go on after the plan. This asks the user if a server is to be changed.
@@ -43,7 +47,7 @@ struct TableDelivery {
     func deliver(
         from source: MySQLSession, removedKeys: [ServerForeignKey] = [], aftermath: Aftermath? = nil, trialServer: PrivateServer? = nil,
         into report: inout RestoreReport, _ dialogue: Dialogue
-    ) throws(ToolError) -> [TableShape] {
+    ) async throws(ToolError) -> [TableShape] {
         let engines = try source.tables().filter { selection.contains($0.key) }
         let names = engines.filter { !BackupContents.Table.borrowingEngines.contains($0.value.uppercased()) }.keys.sorted()
         report.leftOut += Set(engines.keys).subtracting(names).map(\.plain).sorted()
@@ -60,6 +64,8 @@ struct TableDelivery {
         for shape in shapes { report.changedJSONColumns += try shape.inexactJSONColumns(in: source) }
         var copies: [TableCopy] = []
         if let target {
+            // The load, or a person's answer, may have taken hours.
+            try await role?.confirm()
             for database in Set(names.map(\.database)).sorted() {
                 copies += try target.copy(
                     shapes.filter { $0.name.database == database }, of: database, from: source, report: { dialogue.show([$0]) })

@@ -58,15 +58,6 @@ struct RestoreLog {
         return ["--lower-case-table-names=\(ignoresLetterCase ? 1 : 0)"] + (collation ?? [])
     }
 
-    /// The name of the cluster's replica with this `server_uuid`; nil if there is none.
-    func replica(_ uuid: String) -> String? { status.replicas.first { $0.serverUUID == uuid }?.shownName }
-
-    /// Whether the server with this `server_uuid` reads from the nodes now, and did not at the beginning. False if no node answers.
-    func hasBecomeReplica(_ uuid: String) async -> Bool {
-        guard replica(uuid) == nil, let now = try? await source.client.call(API.status) else { return false }
-        return now.replicas.contains { $0.serverUUID == uuid }
-    }
-
     /// The transactions that the log has now.
     func executed() throws(ToolError) -> GTIDSet { try retrying(nodes.log).executed }
 
