@@ -77,8 +77,8 @@ struct FailoverCommand: AsyncParsableCommand {
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             if dryRun { return try await showPlan(client) }
-            var begin = ContinuousClock.now
             let outcome = away ? try await prepareNodesForReboot(client) : .success
+            var begin = ContinuousClock.now
             let known = try await client.call(API.primary)
             if away, try !isOnThisMachine(known) {
                 let result = known.server.map { JSONResult(server: $0, epoch: known.epoch, seconds: 0) }
@@ -147,7 +147,7 @@ struct FailoverCommand: AsyncParsableCommand {
         ///
         /// - Returns: `degraded` if the nodes on the other machines are no majority.
         private func prepareNodesForReboot(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            let status = try await client.call(API.status)
+            let status = try await freshStatus(client)
             let places = status.members.map { (member: $0, isHere: ThisMachine.has($0.peer)) }
             let (here, elsewhere) = (places.filter { $0.isHere == true }.map(\.member), places.filter { $0.isHere == false }.map(\.member))
             let unknown = places.filter { $0.isHere == nil && $0.member.reachable }.map(\.member.name)
@@ -165,6 +165,18 @@ struct FailoverCommand: AsyncParsableCommand {
             }
             warn(warning)
             return .degraded
+        }
+
+        /// A status in which each reachable member has reported since this call began. That takes up to three seconds, because a member
+        /// counts as reachable for so long after it has stopped.
+        private func freshStatus(_ client: AdminClient) async throws(ToolError) -> StatusAnswer {
+            let begin = ContinuousClock.now
+            while true {
+                let seconds = (ContinuousClock.now - begin) / .seconds(1)
+                let status = try await client.call(API.status)
+                if status.members.allSatisfy({ !$0.reachable || $0.silentSeconds ?? 0 <= seconds }) { return status }
+                try? await Task.sleep(for: .milliseconds(200))
+            }
         }
 
         /// Nil if the reachable voters besides `leaving` are a majority, or no member leaves.

@@ -228,6 +228,16 @@ extension IntegrationTests {
             }
         }
 
+        @Test("failover --away does not count a node that has stopped a moment ago")
+        func secondReboot() async throws {
+            try await run(leader: "n1") { site, _ in
+                await site.cluster.nodes[2].kill()
+                let result = try await site.command(["failover", "--away"], on: "db2")
+                #expect(result.status == .code(2) && result.errors.contains("only 1 of 3 nodes work"), "\(result)")
+                try await site.restartNodes()
+            }
+        }
+
         @Test("after failover --away, the host of the primary and the leader reboots, and no server is held")
         func reboot() async throws {
             try await run(leader: "n1") { site, clients in
