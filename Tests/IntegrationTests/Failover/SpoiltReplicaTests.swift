@@ -45,10 +45,15 @@ extension IntegrationTests {
             async let copy = site.cluster.tryControl(addition("db2") + ["--clone", "--from-primary"], within: .seconds(400))
             try await clients.write { try await eventually("the server to end", within: .seconds(240)) { !replica.isRunning } }
             #expect(await older == nil)
+            // A cron job comes before the node has attached the copy.
+            site.node.signal(SIGSTOP)
             try await replica.start()
+            try await replica.execute("FLUSH PRIVILEGES")
+            site.node.signal(SIGCONT)
             let result = try await copy
             #expect(result.status == .code(0), "\(result.errors)")
             #expect(clients.reported.isEmpty && wasKeptOut.isSet)
+            try await eventually("equal GTIDs") { try await site.primary.executedGTIDSet() == replica.executedGTIDSet() }
             try await site.expectEqualServers()
             try await site.insist("status") { $0.hasSuffix("healthy\n") }
         }

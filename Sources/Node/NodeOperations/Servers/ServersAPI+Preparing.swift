@@ -76,6 +76,10 @@ extension ServersAPI: HandoverBackend {
         guard committed.snapshot.state.settings.failover.primary == settings.failover.primary else {
             throw .notAdded(.changeInProgress, "the primary is being replaced", hint: "Try again when that has ended.")
         }
+        // The nodes refuse a held server that has more than they have, as after a FLUSH. The copy has ended the reason for that.
+        if role == .copy, inventory.facts.hasUnfinishedCopy, settings.failover[name]?.standing ?? .member != .member {
+            try await replace(with: admission.server, keepsMaintenance: true)
+        }
         do throws(NodeError) { answer.failure = try await failover.perform(takeover, at: admission.server) } catch {
             throw .notAdded(
                 .serverRefuses, "\(error)",
@@ -136,7 +140,8 @@ extension ServersAPI: HandoverBackend {
     private func harmlessTransactions(among gtids: GTIDSet, at facts: ObservedServer, _ admission: ServerAdmission)
         async throws(AdminError) -> GTIDSet
     {
-        guard facts.channel != nil else { return GTIDSet() }
+        // A copy of the primary has no source yet.
+        guard facts.channel != nil || facts.hasUnfinishedCopy else { return GTIDSet() }
         var server = admission.server
         server.serverUUID = facts.serverUUID
         return try await ownTransactions.among(gtids.committed(at: facts.serverUUID), at: facts.serverUUID) {
@@ -230,13 +235,15 @@ extension ServersAPI: HandoverBackend {
         if (try? change(&trial)) == nil || trial != committed.snapshot.state.settings { try await proposer.change(change) }
     }
 
-    /// Registers a copy in one entry with the removal of its predecessor, whose standing and maintenance end with that.
-    private func replace(with server: RegisteredServer) async throws(AdminError) {
+    /// Registers a copy in one entry with the removal of its predecessor, whose standing ends with that.
+    private func replace(with server: RegisteredServer, keepsMaintenance: Bool = false) async throws(AdminError) {
         try await proposer.change { settings in
+            let maintenance = settings.failover.maintenance(of: server.name, at: UnixTime.now.seconds)
             guard settings.failover.servers.count > 1 || settings.failover[server.name] == nil, settings.unregister(server.name) else {
                 throw AdminError.isPrimary(server.name)
             }
             settings.register(server, at: UnixTime.now.seconds)
+            if keepsMaintenance, let maintenance { settings.failover.begin(maintenance) }
         }
     }
 }
