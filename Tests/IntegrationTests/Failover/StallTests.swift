@@ -42,6 +42,25 @@ extension IntegrationTests {
             }
         }
 
+        @Test("a primary that restarts after a REVOKE from Kingbus's user is opened, or its alert has statements that work")
+        func revoked() async throws {
+            let site = try await Site.forFailover(count: 1)
+            try await site.live(with: []) { judge in
+                func restart(without privilege: String) async throws {
+                    try await site.primary.execute("REVOKE \(privilege) ON *.* FROM kingbus")
+                    await site.primary.kill()
+                    try await site.revive("db1")
+                }
+                try await restart(without: "CONNECTION_ADMIN")
+                try await judge.expectCommit()
+
+                try await restart(without: "SYSTEM_VARIABLES_ADMIN")
+                let hint = try await judge.alert("primary_closed", naming: "Access denied").hint
+                try await site.primary.execute(String(try #require(hint.prefixMatch(of: /Run on db1: (.+ = ON)\./), "\(hint)").1))
+                try await judge.expectCommit()
+            }
+        }
+
         private func changePassword(of site: Site, to password: String) async throws {
             try await site.primary.execute("ALTER USER kingbus IDENTIFIED BY '\(password)' RETAIN CURRENT PASSWORD")
             let file = try site.folder.writePrivate(password, to: password)

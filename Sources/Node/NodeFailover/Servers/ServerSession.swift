@@ -145,7 +145,8 @@ struct ServerSession {
         let name = try semiSyncNames()
         try run("SET \(Self.waiting(name))")
         try secureStart()
-        try run("SET GLOBAL offline_mode = OFF")
+        // Only this needs CONNECTION_ADMIN. A primary must return from a restart also if that was revoked.
+        if try run("SELECT @@GLOBAL.offline_mode").text(row: 0, column: 0) != "0" { try run("SET GLOBAL offline_mode = OFF") }
         // Use one statement. If the leader died between two, the server would look as if a person had made it read-only.
         try run("SET GLOBAL \(name(Requirement.semiSyncSwitch)) = ON, GLOBAL read_only = OFF")
     }

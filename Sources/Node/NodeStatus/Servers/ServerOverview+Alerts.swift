@@ -184,7 +184,7 @@ extension ServerOverview {
                 hint: settings.maintenanceOfPrimary(at: view.now).flatMap { maintenance in
                     let command = "kingbus-ctl maintenance off" + (maintenance.server.isEmpty ? "" : " \(maintenance.server)")
                     return facts.isYetToBeOpened ? "Kingbus opens it after the maintenance. End that with \(command)." : nil
-                } ?? "")
+                } ?? missingGrant(server, facts)?.hint(at: name) ?? "")
         }
         // A person has done this, so Kingbus does not change it.
         if facts.isReadOnly || facts.isOffline {
@@ -194,6 +194,16 @@ extension ServerOverview {
                 hint: Remedy(["SET GLOBAL \(variable) = OFF"]).hint(at: name), isReadOnlyPrimary: facts.isReadOnly)
         }
         return stall(server, facts)
+    }
+
+    /// Nil unless the opening has failed for a privilege that Kingbus's user lacks. A closed server refuses a GRANT, too.
+    private func missingGrant(_ server: RegisteredServer, _ facts: ObservedServer) -> Remedy? {
+        guard facts.isYetToBeOpened, [1227, 3630].contains(where: { failure(at: server).contains("(error \($0))") }),
+            let grant = facts.grants?.statement(for: ["SYSTEM_VARIABLES_ADMIN", "PERSIST_RO_VARIABLES_ADMIN", "CONNECTION_ADMIN"])
+        else { return nil }
+        return Remedy(
+            facts.despiteReadOnly([grant]),
+            remark: "Send them as one line: between them, commits of users with SUPER do not wait for the cluster.")
     }
 
     /// Why commits at the primary do not wait for the cluster.
