@@ -28,11 +28,32 @@ struct Inspected {
         var inspection = Inspection(of: inputs, options, output: ResultFile(descriptor: handle.fileDescriptor))
         do throws(ToolError) { try inspection.run() } catch { self.error = error }
         try handle.close()
-        // In SQL, statements keep their character set. Everything else is UTF-8.
-        let text =
-            options.print.format == .sql
-            ? String(decoding: try Data(contentsOf: URL(filePath: path)), as: UTF8.self) : try String(contentsOfFile: path, encoding: .utf8)
-        lines = text.split { $0 == "\n" || $0 == "\r\n" && options.print.format == .csv }.map(String.init)
+        let format = options.print.format
+        lines = try Self.lines(of: try Data(contentsOf: URL(filePath: path)), endAtCRLF: format == .csv) {
+            // In SQL, statements keep their character set. Everything else is UTF-8.
+            if format == .sql { return String(decoding: $0, as: UTF8.self) }
+            guard let line = String(validating: $0, as: UTF8.self) else { throw CocoaError(.fileReadInapplicableStringEncoding) }
+            return line
+        }
+    }
+
+    /// Leaves out empty lines. Without optimisation, `split` needs seconds for each megabyte.
+    private static func lines(of data: Data, endAtCRLF: Bool, decode: (UnsafeBufferPointer<UInt8>) throws -> String) throws -> [String] {
+        try data.withUnsafeBytes { raw in
+            guard let bytes = raw.baseAddress?.assumingMemoryBound(to: UInt8.self) else { return [] }
+            var (lines, start, next) = ([String](), 0, 0)
+            while start < raw.count {
+                var end = memchr(bytes + next, 10, raw.count - next).map { UnsafeRawPointer($0) - UnsafeRawPointer(bytes) } ?? raw.count
+                next = end + 1
+                if end < raw.count, end > start, bytes[end - 1] == 13 {
+                    guard endAtCRLF else { continue }
+                    end -= 1
+                }
+                if end > start { lines.append(try decode(UnsafeBufferPointer(start: bytes + start, count: end - start))) }
+                start = next
+            }
+            return lines
+        }
     }
 }
 
