@@ -128,7 +128,8 @@ extension YearSite {
 
     /// The command of a drill.
     func drill(of backup: String) async throws -> String {
-        let replica = url(of: try await roles()[1])
+        let certificate = "?ssl-cert=\(folder.path("client.pem"))&ssl-key=\(folder.path("client.key"))"
+        let replica = "'\(url(of: try await roles()[1]))\(plan.has(.clientCertificates) ? certificate : "")'"
         return "kingbus-ctl restore --drill \(try await restoring(backup)) --compare \(replica) --password-file shop/kingbus.password"
     }
 }

@@ -81,6 +81,7 @@ actor Operator {
             application.isPaused = false
             try await followHints(until: end) { $0?.isHealthy == true && settled < .now }
             let began = ContinuousClock.now
+            var (lacking, movedAt) = ("", began)
             while try await look()?.isHealthy == true {
                 guard let objection = await objection(since: began) else {
                     // So the status was healthy before and after the judge's look.
@@ -89,7 +90,9 @@ actor Operator {
                     }
                     break
                 }
-                if began + Self.maxFalseHealth < .now || end < .now { throw await judge.loss() ?? objection }
+                // A replica may be a minute behind without an alert. It must catch up, as the application pauses.
+                if objection.kind == .missing, objection.evidence != lacking { (lacking, movedAt) = (objection.evidence, .now) }
+                if movedAt + Self.maxFalseHealth < .now || end < .now { throw await judge.loss() ?? objection }
                 try await Task.sleep(for: Self.pollInterval)
             }
             guard end > .now else { throw Violation(.stuck, "the status keeps changing: \(lastComplaints)") }

@@ -88,11 +88,17 @@ extension LifePlan.Episode {
             // A primary that answers a node which can lead is not replaced. After a change, any server may be the primary.
             case .globalReadLock(let host): event.milliseconds != nil || host != 0 && events.count == 1 && job == nil
             case .closedPorts(let host, [.server]): event.milliseconds != nil || host != 0 && events.count == 1 && job == nil
-            case .writable, .maintenance: failures.isEmpty
+            // Until Kingbus has seen the writable replica, it accepts a change. It then opens no second primary beside that one.
+            case .writable: failures.isEmpty && !hasSuddenChange
+            case .maintenance: failures.isEmpty
             case .shutDown: failures.count == 1
             default: true
             }
         }
+    }
+
+    private var hasSuddenChange: Bool {
+        events.contains { if case (.change, .after(..<1500)) = ($0.fault, $0.start) { true } else { false } }
     }
 
     /// Whether the manual allows that only a held server has reported commits.

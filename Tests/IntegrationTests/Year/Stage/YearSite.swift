@@ -13,6 +13,8 @@ final class YearSite: Sendable {
         "sync_binlog=1", "innodb_flush_log_at_trx_commit=1", "performance_schema=ON", "innodb_buffer_pool_size=32M",
         "loose_innodb_redo_log_capacity=16M", "innodb_buffer_pool_load_at_startup=OFF", "innodb_buffer_pool_dump_at_shutdown=OFF",
         "innodb_use_native_aio=OFF", "bind_address=*",
+        // SIGKILL can tear a page.
+        "innodb_doublewrite=ON", "innodb_doublewrite_pages=4",
     ]
     private static let certificates = """
         certificate() { name=$1; shift; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$name.key" -out "$name.pem" "$@"; }
