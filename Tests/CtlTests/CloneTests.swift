@@ -67,6 +67,9 @@ import Testing
             subject.replica.facts.channels[0].delaySeconds = 15
         },
         Case(title: "the primary's server_id", code: "server_settings") { subject, _ in subject.replica.facts.serverID = 1 },
+        Case(title: "no status of a copy", code: "server_settings") { subject, _ in
+            subject.replica.facts.variables["performance_schema"] = "OFF"
+        },
         Case(title: "no GTIDs", code: "server_settings") { subject, _ in subject.replica.facts.variables["gtid_mode"] = "OFF" },
         Case(title: "a filter in my.cnf", code: "server_settings") { subject, _ in subject.replica.waitingFilters = ["replicate_do_db": "a"]
         },

@@ -55,6 +55,12 @@ struct CloneSubject {
         if (others + [status.serverID, status.upstream.serverID].compactMap(\.self)).contains(facts.serverID) {
             return refuse(.serverSettings, "another server has its server_id \(facts.serverID)", facts.newServerID.hint(at: nil))
         }
+        // The table clone_status stays empty then.
+        if facts["performance_schema"] == "OFF" {
+            return refuse(
+                .serverSettings, "performance_schema is OFF, so it would not report whether the copy is complete",
+                Remedy(option: .write("performance_schema=ON")).hint(at: nil))
+        }
         if let delay = facts.channel?.delaySeconds, delay > 0 {
             return refuse(
                 .serverSettings, "the copy would remove its delay of \(delay) s",
