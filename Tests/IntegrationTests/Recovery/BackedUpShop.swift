@@ -342,7 +342,10 @@ struct BackedUpShop {
     }
 
     /// Runs the indented lines of the command's output, with the stock client.
-    func run(scriptIn output: String) async throws { try await run(printed: output.split(separator: "\n").filter { $0.hasPrefix("  ") }) }
+    func run(scriptIn output: String) async throws {
+        let script: [Substring] = output.split(separator: "\n").filter { $0.hasPrefix("  ") }
+        try await run(printed: ["SET max_join_size = 1;"] + script)
+    }
 
     /// Runs statements that the command has printed, with the stock client.
     func run(printed statements: some Sequence<some StringProtocol>) async throws {

@@ -10,7 +10,7 @@ struct WayBack {
     /// Zero dates as defaults, ids of 0, and parents that come later all need these.
     private static let settings =
         "SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES,NO_ENGINE_SUBSTITUTION', time_zone = DEFAULT, foreign_key_checks = 0,"
-        + " autocommit = 1, sql_safe_updates = 0"
+        + " autocommit = 1, sql_safe_updates = 0, sql_big_selects = 1"
     /// From MySQL 8.4 on, a new key must refer to a unique one. The tables may be older.
     private static let anyKeys = "/*!80400 SET restrict_fk_on_non_standard_key = 0 */"
 
