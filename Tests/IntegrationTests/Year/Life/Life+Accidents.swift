@@ -43,7 +43,7 @@ extension Life {
         let before = try await atPrimary(query)
         // The accident gets a GTID of its own, so that no other transaction is taken for it.
         let gtid = "acc1de47-0000-0000-0000-00000000000\(["items", "customers", "roles"].firstIndex(of: table) ?? 0):1"
-        try await atPrimary("SET gtid_next = '\(gtid)'; BEGIN; \(shop.comment)\(accident); COMMIT")
+        try await atPrimary("SET binlog_row_image = FULL; SET gtid_next = '\(gtid)'; BEGIN; \(shop.comment)\(accident); COMMIT")
         if job == .repairRoles { try await atPrimary("INSERT INTO shop.roles VALUES (1, 'buyer'), (2, 'buyer')") }
         let sold = application.reported.count + 10
         try await eventually("more sales") { application.reported.count > sold }

@@ -62,8 +62,11 @@ extension Life {
     private func rotate(_ person: Person) -> Work {
         let old = site.folder.text("\(person)/shop/kingbus.password")
         return Work { [site] _ in
+            // The person on call may need it for a copy.
+            defer { try? site.sharePassword(of: person) }
             try await site.succeed("kingbus-ctl rotate --yes", as: person)
         } check: { [site, onCall] in
+            _ = try site.folder.writePrivate(old, to: "\(person == .ann ? Person.bob : .ann)/shop/kingbus.password")
             try await Self.apply(at: site, as: person == .ann ? .bob : .ann)
             try site.sharePassword(of: person)
             let file = try site.folder.writePrivate(old, to: "old.password")
@@ -80,11 +83,16 @@ extension Life {
         if isEmpty {
             try await site.mysqld[site.machine(of: server)].whileDown {
                 try FileManager.default.removeItem(atPath: server.folder.path("data"))
-                // A wrong server_id was corrected only in the data directory.
+                // Wrong settings were corrected only in the data directory.
+                server.options.removeAll { $0.contains("replica_exec_mode") || $0.contains("max_user_connections") }
                 server.options.append("--server_id=\(site.machine(of: server) + 1)")
             }
             try await site.waitToAnswer(server)
             try await site.run("SET sql_log_bin = OFF; CREATE USER admin; GRANT ALL ON *.* TO admin WITH GRANT OPTION", on: server)
+        }
+        if server.options.contains("--performance_schema=OFF") {
+            try await onCall.take(.configure(.there, writing: ["performance_schema=ON"]), about: server)
+            if !isEmpty { try await onCall.reachHealth() }
         }
         return Work(leavesAlerts: true) { [site] _ in
             guard try await site.report().primary.server != server.name else { return }

@@ -113,11 +113,16 @@ extension YearSite {
         try await servers[1].waitToApply(try await servers[0].executedGTIDSet(), within: .seconds(30))
         let path = folder.path("backup-\(UInt32.random(in: .min ... .max)).sql")
         let options = ["--single-transaction", "--source-data", "--events", "--set-gtid-purged=ON"] + (withRoutines ? ["--routines"] : [])
+        // These limits stop mysqldump, or cut its tables short.
+        let limits = ["max_join_size", "max_execution_time", "sql_select_limit"]
+        let values = try await run("SELECT " + limits.map { "@@GLOBAL.\($0)" }.joined(separator: ", "), on: servers[1])[0]
+        try await run("SET " + limits.map { "GLOBAL \($0) = DEFAULT" }.joined(separator: ", "), on: servers[1])
         // An online schema change makes a dump fail.
         try await eventually("a backup", within: .seconds(30)) {
             try await dump(servers[1], options + ["--databases", "shop", "diary", "crm"], to: path)
             return true
         }
+        try await run("SET " + zip(limits, values).map { "GLOBAL \($0) = \($1)" }.joined(separator: ", "), on: servers[1])
         return path
     }
 

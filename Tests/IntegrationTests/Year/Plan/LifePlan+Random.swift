@@ -22,6 +22,9 @@ extension LifePlan {
         var jobs = LifeJob.allCases.shuffled(using: &random)
         // Nothing gives such a replica a new copy of the data.
         if has(.unregisteredReplica) { jobs.removeAll { $0 == .importDump || $0 == .bulkLoad } }
+        if settings.contains(where: { $0.host == 0 && $0.setting.name.contains(/^binlog_(do|ignore)_db/) }) {
+            habits.removeAll { $0 == .unregisteredReplica }
+        }
         if has(.smallDisks), let index = jobs.firstIndex(of: .bulkLoad) { jobs.swapAt(index, random.below(3)) }
         if has(.olderRelease) {
             jobs.removeAll { $0 == .upgrade }

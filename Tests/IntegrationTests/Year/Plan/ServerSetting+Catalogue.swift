@@ -43,7 +43,7 @@ extension ServerSetting {
             sql: """
                 REVOKE ALL PRIVILEGES, GRANT OPTION FROM kingbus; CREATE ROLE keeper;
                 \(Site.failoverGrants.replacing("TO kingbus", with: "TO keeper"));
-                GRANT RELOAD, BACKUP_ADMIN, CLONE_ADMIN, REPLICATION_APPLIER ON *.* TO keeper;
+                GRANT RELOAD, BACKUP_ADMIN, CLONE_ADMIN, REPLICATION_APPLIER /*!80300 , TRANSACTION_GTID_TAG */ ON *.* TO keeper;
                 GRANT keeper TO kingbus; SET DEFAULT ROLE keeper TO kingbus
                 """))
 
