@@ -199,6 +199,15 @@ import Testing
         #expect(overview.alerts.map(\.hint) == ["Run kingbus-ctl servers add db2 mysql://k@db2:3306 --password-file FILE."])
     }
 
+    @Test func `only a former primary that greets nobody is to be killed`() {
+        for standing in [RegisteredServer.Standing.member, .left, .fenced] {
+            var overview = ServerSamples.overview({ _ = $0.setStanding(standing, of: "db2") })
+            overview.loginFailures["db2"] = ClientError(.silent, at: "db2:3306", "the server sends nothing")
+            let hint = overview.alerts.first { $0.code == "server_login" }?.hint
+            #expect(hint?.contains("end db2 with SIGKILL") == (standing != .member))
+        }
+    }
+
     @Test func `a locked account at the primary says that commits will stop, and how to unlock it without waiting`() {
         var overview = ServerSamples.overview()
         for name in ["db1", "db2"] { overview.loginFailures[name] = ClientError(.refused(.accountLocked), at: name, "Account is locked") }

@@ -289,6 +289,9 @@ extension ServerOverview {
             case .refused(.tooManyConnections): Self.fullHint(name)
             case .refused(.hostBlocked):
                 Remedy(["SET PERSIST max_connect_errors = 1000000", "TRUNCATE performance_schema.host_cache"]).hint(at: name)
+            // Without a default role, Kingbus cannot end a CREATE USER that waits there. A shutdown would report the waiting commits.
+            case .silent where server.standing == .left || server.standing == .fenced:
+                "If this stays, end \(name) with SIGKILL and start it."
             default:
                 "If this stays, check the account of Kingbus there, and read the server's error log."
                     + (isPrimary(server) ? " \(UpstreamFailure.accountCaution)" : "")
