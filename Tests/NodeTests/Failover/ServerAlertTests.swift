@@ -208,6 +208,15 @@ import Testing
         }
     }
 
+    @Test func `so is one that cannot be closed, while an old connection still answers`() {
+        for isReadOnly in [false, true] {
+            let overview = ServerSamples.overview(
+                { _ = $0.setStanding(.fenced, of: "db2") }, seen: { $0.facts["db2"]!.isReadOnly = isReadOnly },
+                reported: { $0.problems["db2"] = "the server sends nothing" })
+            #expect(overview.alerts.contains { $0.hint.contains("end db2 with SIGKILL") } == !isReadOnly)
+        }
+    }
+
     @Test func `a locked account at the primary says that commits will stop, and how to unlock it without waiting`() {
         var overview = ServerSamples.overview()
         for name in ["db1", "db2"] { overview.loginFailures[name] = ClientError(.refused(.accountLocked), at: name, "Account is locked") }

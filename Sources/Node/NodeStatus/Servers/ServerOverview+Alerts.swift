@@ -289,14 +289,18 @@ extension ServerOverview {
             case .refused(.tooManyConnections): Self.fullHint(name)
             case .refused(.hostBlocked):
                 Remedy(["SET PERSIST max_connect_errors = 1000000", "TRUNCATE performance_schema.host_cache"]).hint(at: name)
-            // Without a default role, Kingbus cannot end a CREATE USER that waits there. A shutdown would report the waiting commits.
-            case .silent where server.standing == .left || server.standing == .fenced:
-                "If this stays, end \(name) with SIGKILL and start it."
             default:
                 "If this stays, check the account of Kingbus there, and read the server's error log."
                     + (isPrimary(server) ? " \(UpstreamFailure.accountCaution)" : "")
+                    + (error.code == .silent ? Self.killAdvice(server) : "")
             }
         return ServerAlert(code: .serverLogin, predicate: "does not let Kingbus log in: \(error.reason)", hint: hint)
+    }
+
+    /// A sentence with a leading space for a former primary that may still be open; otherwise empty. Without a default role, Kingbus cannot end
+    /// a CREATE USER that waits there and blocks all logins. A shutdown would report the waiting commits.
+    private static func killAdvice(_ server: RegisteredServer) -> String {
+        [.left, .fenced].contains(server.standing) ? " If it runs and lets nobody in, end \(server.name) with SIGKILL and start it." : ""
     }
 
     private static func fullHint(_ name: String) -> String {
@@ -315,8 +319,7 @@ extension ServerOverview {
         }
         return ServerAlert(
             code: .serverUnsuitable, predicate: "does not answer",
-            hint: "Start \(name) again. "
-                + (server.standing == .left ? "If it runs and lets nobody in, end \(name) with SIGKILL and start it. " : "")
+            hint: "Start \(name) again.\(Self.killAdvice(server)) "
                 + "If it is gone for good, remove it with kingbus-ctl servers remove \(name). "
                 + Self.successor(server))
     }
@@ -469,12 +472,13 @@ extension ServerOverview {
         let isDenied = !failure.isEmpty && cluster.failover.isDenied(at: server.name)
         let privileges = isDenied ? facts.findings(for: .primary, .advice).filter(\.remedy.isForPrimary) : []
         let needsCopy = facts.channel?.applierError.isEmpty == false
+        let kill = failure.isEmpty || facts.isReadOnly ? "" : Self.killAdvice(server)
         let hint =
             needsCopy
             ? Remedy(needsCopy: true).hint(at: server.name)
             : facts.channel?.isRefused == true
                 ? Self.attach(server)
-                : privileges.isEmpty ? "Kingbus brings it back, and tries again after a failure." : privileges.hint(at: server.name)
+                : privileges.isEmpty ? "Kingbus brings it back, and tries again after a failure.\(kill)" : privileges.hint(at: server.name)
         return ServerAlert(
             code: .serverReturning, predicate: "was the primary, and does not replicate again yet\(failure)", hint: hint,
             needsCopy: needsCopy)
