@@ -55,6 +55,32 @@ extension IntegrationTests {
                     ctl, words, environment: ["KINGBUS_REPLICA_PASSWORD": site.account.password, "MYSQL_PWD": nil])
                 #expect(refused.status == .code(1) && refused.errors.contains("db1, which is not the primary now"), "\(refused)")
             }
+
+            // A node without a leader may have missed a failover.
+            let last = try await site.cluster.waitForLeader()
+            await site.cluster.kill(site.cluster.others(than: last.name).map(\.name))
+            try await last.waitToReport("that there is no leader") { $0.leader == nil }
+            let (ctl, words) = try site.cluster.controlCommand([
+                "restore", "safe.t", "--spare", site.url(of: "db1", user: "root"), "--into", site.url(of: "db2", user: "root"), "--dry-run",
+            ])
+            let unsure = try await Command.run(ctl, words, environment: ["MYSQL_PWD": nil])
+            #expect(unsure.errors.contains("the cluster cannot be asked"), "\(unsure)")
+        }
+
+        @Test("a drill waits for a late replica for longer than its wait_timeout")
+        func idle() async throws {
+            let shop = try await BackedUpShop(others: ["late"])
+            let (dump, late) = (try await shop.dump(), shop.site["late"])
+            try await shop.waitUntilStored()
+            try await late.execute("SET GLOBAL wait_timeout = 3")
+            async let drill = shop.tryRestore(["--drill", "--backup", dump, "--compare", shop.site.url(of: "late", user: "root")])
+            try await eventually("the drill to have waited for longer") {
+                try await late.value("SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'root' AND time > 4") != "0"
+            }
+            try await late.execute("SET GLOBAL wait_timeout = DEFAULT")
+            try await late.replicate(fromPort: shop.site.node.mysqlPort)
+            let result = try await drill
+            #expect(result.status == .code(0), "\(result.errors)")
         }
 
         /// Runs `body` after the command has chosen its cut, and before it starts its private server.

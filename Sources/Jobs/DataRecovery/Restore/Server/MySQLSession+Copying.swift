@@ -13,6 +13,8 @@ extension MySQLSession {
             return ToolError(ToolError(server: error).code, file: name, error.reason + place, hint: error.hint)
         }
         try session.use(.copying)
+        // A session is idle while another one loads or replays, and while a person reads the plan. That may take a week.
+        try session.rows("SET wait_timeout = 604800")
         return session
     }
 

@@ -19,7 +19,7 @@ struct TargetRole {
     /// Whether the server was the registered primary at the beginning, so that the cluster may replace it.
     private var wasPrimary = false
 
-    /// If no node answers, it only reports that, because `--spare` needs no cluster.
+    /// If no node with a leader answers, it only reports that, because `--spare` needs no cluster.
     ///
     /// - Throws: `failure` for a replica or a former primary.
     init(of target: CopyTarget, _ client: AdminClient, allowsUnregistered: Bool, _ dialogue: Dialogue) async throws(ToolError) {
@@ -34,7 +34,7 @@ struct TargetRole {
 
     /// Asks again.
     ///
-    /// - Throws: `failure` for a replica or a former primary. For a registered server, also if no node answers in ``PitrWatch/giveUpTime``.
+    /// - Throws: `failure` for a replica or a former primary. For a registered server, also if there is no leader for ``PitrWatch/giveUpTime``.
     func confirm() async throws(ToolError) {
         let deadline = Deadline(after: PitrWatch.giveUpTime, pollingEvery: .seconds(1))
         while true {
@@ -60,7 +60,12 @@ struct TargetRole {
         if status.hasServers, case let answer = try await client.call(API.servers),
             let server = answer.servers.first(where: { $0.serverUUID == target.serverUUID })
         {
-            return server.name == answer.primary.server ? .primary : .refused("the server \(server.name), which is not the primary now")
+            guard server.name == answer.primary.server else { return .refused("the server \(server.name), which is not the primary now") }
+            // The other nodes may have replaced it.
+            guard status.hasLeader else {
+                throw ToolError(.unreachable, "no node that answers has a leader", hint: "kingbus-ctl status shows which nodes are missing")
+            }
+            return .primary
         }
         guard !allowsUnregistered, let replica = status.replicas.first(where: { $0.serverUUID == target.serverUUID }) else {
             return .stranger
