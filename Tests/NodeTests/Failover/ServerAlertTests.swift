@@ -209,11 +209,15 @@ import Testing
     }
 
     @Test func `so is one that cannot be closed, while an old connection still answers`() {
-        for isReadOnly in [false, true] {
+        for (isReadOnly, waits, isAdvised) in [(false, false, true), (true, true, true), (true, false, false)] {
             let overview = ServerSamples.overview(
-                { _ = $0.setStanding(.fenced, of: "db2") }, seen: { $0.facts["db2"]!.isReadOnly = isReadOnly },
+                { _ = $0.setStanding(.fenced, of: "db2") },
+                seen: {
+                    $0.facts["db2"]!.isReadOnly = isReadOnly
+                    $0.facts["db2"]!.waitsForACK = waits
+                },
                 reported: { $0.problems["db2"] = "the server sends nothing" })
-            #expect(overview.alerts.contains { $0.hint.contains("end db2 with SIGKILL") } == !isReadOnly)
+            #expect(overview.alerts.contains { $0.hint.contains("end db2 with SIGKILL") } == isAdvised)
         }
     }
 

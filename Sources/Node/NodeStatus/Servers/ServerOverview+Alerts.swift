@@ -472,7 +472,7 @@ extension ServerOverview {
         let isDenied = !failure.isEmpty && cluster.failover.isDenied(at: server.name)
         let privileges = isDenied ? facts.findings(for: .primary, .advice).filter(\.remedy.isForPrimary) : []
         let needsCopy = facts.channel?.applierError.isEmpty == false
-        let kill = failure.isEmpty || facts.isReadOnly ? "" : Self.killAdvice(server)
+        let kill = failure.isEmpty || facts.isReadOnly && !facts.waitsForACK ? "" : Self.killAdvice(server)
         let hint =
             needsCopy
             ? Remedy(needsCopy: true).hint(at: server.name)

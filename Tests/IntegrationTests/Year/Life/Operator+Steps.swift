@@ -17,7 +17,11 @@ extension Operator {
             try await site.configure(try await find(server, subject), writing: written, removing: removed)
         // The supervisor starts it.
         case .start(let server): try await site.waitToAnswer(try await find(server, subject))
-        case .kill(let server): try await site.mysqld[site.machine(of: try await find(server, subject))].whileDown {}
+        case .kill(let server):
+            // The hints ask for it only if nobody can log in. Otherwise a restart would hide a fence that fails.
+            let server = try await find(server, subject)
+            guard (try? await site.run("DO 0", on: server, within: .seconds(3))) == nil else { return }
+            try await site.mysqld[site.machine(of: server)].whileDown {}
         case .copy(let server):
             let server = try await find(server, subject)
             guard owedCopies == nil else { return owedCopies = (owedCopies ?? []) + [server] }
