@@ -29,7 +29,7 @@ final class HAProxy: Sendable {
 
     /// Starts it, and waits until it connects clients to the primary.
     static func start(for site: Site) async throws -> HAProxy {
-        let balancer = try HAProxy(site, site.layout == .hosts ? nil : try await CertificateFolder())
+        let balancer = try HAProxy(site, site.layout == .loopback ? try await CertificateFolder() : nil)
         do {
             try await eventually("HAProxy to lead to the primary, or to end") {
                 if !balancer.isRunning { return true }
@@ -58,8 +58,8 @@ final class HAProxy: Sendable {
 
     /// The manual's configuration needs TLS, but the admin ports of the tests' nodes have none.
     ///
-    /// - Parameter certificates: with them, HAProxy itself adds TLS in front of each node. That front would accept connections for a silent host. So
-    ///   a site with hosts gives nil, and its checks use no TLS.
+    /// - Parameter certificates: with them, HAProxy itself adds TLS in front of each node. That front would accept connections for a dead node, and
+    ///   HAProxy would not try the next one. So sites in which nodes fail give nil, and their checks use no TLS.
     private init(_ site: Site, _ certificates: CertificateFolder?) throws {
         folder = try TemporaryFolder("haproxy")
         space = site.layout == .hosts ? site.network.outside.space : nil
