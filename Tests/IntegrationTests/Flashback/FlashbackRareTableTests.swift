@@ -11,6 +11,7 @@ extension IntegrationTests {
             let bench = RareTableBench(server: try await tested.start(), folder: try TemporaryFolder("rare"))
             try await bench.server.run(RandomZone.installation + "SET GLOBAL time_zone='\(RandomZone.seasonal)';")
             try await bench.keepsIndexOfTwoOffsets()
+            try await bench.stopsAtLaterOffset()
             try await bench.computesTextInAnySession()
             if tested.isMySQL { try await bench.stopsAtMovedTime() }
             if tested.isMySQL8 { try await bench.findsGeneratedKey() }
@@ -71,6 +72,26 @@ private struct RareTableBench {
         #expect(try await read(contents) == ["\(Self.summer)", "1"])
         #expect(try await undo(by: "binlog", selection).status == .code(0))
         #expect(try await read(contents) == ["\(Self.second)", "0"])
+    }
+
+    func stopsAtLaterOffset() async throws {
+        for (later, hour, stops) in [(Self.summer, 1, true), (Self.winter, 5, false)] {
+            // MariaDB logs no thread with rows.
+            for repairs in server.tested.isMySQL ? [false, true] : [false] {
+                let selection = try await make(
+                    "CREATE TABLE t (k INT PRIMARY KEY, n INT, at TIMESTAMP NOT NULL DEFAULT NOW(), h INT AS (HOUR(at) + n) STORED); "
+                        + "SET timestamp=\(Self.second); INSERT INTO t (k, n) VALUES (1, 0); SET timestamp=DEFAULT",
+                    mistake: "SET pseudo_thread_id=7777; UPDATE t SET n = 100")
+                try await server.run("SET timestamp=\(later); UPDATE r.t SET at=DEFAULT;")
+                let repair = ["--repair", server.url, "--thread", "7777", "--yes", "--conflicts", folder.path("conflicts-\(later)")]
+                let result =
+                    repairs
+                    ? try await Command.flashback(repair + selection)
+                    : try await undo(by: "sql", ["--schema", server.url] + selection)
+                #expect(stops ? result.errors.contains("with another offset") : result.status == .code(0), "\(result)")
+                #expect(try await read("SELECT h FROM t") == ["\(stops ? hour + 100 : hour)"], "repairs: \(repairs)")
+            }
+        }
     }
 
     func stopsAtMovedTime() async throws {

@@ -184,7 +184,10 @@ struct SQLOutput: SharedOutput, ~Copyable {
         try rows.forEach(of: event, plan) { row in
             rowCount += 1
             guard Self.needsStatement(row, table) else { return }
-            if let zoned = table.zoned, zone.appendSetting(for: row, zoned, into: &sink) { sink.append(";\n") }
+            if let zoned = table.zoned, zone.appendSetting(for: row, zoned, into: &sink) {
+                sink.append(";\n")
+                OffsetStop.append(for: row, table, in: zone, &writer, into: &sink)
+            }
             Self.write(row, table, newKey: newKey, &writer, into: &sink)
             if stopsOnMissingRow || table.isFoundByShiftedTime, row.event.hasAfter { appendStopOnMissingRow(row, table) }
             table.zoned?.appendCheck(of: row, &writer, into: &sink)

@@ -184,7 +184,12 @@ final class RowWriter {
         changes.read(change) { row, _ in
             isNeeded = target.zone.appendSetting(for: row, zoned, into: &statement, isNearChange: clockChanges.isNear)
         }
-        if isNeeded { try target.execute(statement) }
+        guard isNeeded else { return }
+        try target.execute(statement)
+        statement.removeAll(keeping: Self.keptBytes)
+        let stamped = changes[change].stamps.map { changes[change].table.layout.columns[$0.position].index }
+        changes.read(change) { row, sql in OffsetStop.append(for: row, sql, in: target.zone, stamped: stamped, &writer, into: &statement) }
+        if statement.count > 0 { try target.execute(statement) }
     }
 
     private func appendCondition(_ run: ArraySlice<Write>) {

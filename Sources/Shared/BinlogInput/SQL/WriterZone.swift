@@ -4,7 +4,7 @@ import Common
 /// zone of the session, and a row image does not say which one that was. So SQL changes such tables in this zone, and not in UTC.
 package struct WriterZone: Hashable, Sendable {
     /// The zone as an SQL expression.
-    private let expression: String
+    fileprivate let expression: String
     /// Whether it is an offset, which is the same at all times.
     private let isFixed: Bool
 
@@ -135,6 +135,9 @@ package struct SessionZone {
     private var instants: [RowInstant] = []
 
     package init(writers: WriterZone) { self.writers = writers }
+
+    /// The writers' zone as an SQL expression, if the session may have an offset in its place; otherwise nil.
+    package var replacedZone: String? { current == nil ? writers.expression : nil }
 
     /// Notes that other SQL has set the zone to UTC.
     package mutating func reset() { if !isUTC { current = .utc } }
