@@ -34,7 +34,8 @@ struct TargetRole {
 
     /// Asks again.
     ///
-    /// - Throws: `failure` for a replica or a former primary. For a registered server, also if there is no leader for ``PitrWatch/giveUpTime``.
+    /// - Throws: `failure` if the server is a replica or a former primary. If the cluster confirmed it as the primary at the beginning,
+    ///   this also throws when the cluster cannot confirm that again within ``PitrWatch/giveUpTime``.
     func confirm() async throws(ToolError) {
         let deadline = Deadline(after: PitrWatch.giveUpTime, pollingEvery: .seconds(1))
         while true {
