@@ -12,6 +12,8 @@ extension IntegrationTests {
             try await bench.server.run(RandomZone.installation + "SET GLOBAL time_zone='\(RandomZone.seasonal)';")
             try await bench.keepsIndexOfTwoOffsets()
             try await bench.stopsAtLaterOffset()
+            try await bench.stopsAtSecondColumn()
+            if tested.isMySQL { try await bench.stopsAtOffsetOfStamp() }
             try await bench.computesTextInAnySession()
             if tested.isMySQL { try await bench.stopsAtMovedTime() }
             if tested.isMySQL8 { try await bench.findsGeneratedKey() }
@@ -91,6 +93,32 @@ private struct RareTableBench {
                 #expect(stops ? result.errors.contains("with another offset") : result.status == .code(0), "\(result)")
                 #expect(try await read("SELECT h FROM t") == ["\(stops ? hour + 100 : hour)"], "repairs: \(repairs)")
             }
+        }
+    }
+
+    func stopsAtSecondColumn() async throws {
+        let selection = try await make(
+            "CREATE TABLE t (k INT PRIMARY KEY, n INT, m INT, a TIMESTAMP NOT NULL DEFAULT NOW(), b TIMESTAMP NULL, "
+                + "h INT AS (HOUR(a) * 0 + HOUR(b) + n) STORED); SET timestamp=\(Self.second); "
+                + "INSERT INTO t (k, n, b) VALUES (1, 0, FROM_UNIXTIME(\(Self.summer))); SET timestamp=DEFAULT",
+            mistake: "UPDATE t SET n = 100")
+        try await server.run("UPDATE r.t SET m = 1;")
+        #expect(try await undo(by: "sql", ["--schema", server.url] + selection).errors.contains("with another offset"))
+        #expect(try await read("SELECT h FROM t") == ["101"])
+    }
+
+    /// A repair sets `at` to the present time, which is in the zone's winter.
+    func stopsAtOffsetOfStamp() async throws {
+        for (time, stops) in [(Self.first, true), (Self.second, false)] {
+            let selection = try await make(
+                "CREATE TABLE t (k INT PRIMARY KEY, n INT, at TIMESTAMP NOT NULL DEFAULT NOW() ON UPDATE NOW(), "
+                    + "h INT AS (HOUR(at) + n) STORED); SET timestamp=\(time - 60); INSERT INTO t (k, n) VALUES (1, 0)",
+                mistake: "SET pseudo_thread_id=7777, timestamp=\(time); UPDATE t SET n = 100")
+            let result = try await Command.flashback(
+                ["--repair", server.url, "--thread", "7777", "--yes", "--conflicts", folder.path("stamp-\(time)")] + selection)
+            #expect((result.status != .code(0)) == stops && result.errors.contains("with another offset") == stops, "\(result)")
+            let row = try await read("SET time_zone='\(RandomZone.seasonal)'; SELECT h - HOUR(at), UNIX_TIMESTAMP(at) > \(time) FROM t")
+            #expect(row == (stops ? ["100", "0"] : ["0", "1"]))
         }
     }
 
