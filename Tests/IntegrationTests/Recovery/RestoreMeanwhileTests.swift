@@ -4,6 +4,33 @@ import Testing
 
 extension IntegrationTests {
     @Suite("A site that changes during a restore") struct RestoreMeanwhile {
+        @Test("a primary gets no tables if the cluster has lost its leader meanwhile", .enabled(if: isLongRun))
+        func leaderless() async throws {
+            let site = try await Site.forFailover()
+            let spare = site["db2"]
+            try await site.insist("maintenance", "on", "db2", "--for", "10m", "--reason", "spare")
+            try await spare.execute("STOP REPLICA; SET GLOBAL super_read_only = OFF; SET sql_log_bin = 0; CREATE TABLE safe.j (j JSON)")
+            // JSON columns are read between the two checks.
+            let gate = Task { try await spare.execute("LOCK TABLES safe.j WRITE; SELECT SLEEP(600)") }
+            defer { gate.cancel() }
+            let sessions = "SELECT id FROM information_schema.processlist WHERE state ="
+            try await eventually("the lock") { try await spare.query("\(sessions) 'User sleep'") != [] }
+            let (ctl, words) = try site.cluster.controlCommand([
+                "restore", "safe.j", "--spare", site.url(of: "db2", user: "root"), "--into", site.url(of: "db1", user: "root"), "--yes",
+            ])
+            async let running = Command.run(ctl, words, environment: ["MYSQL_PWD": nil], within: .seconds(300))
+            try await eventually("the restore to wait") { try await spare.query("\(sessions) 'Waiting for table metadata lock'") != [] }
+
+            let last = try await site.cluster.waitForLeader()
+            await site.cluster.kill(site.cluster.others(than: last.name).map(\.name))
+            try await last.waitToReport("that there is no leader") { $0.leader == nil }
+            let holder = try await spare.value("\(sessions) 'User sleep'")
+            try await spare.execute("KILL \(holder)")
+            let result = try await running
+            #expect(result.status != .code(0) && result.errors.contains("primary: no node that answers has a leader"), "\(result)")
+            #expect(try await site["db1"].query("SHOW DATABASES LIKE '%restored%'") == [])
+        }
+
         @Test("a drill passes if other sources commit meanwhile, and a server that has become a replica gets no tables")
         func meanwhile() async throws {
             let shop = try await BackedUpShop(others: ["former"])
