@@ -33,8 +33,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         /// What ends each task that runs.
         var tasks: [ObjectIdentifier: Stopper] = [:]
         var endedTasks: [EndedTask] = []
-        /// See ``FailoverDecision/View/requested``; a name is here once for each request.
-        var requested: [String] = []
+        var requested = RequestedChanges()
         /// See ``HookSchedule/waivedEpoch``.
         var waivedEpoch: UInt64?
         /// The ``FailoverReport/news`` that the members have got, or are about to get.
@@ -274,8 +273,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     /// Notes that a person's request begins or ends to change a server.
     func noteRequest(at name: String, isRunning: Bool) {
         monitor.locked {
-            if isRunning { return shared.requested.append(name) }
-            if let index = shared.requested.firstIndex(of: name) { shared.requested.remove(at: index) }
+            if isRunning { shared.requested.begin(at: name) } else { shared.requested.end(at: name, .now()) }
         }
         watch.ask(name)
     }
@@ -356,7 +354,9 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             let isCurrent = confirmation(term: term, epoch: epoch)
             // A late task must not set again what was taken back.
             let isLeaving: @Sendable () -> Bool = { [committed] in committed.snapshot.state.settings.failover[name]?.isLeaving != false }
-            target.isCurrent = { isCurrent() && (task == .endEarlierTask || !isLeaving()) }
+            // A person's request may have taken the lock since this decision.
+            let isRequested: @Sendable () -> Bool = { [self] in monitor.locked { shared.requested.isRunning(at: name) } }
+            target.isCurrent = { isCurrent() && !(task == .endEarlierTask ? isRequested() : isLeaving()) }
             (target.login, target.reserve) = (nodeLogin(), watch.reserve(at: name))
             begin(task, at: target, term: term)
             return true
@@ -422,7 +422,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         }
         view.isPulling = pull.state == .running && pull.fullDisks.isEmpty
         view.address = address
-        (view.requested, view.evidence) = monitor.locked { (Set(shared.requested), shared.evidence) }
+        (view.requested, view.evidence) = monitor.locked { (shared.requested.servers(in: answers), shared.evidence) }
         view.featureLevel = state.settings.featureLevel
         view.now = UnixTime.now.seconds
         return view

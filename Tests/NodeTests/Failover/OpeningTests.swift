@@ -127,6 +127,19 @@ struct OpeningTests {
         #expect(throws: ClusterSettings.LevelError.self) { try settings.checkLevel() }
     }
 
+    @Test func `an answer from before the end of a person's request does not show an earlier task`() {
+        let end = NIODeadline.uptimeNanoseconds(10)
+        var changes = RequestedChanges()
+        func servers(askedAt time: NIODeadline) -> Set<String> {
+            changes.servers(in: ServerSamples.overview().view.facts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: time) })
+        }
+        changes.begin(at: "db2")
+        #expect(servers(askedAt: end) == ["db2"] && changes.isRunning(at: "db2"))
+        changes.end(at: "db2", end)
+        #expect(servers(askedAt: end - .nanoseconds(1)) == ["db2"] && !changes.isRunning(at: "db2"))
+        #expect(servers(askedAt: end + .nanoseconds(1)).isEmpty)
+    }
+
     @Test func `a leader relies on no server at which another session holds the lock of tasks`() {
         var memory = FailoverMemory()
         func decide(at second: Int64, hasTask: Bool) -> (FailoverDecision.Action, Bool) {

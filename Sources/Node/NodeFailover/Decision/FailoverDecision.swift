@@ -67,7 +67,7 @@ package struct FailoverDecision {
         /// The answers that are not in ``facts`` because a session that is not a running task holds the ``TaskLock`` there. They can show a danger,
         /// but never prove that something is safe.
         var unsettled: [String: ObservedServer] = [:]
-        /// The servers that this leader changes for a person's request now. Its session holds the ``TaskLock`` there.
+        /// See ``RequestedChanges/servers(in:)``.
         var requested: Set<String> = []
         /// The replicas whose source could not be changed. Kingbus may have left their receiver stopped.
         var unmoved: Set<String> = []
