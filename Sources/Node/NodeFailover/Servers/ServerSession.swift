@@ -323,11 +323,23 @@ struct ServerSession {
         try run("RESET PERSIST IF EXISTS skip_replica_start")
         // A needless start would wait for a person's STOP REPLICA, and come before the statement that corrects the password.
         let channel = try defaultChannel()
-        if !channel.isReceiving || !channel.isApplying { try run("START REPLICA") }
+        if !channel.isReceiving || !channel.isApplying { try startReplication() }
         try tryToVerifyNodes(with: authority)
         try wait(
             for: required, seconds: Self.timeout.replicaSeconds, "it gets the transactions that it missed; clients can connect after that")
         try run("SET GLOBAL offline_mode = OFF")
+    }
+
+    /// The server's place in its relay log is invalid.
+    private static let relayLogIsLost = ErrorCode(rawValue: 1872)
+
+    /// A former primary that has stopped during its RESET REPLICA may have lost its relay log. The cluster has all that was in it.
+    private func startReplication() throws(ServerTaskError) {
+        let refusal: ErrorPacket?
+        do { refusal = try session.refusal(of: "START REPLICA") } catch { throw ServerTaskError(error) }
+        guard let refusal else { return }
+        if refusal.code == Self.relayLogIsLost { try runTogether(["STOP REPLICA", "RESET REPLICA"]) }
+        try run("START REPLICA")
     }
 
     /// MySQL ignores events with its own `server_id`, so the server has a temporary one until it has these transactions. If the node dies before it
@@ -338,7 +350,7 @@ struct ServerSession {
         try run("SET GLOBAL server_id = \(UInt32.random(in: ObservedServer.borrowedServerIDs))")
         var failure: ServerTaskError?
         do throws(ServerTaskError) {
-            try run("START REPLICA")
+            try startReplication()
             try wait(for: lost, seconds: Self.timeout.lostSeconds, "it gets back transactions that it had lost")
         } catch { failure = error }
         try run("STOP REPLICA")
