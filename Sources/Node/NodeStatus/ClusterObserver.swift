@@ -93,7 +93,8 @@ package struct ClusterObserver: Sendable {
         let state = committed.snapshot.state
         var overview = ServerOverview(
             view: failover.view(), cluster: cluster ?? clusterView(), clusterUUID: "\(state.serverUUID)",
-            loginFailures: failover.watch.loginFailures, history: state.settings.history,
+            loginFailures: failover.watch.loginFailures, withPrivilegedRoles: failover.watch.withPrivilegedRoles,
+            history: state.settings.history,
             hasServerLogin: !state.settings.sealedServerLogin.isEmpty)
         overview.readers = overview.view.facts.mapValues { $0.readers.besides(state) }
         (overview.openRun, overview.isUpstreamStarted) = (state.openRun, state.settings.upstream.isStarted)

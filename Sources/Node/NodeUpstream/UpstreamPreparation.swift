@@ -84,7 +84,8 @@ package struct UpstreamPreparation {
     }
 
     private enum Step: Int {
-        case facts, rowLimit, sources, variables, waits, owned, executed, heartbeat, checksum, uuid, semiSync, register, done
+        case facts, rowLimit, sources, variables, waits, owned, executed, heartbeat, checksum, uuid, semiSync, register
+        case grants, ownGrants, roles, done
     }
 
     let purpose: Purpose
@@ -93,6 +94,9 @@ package struct UpstreamPreparation {
     private var wasStandby = false
     /// Whether `sql_select_limit` would cut answers. Without all variables, the dump would not ask to send ACKs, and commits would wait forever.
     private var hasRowLimit = false
+    /// Only a ``Purpose/standby`` asks for these.
+    private var grants: Grants?
+    private var roles = AccountRoles.absent
     private(set) var facts = Facts()
     /// The GTID set of the dump request; known when there are no more questions.
     private(set) var dumpSet = GTIDSet()
@@ -139,6 +143,9 @@ package struct UpstreamPreparation {
         // Each version reads the name that it knows.
         case .semiSync: .sql("SET @rpl_semi_sync_replica = 1, @rpl_semi_sync_slave = 1")
         case .register: .registerReplica(registration)
+        case .grants: .sql("SHOW GRANTS")
+        case .ownGrants: grants.map { .sql(AccountRoles.question(about: $0)) }
+        case .roles: .sql(AccountRoles.giveUp)
         case .done: nil
         }
     }
@@ -197,7 +204,7 @@ package struct UpstreamPreparation {
     mutating func receive(_ error: ErrorPacket) throws(UpstreamFailure) {
         switch step {
         // The user may lack the privilege. The nodes of this cluster know their own replicas in any case.
-        case .sources, .variables, .waits: advance()
+        case .sources, .variables, .waits, .grants, .ownGrants, .roles: advance()
         default: throw failure(error)
         }
     }
@@ -214,6 +221,12 @@ package struct UpstreamPreparation {
     private func isUnneeded(_ step: Step) -> Bool {
         if step == .rowLimit { return !hasRowLimit }
         if step == .waits { return !isDeciding && (purpose != .probe || facts.semiSync?.isEnabled != true) }
+        if step == .grants {
+            return purpose != .standby || facts.version.contains("kingbus")
+                || ServerVersion(parsing: facts.version) < ServerVersion(8, 0, 0)
+        }
+        if step == .ownGrants { return grants == nil }
+        if step == .roles { return roles != .empty }
         return switch purpose {
         case .dump: wasStandby && (step == .variables || step == .register) || step == .semiSync && facts.semiSync == nil
         case .standby: [.heartbeat, .checksum, .semiSync].contains(step)
@@ -260,7 +273,9 @@ package struct UpstreamPreparation {
             let executed = try set(result?.text(row: 0, column: 0) ?? "", of: "gtid_executed")
             facts.executed = executed
             try check(executed)
-        case .rowLimit, .heartbeat, .checksum, .uuid, .semiSync, .register, .done: break
+        case .grants: grants = result.map { Grants($0) }
+        case .ownGrants: if let grants, let result { roles = AccountRoles(in: grants, answer: result) }
+        case .rowLimit, .heartbeat, .checksum, .uuid, .semiSync, .register, .roles, .done: break
         }
         advance()
     }

@@ -62,7 +62,7 @@ extension IntegrationTests {
                     try? await site.primary.execute("KILL \(id[0])")
                 }
             }
-            try await site.waitForConnections(to: "db1")
+            try await site.waitForConnections(to: "db1", reserve: hasRole ? 4 : 3)
             try await site.live(with: []) { judge in
                 try await judge.expectCommit()
                 await site.cluster.kill(["n2", "n3"])

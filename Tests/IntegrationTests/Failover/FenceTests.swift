@@ -3,6 +3,7 @@ import Foundation
 import Logging
 import MySQLClient
 import MySQLWire
+import NodeUpstream
 import TestSupport
 import Testing
 
@@ -97,7 +98,7 @@ extension IntegrationTests {
             let server = try await Self.formerPrimary().primary
             let connection = try MySQLConnection(to: MySQLURL(parsing: "mysql://kingbus@127.0.0.1:\(server.port)"), password: nil)
             let reserve = ConnectionReserve()
-            reserve.renew(with: connection, try ObservedServer(of: connection))
+            reserve.renew(with: connection, try ObservedServer(of: connection), .empty)
             async let statement = server.query("CREATE USER late")
             try await eventually("the statement to wait") { reserve.ask()?.facts.owned.isEmpty == false }
             let outcome = try await Self.fence(port: server.port, reserve: reserve)

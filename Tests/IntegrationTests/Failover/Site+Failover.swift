@@ -147,7 +147,7 @@ extension Site {
 
     /// Waits until the nodes have all their connections to the primary. Each has one that checks the server, one that is ready to read its binlog,
     /// and a reserve for the fence. The leader has one more, which reads the binlog.
-    func waitForConnections(to primary: String, reserve: Int = 3) async throws {
+    func waitForConnections(to primary: String, reserve: Int = 4) async throws {
         let connections = (2 + reserve) * cluster.nodes.count + 1
         try await eventually("\(connections) connections of the nodes") {
             try await self[primary].value("SELECT COUNT(*) FROM information_schema.processlist WHERE user = '\(account.name)'")

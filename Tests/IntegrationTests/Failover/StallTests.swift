@@ -27,6 +27,60 @@ extension IntegrationTests {
             }
         }
 
+        @Test(
+            "a CREATE USER that waits right after another one keeps out neither a dump nor a bypass",
+            arguments: isLongRun ? [false, true] : [false])
+        func secondAccount(isBypassed: Bool) async throws {
+            let site = try await Site.forFailover()
+            let judge = Judge(of: site)
+            try await judge.waitUntilHealthy()
+            if isBypassed {
+                try await site.waitForConnections(to: "db1")
+                let sessions = "FROM information_schema.processlist WHERE user = 'kingbus'"
+                let newest = try await site.primary.value("SELECT MAX(id) \(sessions)")
+                try await eventually("the next logins") {
+                    try await site.primary.value("SELECT COUNT(*) > 3 \(sessions) AND id > \(newest)") == "1"
+                }
+            }
+            try await site.insist("upstream", "stop", "--yes")
+            async let job: Void = site.primary.execute(
+                "SET sql_log_bin = 0; CREATE USER one; SET sql_log_bin = 1; CREATE USER two", within: .seconds(600))
+            let alert = try await judge.alert("primary_stuck", naming: "nobody can log in there, because a CREATE USER")
+            if isBypassed { try await site.insist("bypass", "--yes") } else { try await judge.follow(alert) }
+            try await job
+            #expect(try await site.report().primary.epoch == 1)
+        }
+
+        @Test("a privilege that only a role gives gets advice, until the user has it, too", .enabled(if: isLongRun))
+        func privilegedRole() async throws {
+            let site = try await Site.forFailover(count: 1)
+            try await site.primary.execute("SET GLOBAL partial_revokes = ON; GRANT ALTER ON `app%`.* TO kingbus")
+            try await site.primary.execute("GRANT PROCESS ON *.* TO kingbus_role; REVOKE PROCESS ON *.* FROM kingbus")
+            try await site.insist("servers", "list") { $0.contains("only through a role") }
+            try await site.primary.execute("GRANT PROCESS ON *.* TO kingbus")
+            try await site.insist("servers", "list") { !$0.contains("only through a role") }
+        }
+
+        @Test("a primary that has stopped in the middle of its RESET REPLICA comes back by itself", .enabled(if: isLongRun))
+        func lostRelayLog() async throws {
+            let site = try await Site.forFailover()
+            try await site.primary.execute("GRANT RELOAD ON *.* TO kingbus")
+            try await site.change(to: "db2")
+            try await site.settleServers()
+            try await eventually("the reset") {
+                try await site["db2"].value("SELECT Master_log_name = '' FROM mysql.slave_master_info") == "1"
+            }
+            try await site["db2"].execute(
+                "SET sql_log_bin = 0; DELETE FROM mysql.slave_master_info; "
+                    + "UPDATE mysql.slave_relay_log_info SET Relay_log_name = './gone.000005', Relay_log_pos = 500, "
+                    + "Master_log_name = 'a.000001', Master_log_pos = 500"
+            )
+            await site["db2"].kill()
+            try await site.waitForPrimary(otherThan: "db2")
+            try await site.revive("db2")
+            try await site.expectEqualServers()
+        }
+
         @Test("a primary that dies just after a change of the password is replaced, and its waiting commit is undone")
         func crashAfterNewPassword() async throws {
             let site = try await Site.forFailover()

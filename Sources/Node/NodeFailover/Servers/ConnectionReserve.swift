@@ -1,10 +1,14 @@
 import Common
 import MySQLClient
+import NodeUpstream
 
 /// Idle connections to the primary, for a bypass, and for the ``Fence`` after it has been replaced.
 ///
 /// Nobody can log in there if a CREATE USER or GRANT waits for its ACK, or if waiting commits have taken all connections. A node's other connections
 /// are given up when the server is silent, but these have no time limit.
+///
+/// Every second one gives up ``AccountRoles/empty`` roles. A fence needs two with a role and any third one. If those with a role are blocked, a
+/// bypass needs two without.
 final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the variables, and the use of the connections.
     /// How long the server keeps them, in seconds. That also holds after this node's machine has failed.
     private static let idleSeconds = 3600
@@ -15,6 +19,7 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
     private struct Kept {
         let connection: MySQLConnection
         var facts: ObservedServer
+        let hasRole: Bool
         /// Whether the answer to a ping is outstanding.
         var isPinged = false
     }
@@ -22,30 +27,33 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
     private let monitor = Monitor()
     /// The newest is the last.
     private var kept: [Kept] = []
-    private var taken: (id: UInt32, facts: ObservedServer)?
+    private var taken: (id: UInt32, facts: ObservedServer, hasRole: Bool)?
 
     /// Keeps a new login instead of the oldest one if commits at its server wait for ACKs, or will after a bypass. Otherwise it keeps none.
     ///
     /// - Returns: whether it has kept the connection.
     @discardableResult
-    func renew(with connection: MySQLConnection, _ facts: ObservedServer) -> Bool {
+    func renew(with connection: MySQLConnection, _ facts: ObservedServer, _ roles: AccountRoles) -> Bool {
         // The last connections of a server are for its clients, the dump and the tasks.
         guard facts.hasFreeConnection else { return false }
         func isLow(_ limit: String) -> Bool { (1..<Self.ampleConnections).contains(facts[limit].flatMap { Int($0) } ?? 0) }
         // One is enough to raise max_connections.
         let isAwaited = facts.waitsForACK || facts.wasBypassed && !facts.isReadOnly
-        let count = !isAwaited || isLow("max_user_connections") ? 0 : isLow("max_connections") ? 1 : 3
+        let count = !isAwaited || isLow("max_user_connections") ? 0 : isLow("max_connections") ? 1 : roles == .empty ? 4 : 3
         guard count == 0 || (try? connection.query("SET SESSION wait_timeout = \(Self.idleSeconds)")) != nil else { return false }
+        let givesUpRoles = count > 1 && roles == .empty && monitor.locked { kept.last?.hasRole == true }
+        guard !givesUpRoles || (try? connection.query(AccountRoles.giveUp)) != nil else { return false }
         connection.stopProbing()
-        monitor.locked { kept = (kept + [Kept(connection: connection, facts: facts)]).suffix(count) }
+        let new = Kept(connection: connection, facts: facts, hasRole: roles != .absent && !givesUpRoles)
+        monitor.locked { kept = (kept + [new]).suffix(count) }
         return count > 0
     }
 
     /// Hands a connection over; nil if there is none, or the server does not answer.
     func take() -> MySQLConnection? {
         monitor.locked {
-            guard isAnswering(), let last = kept.popLast() else { return nil }
-            taken = (last.connection.connectionID, last.facts)
+            guard let last = takeAnswering() else { return nil }
+            taken = (last.connection.connectionID, last.facts, last.hasRole)
             return last.connection
         }
     }
@@ -53,7 +61,9 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
     /// Keeps a connection again if it is the one that was taken last.
     func takeBack(_ connection: MySQLConnection) {
         monitor.locked {
-            if let last = taken.take(), last.id == connection.connectionID { kept.append(Kept(connection: connection, facts: last.facts)) }
+            if let last = taken.take(), last.id == connection.connectionID {
+                putBack(Kept(connection: connection, facts: last.facts, hasRole: last.hasRole))
+            }
         }
     }
 
@@ -62,23 +72,34 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
     /// - Returns: nil without an answer. `hasTask` is ``ServerMonitor/Answer/hasTask``.
     func ask() -> (facts: ObservedServer, hasTask: Bool)? {
         monitor.locked {
-            guard isAnswering(), var last = kept.popLast(), let hasTask = try? TaskLock.isHeld(at: last.connection),
+            guard var last = takeAnswering(), let hasTask = try? TaskLock.isHeld(at: last.connection),
                 (try? last.facts.poll(over: last.connection, .all)) != nil
             else { return nil }
-            kept = last.facts.waitsForACK ? kept + [last] : []
+            if last.facts.waitsForACK { putBack(last) } else { kept = [] }
             return (last.facts, hasTask)
         }
     }
 
-    /// Pings the newest connection. Unlike a question, a ping can stay without an answer for as long as the server stands still.
-    private func isAnswering() -> Bool {
-        while var last = kept.popLast() {
+    /// Keeps the order of the logins, so that both kinds go on alternating.
+    private func putBack(_ one: Kept) {
+        kept.insert(one, at: kept.firstIndex { $0.connection.connectionID > one.connection.connectionID } ?? kept.count)
+    }
+
+    private func takeAnswering() -> Kept? { takeAnswering(withRole: true) ?? takeAnswering(withRole: false) }
+
+    /// Pings the newest connection of a kind, and removes it if it answers. Unlike a question, a ping can stay without an answer for as long as
+    /// the server stands still.
+    private func takeAnswering(withRole hasRole: Bool) -> Kept? {
+        while let index = kept.lastIndex(where: { $0.hasRole == hasRole }) {
+            var last = kept.remove(at: index)
             if !last.isPinged { last.connection.begin("DO 1") }
             guard let hasEnded = try? last.connection.hasEnded(withinMilliseconds: Self.pingMilliseconds) else { continue }
-            last.isPinged = !hasEnded
-            kept.append(last)
-            return hasEnded
+            // The answer to an earlier ping does not show that statements run now.
+            let isOld = exchange(&last.isPinged, with: !hasEnded)
+            if hasEnded, !isOld { return last }
+            kept.insert(last, at: index)
+            if !hasEnded { break }
         }
-        return false
+        return nil
     }
 }

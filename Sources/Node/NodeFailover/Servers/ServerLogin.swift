@@ -2,6 +2,7 @@ import Common
 import MySQLClient
 import MySQLWire
 import NIOCore
+import NodeUpstream
 import Synchronization
 
 /// Logs in to one registered server again and again, at the pace of ``LoginRateLimiter``. One thread uses it.
@@ -18,6 +19,8 @@ struct ServerLogin {
     }
     /// Ends the thread's wait.
     let stopper = Stopper()
+    /// What the last login has found.
+    private(set) var roles = AccountRoles.absent
     private var rateLimiter = LoginRateLimiter()
     /// The plugins that the last login has found, and the names of the variables.
     private var plugins: [String]?
@@ -31,16 +34,19 @@ struct ServerLogin {
     /// Logs in, and asks for everything.
     ///
     /// - Parameters:
+    ///   - isForPolls: whether the connection gives up ``AccountRoles/empty`` roles.
     ///   - known: the last answer over a connection that is still open; nil if there is none.
     ///   - onGreeting: called if the server sends its first packet.
     /// - Returns: `hasTask` is ``ServerMonitor/Answer/hasTask``.
-    mutating func connect(isUnattended: Bool, known: ObservedServer?, onGreeting: @escaping @Sendable () -> Void) throws(ClientError) -> (
-        connection: MySQLConnection, facts: ObservedServer, hasTask: Bool
-    ) {
+    mutating func connect(isForPolls: Bool, isUnattended: Bool, known: ObservedServer?, onGreeting: @escaping @Sendable () -> Void)
+        throws(ClientError) -> (
+            connection: MySQLConnection, facts: ObservedServer, hasTask: Bool
+        )
+    {
         // The answer may not have the variables of the last login yet.
         let last = known.map { Set($0.variables.keys) } == variableNames ? plugins : nil
         var (hasTask, found) = (false, last)
-        let (connection, facts) = try logIn(onGreeting: onGreeting) { connection throws(ClientError) in
+        let (connection, facts) = try logIn(isForPolls: isForPolls, onGreeting: onGreeting) { connection throws(ClientError) in
             // The server's own limits, such as max_execution_time, would end the next questions, and that would look like a refused login.
             // Another kind of server refuses these settings, which `ObservedServer` reports.
             do throws(ClientError) { try connection.use(.standard) } catch { guard case .server = error.code else { throw error } }
@@ -58,7 +64,9 @@ struct ServerLogin {
     mutating func connectBriefly(known: ObservedServer) throws(ClientError) -> (connection: MySQLConnection, facts: ObservedServer) {
         // They may change meanwhile.
         plugins = nil
-        return try logIn(onGreeting: {}) { connection throws(ClientError) in try ObservedServer(loginOf: connection, known: known) }
+        return try logIn(isForPolls: false, onGreeting: {}) { connection throws(ClientError) in
+            try ObservedServer(loginOf: connection, known: known)
+        }
     }
 
     /// The names of the plugins that were loaded from files. Only they add variables while a server runs.
@@ -72,9 +80,18 @@ struct ServerLogin {
         return rows.rows.indices.compactMap { rows.text(row: $0, column: 0) }.sorted()
     }
 
+    private static func roles(at connection: MySQLConnection, _ facts: ObservedServer) throws(ClientError) -> AccountRoles {
+        guard facts.release >= ServerVersion(8, 0, 22), !facts.lacksRole, let grants = facts.grants,
+            case .rows(let answer) = try connection.answer(to: AccountRoles.question(about: grants))
+        else { return .absent }
+        if AccountRoles(in: grants, answer: answer) == .empty { return .empty }
+        // With partial_revokes, the facts leave out the wildcards of databases.
+        return AccountRoles(in: Grants(try connection.query("SHOW GRANTS")), answer: answer)
+    }
+
     /// - Parameter ask: its questions can wait at the server as a login can, and get as much time.
     private mutating func logIn(
-        onGreeting: @escaping @Sendable () -> Void, _ ask: (MySQLConnection) throws(ClientError) -> ObservedServer
+        isForPolls: Bool, onGreeting: @escaping @Sendable () -> Void, _ ask: (MySQLConnection) throws(ClientError) -> ObservedServer
     ) throws(ClientError) -> (connection: MySQLConnection, facts: ObservedServer) {
         let wasGreeted = Mutex(false)
         var options = MySQLConnection.Options()
@@ -91,6 +108,8 @@ struct ServerLogin {
         do throws(ClientError) {
             let connection = try MySQLConnection(to: target.url, password: target.password, options: options)
             let facts = try ask(connection)
+            roles = try Self.roles(at: connection, facts)
+            if isForPolls, roles == .empty { try connection.query(AccountRoles.giveUp) }
             // If this node's machine fails, the server would keep the session for hours.
             try connection.query("SET SESSION wait_timeout = 60")
             connection.answerTimeoutMilliseconds = Self.timeout

@@ -3,6 +3,7 @@ import Logging
 import MySQLClient
 import MySQLWire
 import NIOCore
+import NodeUpstream
 import Synchronization
 
 /// How to log in to a registered server, with everything that tasks at the server need.
@@ -88,6 +89,9 @@ package final class ServerMonitor: Sendable {
 
     /// Why a new login fails, for each server that is alive.
     package var loginFailures: [String: ClientError] { watchers.compactMapValues(\.failure) }
+
+    /// The servers at which Kingbus's user has some privilege only through a role.
+    package var withPrivilegedRoles: Set<String> { Set(watchers.filter { $1.roles == .privileged }.keys) }
 
     /// Servers that have given no sign of life for three seconds, or whose link flaps. An error message from MySQL is a sign of life. An open port alone is not.
     var silent: Set<String> { Set(watchers.filter { $0.value.isSilent }.keys) }

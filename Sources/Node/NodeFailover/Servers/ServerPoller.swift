@@ -4,6 +4,7 @@ import MySQLClient
 import MySQLWire
 import NIOCore
 import NodeBase
+import NodeUpstream
 
 /// Asks one server for its state at regular intervals.
 ///
@@ -14,8 +15,10 @@ import NodeBase
 final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`; only the first thread uses the other variables.
     private struct Shared {
         var target: ServerTarget
-        /// Whether the connection of the first thread was made with another URL. It is kept until there is a new one.
+        /// Whether the connection of the first thread was made with another URL or other privileges. It is kept until there is a new one.
         var isOutdated = false
+        /// What the user had when that connection was made. A session without a role does not see a later GRANT.
+        var account: (grants: Grants?, roles: AccountRoles) = (nil, .absent)
         /// That new one, until the first thread takes it.
         var replacement: (connection: MySQLConnection, facts: ObservedServer)?
         var formerReaders: [DirectReader] = []
@@ -144,6 +147,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
 
     /// - Parameter digest: see ``LeaderDigest/take(_:at:)``.
     func take(leaderDigest digest: UInt32?) { if monitor.locked({ shared.digest.take(digest, at: .now()) }) { ask() } }
+
+    var roles: AccountRoles { monitor.locked { shared.account.roles } }
 
     var isPortClosed: Bool { monitor.locked { shared.closedPort.isClosed } }
 
@@ -278,7 +283,9 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
                 eventsReadAt = GTIDSet()
             }
             facts.isUnattended = log().isUnattended
-            try facts.poll(over: connection, scope)
+            // Without a role, a GRANT can catch the question for the saved settings, which then blocks the next dump. The logins still ask it.
+            let mayDeadlock = facts.isUnattended && facts.waitsForACK && !facts.isReadOnly && roles == .empty
+            try facts.poll(over: connection, mayDeadlock ? .brief : scope)
             // A person may have disabled an event just before a planned change.
             if monitor.locked({ shared.isHurried }), facts.waitsForACK, facts.executed != eventsReadAt {
                 try facts.readEvents(over: connection)
@@ -291,7 +298,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         }
         // Without an answer, a former primary that lets nobody in would never be fenced.
         if isLockedOut, !monitor.locked({ shared.isPrimary }), let answer = reserve.ask() { return answer }
-        let (connection, facts, hasTask) = try login.connect(isUnattended: log().isUnattended, known: nil) { [weak self] in
+        let (connection, facts, hasTask) = try login.connect(isForPolls: true, isUnattended: log().isUnattended, known: nil) {
+            [weak self] in
             guard let self else { return }
             monitor.locked {
                 shared.isLoggingIn = true
@@ -299,7 +307,10 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             }
         }
         isLockedOut = false
-        monitor.locked { shared.digest.loggedIn(.all, at: .now()) }
+        monitor.locked {
+            shared.digest.loggedIn(.all, at: .now())
+            shared.account = (facts.grants, login.roles)
+        }
         // The spare connection of a full server is for the work that frees the others: the dump, or the fence.
         if !facts.isFull { session = (connection, facts) }
         monitor.locked { (shared.connectedAt, shared.failure, shared.isLoggingIn) = (facts.isFull ? nil : .now(), nil, false) }
@@ -365,14 +376,15 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
                 } else {
                     // An answer from before the open connection may be from before a restart.
                     let known = monitor.locked { shared.answeredAt > connectedAt ? shared.answer?.facts : nil }
-                    (connection, facts, _) = try login.connect(isUnattended: log.isUnattended, known: known) {}
+                    (connection, facts, _) = try login.connect(isForPolls: isOutdated, isUnattended: log.isUnattended, known: known) {}
                 }
                 answer = facts
                 if isOutdated, facts.hasFreeConnection {
                     monitor.locked {
                         (shared.replacement, shared.isOutdated) = ((connection, facts), shared.target.url != login.target.url)
+                        shared.account = (facts.grants, login.roles)
                     }
-                } else if !reserve.renew(with: connection, facts) {
+                } else if !reserve.renew(with: connection, facts, login.roles) {
                     unused = connection
                 }
             } catch { failure = error }
@@ -380,6 +392,9 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             monitor.locked {
                 guard shared.connectedAt == connectedAt, shared.target.hasLogin(of: login.target) else { return }
                 if answer != nil { shared.digest.loggedIn(scope, at: askedAt) }
+                if let answer, !shared.isOutdated, shared.account != (answer.grants, login.roles) {
+                    (shared.isOutdated, shared.isLoginAsked) = (true, true)
+                }
                 shared.newLogin = answer.map { ($0, askedAt, scope) }
                 // A busy server is slow or full for a moment. If the fence ends a login in the middle, TLS fails.
                 let mayPass = failure.map { $0.isTransient || $0.code == .tls } ?? false

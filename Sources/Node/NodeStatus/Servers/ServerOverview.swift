@@ -14,6 +14,8 @@ package struct ServerOverview: Sendable {
     var clusterUUID = ""
     /// Why a new login fails, by the server's name.
     var loginFailures: [String: ClientError] = [:]
+    /// See ``ServerMonitor/withPrivilegedRoles``.
+    var withPrivilegedRoles: Set<String> = []
     /// The server that was registered just now. Its facts are from before Kingbus changed its settings.
     package var added: String?
     var history = History()
@@ -96,6 +98,13 @@ package struct ServerOverview: Sendable {
             !problems.contains(where: { $0.text.contains(failure) })
         {
             problems.append(ServerProblem(.taskFailed, failure))
+        }
+        if isPrimary(server), withPrivilegedRoles.contains(server.name) {
+            problems.append(
+                ServerProblem(
+                    .advice,
+                    "advice: its user has some privileges only through a role. If commits wait while accounts are changed, Kingbus may replace "
+                        + "this server. Grant the role's privileges to the user itself, and then restart one node after the other."))
         }
         let advice = view.facts[server.name]?.findings(for: role(of: server), .advice) ?? []
         return problems
