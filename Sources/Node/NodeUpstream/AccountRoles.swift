@@ -4,8 +4,8 @@ import MySQLWire
 /// What its active roles give to Kingbus's MySQL user. That decides which statements run while a CREATE USER or GRANT waits for its ACK.
 ///
 /// - A session without a role waits whenever it looks up a privilege, as `SET GLOBAL` and `KILL` do. Most questions and a dump still work.
-/// - A session with a role uses a copy of its privileges, so all statements work. But each change of any account makes that copy invalid
-///   (`Acl_cache::checkout_acl_map`). If the waiting statement came right after another such change, no statement works.
+/// - A session with a role uses a copy of its privileges, so all statements work. But any GRANT, REVOKE or DROP USER makes that copy invalid
+///   (`Acl_cache::checkout_acl_map`). If the waiting statement came right after one of these, no statement works.
 ///
 /// So connections that only ask or dump give up their roles if they can.
 package enum AccountRoles: Hashable, Sendable {

@@ -28,9 +28,9 @@ extension IntegrationTests {
         }
 
         @Test(
-            "a CREATE USER that waits right after another one keeps out neither a dump nor a bypass",
+            "a CREATE USER that waits right after a GRANT keeps out neither a dump nor a bypass",
             arguments: isLongRun ? [false, true] : [false])
-        func secondAccount(isBypassed: Bool) async throws {
+        func afterGrant(isBypassed: Bool) async throws {
             let site = try await Site.forFailover()
             let judge = Judge(of: site)
             try await judge.waitUntilHealthy()
@@ -44,7 +44,7 @@ extension IntegrationTests {
             }
             try await site.insist("upstream", "stop", "--yes")
             async let job: Void = site.primary.execute(
-                "SET sql_log_bin = 0; CREATE USER one; SET sql_log_bin = 1; CREATE USER two", within: .seconds(600))
+                "SET sql_log_bin = 0; GRANT PROCESS ON *.* TO app; SET sql_log_bin = 1; CREATE USER late", within: .seconds(600))
             let alert = try await judge.alert("primary_stuck", naming: "nobody can log in there, because a CREATE USER")
             if isBypassed { try await site.insist("bypass", "--yes") } else { try await judge.follow(alert) }
             try await job
@@ -64,17 +64,12 @@ extension IntegrationTests {
         @Test("a primary that has stopped in the middle of its RESET REPLICA comes back by itself", .enabled(if: isLongRun))
         func lostRelayLog() async throws {
             let site = try await Site.forFailover()
-            try await site.primary.execute("GRANT RELOAD ON *.* TO kingbus")
             try await site.change(to: "db2")
             try await site.settleServers()
-            try await eventually("the reset") {
-                try await site["db2"].value("SELECT Master_log_name = '' FROM mysql.slave_master_info") == "1"
-            }
+            // Until now, the missing privilege has prevented the real statement.
             try await site["db2"].execute(
                 "SET sql_log_bin = 0; DELETE FROM mysql.slave_master_info; "
-                    + "UPDATE mysql.slave_relay_log_info SET Relay_log_name = './gone.000005', Relay_log_pos = 500, "
-                    + "Master_log_name = 'a.000001', Master_log_pos = 500"
-            )
+                    + "UPDATE mysql.slave_relay_log_info SET Relay_log_name = './gone.000005'; GRANT RELOAD ON *.* TO kingbus")
             await site["db2"].kill()
             try await site.waitForPrimary(otherThan: "db2")
             try await site.revive("db2")
