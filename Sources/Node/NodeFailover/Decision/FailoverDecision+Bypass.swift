@@ -27,10 +27,10 @@ extension FailoverDecision {
             guard view.bypassProgress.current.contains(primary.server), let old = facts[primary.server] else {
                 return .wait(for: primary.server)
             }
-            // A planned change may go on if nothing can be lost.
-            let isSafe =
-                old.isSuperReadOnly && old.executed.isSubset(of: view.log) && view.bypasses.allSatisfy { $0.id == old.bypass?.record.id }
-            return isSafe ? end(view.bypasses) : giveUp(at: primary.server, old)
+            if view.hasBypassedCommits(of: old) { return end(view.bypasses) }
+            // Giving up would open it beside the server of the bypass.
+            let staysClosed = old.isReadOnly && !old.isYetToBeOpened && view.bypasses.contains { $0.primaryUUID != old.serverUUID }
+            return staysClosed ? waitForPerson : giveUp(at: primary.server, old)
         }
     }
 
@@ -68,7 +68,11 @@ extension FailoverDecision {
         }
         guard let name = bypassed?.name, writableServers(besides: [name]).isEmpty else { return nil }
         if let open { return observed(open).map(isMarked) == true ? .change(.close(.request, target: name)) : nil }
-        return .change(primary.step == .chosen && primary.server == name ? .open(name) : .choose(name))
+        guard primary.step == .chosen, primary.server == name else { return .change(.choose(name)) }
+        // A planned change has made it read-only, and the bypass has ended before its last statement. At the open primary, that would look like
+        // a person's decision.
+        guard let facts = facts[name], facts.isReadOnly, !facts.isYetToBeOpened else { return .change(.open(name)) }
+        return view.backingOff.contains(name) ? .wait(for: name) : .perform(.open, on: name)
     }
 
     /// The next step at the open primary; nil if there is nothing to do.
@@ -82,6 +86,8 @@ extension FailoverDecision {
         if progress.isComplete {
             // The command may still be at work at a server that does not answer.
             let over = view.bypasses.filter { $0.step == .ending || server(of: $0).map { progress.current.contains($0.name) } == true }
+                // While this primary is read-only, the server of another bypass may have the clients.
+                .filter { $0.primaryUUID == facts.serverUUID || !facts.isReadOnly }
             return over.isEmpty ? nil : end(over)
         }
         let isDue = view.bypasses.allSatisfy {
@@ -115,6 +121,13 @@ extension FailoverDecision {
 }
 
 extension FailoverDecision.View {
+    /// Whether the log has all commits of the bypasses, and there will be no more. Only then may a planned change leave this primary.
+    package func hasBypassedCommits(of primary: ObservedServer) -> Bool {
+        // It also has the mark if the bypass is that of a former primary, which may still commit.
+        let areItsOwn = bypasses.allSatisfy { $0.id == primary.bypass?.record.id && $0.primaryUUID == primary.serverUUID }
+        return areItsOwn && primary.isSuperReadOnly && primary.executed.isSubset(of: log)
+    }
+
     /// Sets ``bypasses``. Call it after ``lossRisk`` is set.
     ///
     /// - Parameters:

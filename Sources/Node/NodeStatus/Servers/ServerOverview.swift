@@ -168,9 +168,7 @@ package struct ServerOverview: Sendable {
 
     private func checkBypass(_ request: FailoverRequest) throws(AdminError) {
         guard !view.bypasses.isEmpty, request.force != true else { return }
-        if let old = settings.openPrimary.flatMap({ view.facts[$0.name] }), old.isSuperReadOnly, old.executed.isSubset(of: view.log) {
-            return
-        }
+        if let old = settings.openPrimary.flatMap({ view.facts[$0.name] }), view.hasBypassedCommits(of: old) { return }
         throw .bypassRunning
     }
 

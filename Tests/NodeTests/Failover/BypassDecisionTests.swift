@@ -1,0 +1,71 @@
+import ClusterAPI
+import LogFormat
+import MySQLClient
+import NIOCore
+import NodeAdmin
+import Testing
+
+@testable import NodeFailover
+@testable import NodeStatus
+
+struct BypassDecisionTests {
+    /// db2 has replaced db1, which does not answer. It is read-only, and the log has all its transactions.
+    private func overview(during bypass: BypassRecord, isLeaving: Bool, wasOpened: Bool) -> ServerOverview {
+        ServerSamples.overview { settings in
+            ServerSamples.replace(&settings)
+            if isLeaving { _ = settings.leavePrimary(to: "db3", at: 1) }
+        } seen: { view in
+            view.facts["db1"] = nil
+            view.facts["db2"]?.channels = [ReplicationChannel()]
+            view.facts["db2"]?.waitsForACK = wasOpened
+            for name in view.facts.keys { view.facts[name]?.bypass = BypassMark(bypass) }
+            view.take(marks: [], remembered: [bypass])
+        }
+    }
+
+    /// The decision after several answers.
+    private func action(_ overview: ServerOverview) -> FailoverDecision.Action {
+        var (view, progress) = (overview.view, BypassProgress())
+        for now in (1...4).map(NIODeadline.uptimeNanoseconds) {
+            progress.take(view, view.facts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: now) }, at: now)
+        }
+        view.bypassProgress = progress
+        return FailoverDecision(view).next
+    }
+
+    @Test(arguments: ["db1", "db2"], [false, true])
+    func `a planned change ends only a bypass of the primary that it leaves`(bypassed: String, wasOpened: Bool) {
+        let bypass = BypassRecord(id: 1, primaryUUID: ServerSamples.uuid(bypassed))
+        let open = overview(during: bypass, isLeaving: false, wasOpened: wasOpened)
+        var refusal: String?
+        do { try open.check(FailoverRequest(to: "db3")) } catch { refusal = error.code }
+        #expect(refusal == (bypassed == "db2" ? nil : "bypass_running"))
+
+        // The leader may see the mark only after it has accepted the request.
+        let next = action(overview(during: bypass, isLeaving: true, wasOpened: wasOpened))
+        if bypassed == "db2" {
+            #expect(next == .change(.bypasses([bypass.at(.ended)])))
+        } else {
+            #expect(wasOpened ? next.waitsFor.hasPrefix("the server of the bypass") : next == .change(.keep))
+        }
+    }
+
+    @Test(arguments: ["db1", "db2"]) func `a read-only primary proves only the end of its own bypass`(bypassed: String) {
+        let bypass = BypassRecord(id: 1, primaryUUID: ServerSamples.uuid(bypassed)).at(.ending)
+        let next = action(overview(during: bypass, isLeaving: false, wasOpened: true))
+        #expect((next == .change(.bypasses([bypass.at(.ended)]))) == (bypassed == "db2"))
+    }
+
+    @Test(arguments: [true, false]) func `a primary that comes back for an interrupted bypass does not stay read-only`(isReadOnly: Bool) {
+        let bypass = BypassRecord(id: 1, primaryUUID: ServerSamples.uuid("db1"))
+        let overview = ServerSamples.overview { settings in
+            _ = settings.closePrimary(of: 1, because: .request, at: 1)
+            _ = settings.choosePrimary("db1", of: 2, at: 1)
+        } seen: { view in
+            view.facts["db1"]?.isReadOnly = isReadOnly
+            for name in view.facts.keys { view.facts[name]?.bypass = BypassMark(bypass) }
+            view.take(marks: [], remembered: [bypass])
+        }
+        #expect(FailoverDecision(overview.view).next == (isReadOnly ? .perform(.open, on: "db1") : .change(.open("db1"))))
+    }
+}
