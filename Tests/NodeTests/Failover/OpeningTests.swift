@@ -140,6 +140,20 @@ struct OpeningTests {
         #expect(servers(askedAt: end + .nanoseconds(1)).isEmpty)
     }
 
+    @Test func `an answer from before a rejoin does not count`() {
+        var memory = FailoverMemory()
+        func counts(_ standing: RegisteredServer.Standing, askedAt: UInt64, at now: UInt64) -> Bool {
+            var view = ServerSamples.overview { _ = $0.setStanding(standing, of: "db2") }.view
+            let answers = view.facts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: .uptimeNanoseconds(askedAt)) }
+            memory.complete(&view, with: answers, at: .uptimeNanoseconds(now))
+            return view.facts["db2"] != nil
+        }
+        _ = counts(.held, askedAt: 1, at: 1)
+        #expect(counts(.held, askedAt: 2, at: 3))
+        #expect(!counts(.fenced, askedAt: 2, at: 4))
+        #expect(counts(.fenced, askedAt: 5, at: 6))
+    }
+
     @Test func `a leader relies on no server at which another session holds the lock of tasks`() {
         var memory = FailoverMemory()
         func decide(at second: Int64, hasTask: Bool) -> (FailoverDecision.Action, Bool) {

@@ -66,6 +66,10 @@ struct FailoverMemory: Sendable {
         }
         let beganAt = beganAt ?? now
         self.beganAt = beganAt
+        // A person has let it rejoin. An answer from before that person's repair would hold it again.
+        for server in view.settings.servers where server.standing == .fenced && standings[server.name] == .held {
+            changedAt[server.name] = now
+        }
         forgetOutdatedEvidence(view.settings)
         // A replica may get a new copy of the data during its maintenance. It is examined again afterwards.
         for server in view.settings.servers where server.standing == .member && view.maintenance(of: server.name) != nil {
