@@ -27,6 +27,9 @@ final class SegmentFollower {
         if segment.startState.epoch > 0 { executedBefore = segment.startState.executed }
     }
 
+    /// Whether its segment was removed before its first read. Only a reader that has begun keeps the file open.
+    var isTooLate: Bool { reader.header == nil && segment.firstIndex < catalog.segments()[0].firstIndex }
+
     /// Reads new entries up to `visible`.
     func advance(through visible: UInt64, _ source: Source) throws {
         while true {

@@ -80,7 +80,8 @@ extension Simulation {
         do { try life.follower.advance(through: visible, source) } catch {
             if endIfDead(life, "\(error)") { return }
             // The reader's connection ends, and it connects again.
-            if let error = error as? LogError, error.code == .corruption, life.node.disk.hasAltered {
+            let code = (error as? LogError)?.code
+            if code == .corruption && life.node.disk.hasAltered || code == .io && life.follower.isTooLate {
                 life.follower = SegmentFollower(life.log.catalog)
                 return
             }

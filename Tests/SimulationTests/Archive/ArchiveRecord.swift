@@ -19,6 +19,8 @@ struct ArchiveRecord {
     var forcedFloor: UInt64 = 0
     /// The highest floor of the archive that a person has asked for.
     var askedFloor: UInt64 = 0
+    /// The index of the settings that a restore has written; 0 if there was none.
+    var restoredIndex: UInt64 = 0
     /// The timelines that the cluster had when it was forced or restored. It must add nothing to them.
     var inherited: Set<String> = []
 

@@ -37,6 +37,8 @@ extension ArchiveSimulation {
         guard former.isBackupInArchive, !settings.isBackupInArchive, settings.drill == former.drill, let archive = settings.archive,
             archive.timeline == former.archive?.timeline, archive.floor > cluster.record.askedFloor
         else { return }
+        // A restore only notes what the lost cluster has purged since the restored entry.
+        guard cluster.record.restoredIndex != cluster.record.chains.count + 1 else { return }
         guard let until = former.drill.heldUntil, until <= time + Self.maxSkew else {
             throw Violation("\(cluster.name) purges what the proved backup needs, and its alert has not lasted long enough")
         }

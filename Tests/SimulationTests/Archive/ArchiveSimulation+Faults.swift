@@ -141,6 +141,7 @@ extension ArchiveSimulation {
             throw Violation("a restore ends with an entry \(last.index) that no cluster has committed")
         }
         record.inherited.formUnion(settings.timelines.map(\.id))
+        record.restoredIndex = restored.index
         record.forcedFloor = max(record.forcedFloor, first.firstIndex)
         return (ArchiveCluster(nextName, [node], record, in: self), last)
     }

@@ -68,6 +68,8 @@ final class FailoverSimulation {
     private var runningBypasses = 0
     /// Whether a person has overruled a bypass with `--force` or by hand, so that its commits may be lost.
     private var isBypassOverruled = false
+    /// The replicas that a person has promoted by hand, and then given a bypass. Kingbus holds them, and a copy overrules the bypass.
+    private var bypassedReplicas: Set<String> = []
 
     private var nextRow = 1
     private var isHealed = false
@@ -261,11 +263,11 @@ final class FailoverSimulation {
         }
     }
 
-    /// A server replicates from the log. It is refused while it has transactions of its own.
+    /// A server replicates from the log. Unless it is a member, it is refused while it has transactions of its own.
     private func feed(_ server: SimulatedServer) {
         later(draw(10_000...100_000)) { $0.feed(server) }
         guard server.answers, server.isReplicating else { return }
-        guard server.executed.isSubset(of: executed) else {
+        guard settings.failover[server.name]?.standing == .member || server.executed.isSubset(of: executed) else {
             server.isReplicating = false
             return
         }
@@ -403,7 +405,7 @@ final class FailoverSimulation {
         next.featureLevel = settings.featureLevel
         if let violation = ControlRules.violation(inEntry: next, after: settings) { fail(violation) }
         for server in servers where settings.failover[server.name]?.standing == .member {
-            guard next.failover[server.name]?.standing == .held, !server.hasFilter, !server.hasGap else { continue }
+            guard next.failover[server.name]?.standing == .held, !server.hasFilter, !server.hasSkipped else { continue }
             if server.differences(from: log).allSatisfy({ $0.row == nil }) { fail("\(server.name) is held, and has no rows of its own") }
         }
         settings = next
@@ -487,16 +489,18 @@ final class FailoverSimulation {
             fail("a former leader changes \(server.name), on whose answer the next one has relied: \(task.name)")
         }
         if task == .open, settings.failover.openPrimary?.name == server.name { openedEpoch = settings.failover.primary?.epoch ?? 0 }
-        if case .undo = task { undone(at: server) }
+        if case .undo(let surplus) = task { undone(surplus, at: server) }
         return outcome
     }
 
-    private func undone(at server: SimulatedServer) {
+    private func undone(_ surplus: GTIDSet, at server: SimulatedServer) {
         totals.undone += 1
         if let row = server.reportedAlone.subtracting(server.rows).subtracting(rows).first {
             fail("\(server.name) has reported row \(row) to its client, and it is undone without a person")
         }
         guard !isHealed, settings.failover[server.name]?.standing == .undoing, chance(10) else { return }
+        // Without rows to undo, the server stays read-only.
+        guard !server.changes(in: surplus).isEmpty else { return }
         note("somebody writes at \(server.name) during the undoing")
         server.commitDuringUndoing(row: nextRow)
         nextRow += 1
@@ -664,6 +668,9 @@ final class FailoverSimulation {
         runningBypasses -= 1
         guard outcome == "has begun" else { return }
         totals.bypasses += 1
+        for server in servers where server.isBypassing && server.isTampered && isReplica(server.name) {
+            bypassedReplicas.insert(server.name)
+        }
         if chance(90) { later(draw(0...15_000_000)) { $0.endBypass() } }
     }
 
@@ -776,6 +783,7 @@ final class FailoverSimulation {
         }
         for server in servers where settings.failover[server.name]?.standing == .held {
             note("\(server.name) gets a copy")
+            if bypassedReplicas.remove(server.name) != nil { isBypassOverruled = true }
             server.clone(log)
             _ = settings.setStanding(.fenced, of: server.name, surplus: settings.failover[server.name]?.surplus ?? GTIDSet())
         }

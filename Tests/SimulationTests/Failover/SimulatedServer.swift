@@ -75,8 +75,10 @@ final class SimulatedServer {
     var hasFilter = false
     /// Transactions with rows that it has left out because of their `server_id`.
     private var skipped = GTIDSet()
+    /// Whether it has left out any transaction, and applied a later one. Its answers do not show which ones have rows.
+    private(set) var hasSkipped = false
     /// Whether it has applied a row after it had skipped an earlier one.
-    private(set) var hasGap = false
+    private var hasGap = false
     /// Whether it has applied a row after a later one. A real server would have overwritten newer data.
     private(set) var isOutOfOrder = false
 
@@ -194,11 +196,14 @@ final class SimulatedServer {
     /// Applies the next transactions of the log, at most `limit`.
     func replicate(from log: [Transaction], limit: Int) {
         let end = items.count + limit
+        var isAfterGap = false
         for var transaction in log where items.count < end && !executed.contains(transaction.gtid) {
             guard transaction.serverID != serverID else {
                 if transaction.row != nil { skipped.insert(transaction.gtid) }
+                isAfterGap = true
                 continue
             }
+            hasSkipped = hasSkipped || isAfterGap
             if skipped.contains(transaction.gtid) {
                 isOutOfOrder = isOutOfOrder || hasGap
             } else if transaction.row != nil, !skipped.isSubset(of: executed) {
@@ -212,6 +217,9 @@ final class SimulatedServer {
 
     /// Transactions that the log has with another row, or does not have.
     func differences(from log: [Transaction]) -> [Transaction] { items.map(\.transaction).filter { !log.contains($0) } }
+
+    /// Those of these transactions that have a row.
+    func changes(in gtids: GTIDSet) -> [Transaction] { items.map(\.transaction).filter { $0.row != nil && gtids.contains($0.gtid) } }
 
     // MARK: - Life
 
@@ -274,9 +282,11 @@ final class SimulatedServer {
 
     /// Takes the data of the log, as a clone of the primary would.
     func clone(_ log: [Transaction]) {
+        // A copy ends with a restart, which takes back the settings of a bypass.
+        if isBypassing { restart() }
         (items, rows, executed, hasDDL, hasFilter, reportedAlone) = ([], [], GTIDSet(), false, false, [])
         (serverID, skipped, hasGap, isOutOfOrder) = (number, GTIDSet(), false, false)
-        bypassed = GTIDSet()
+        (bypassed, hasSkipped) = (GTIDSet(), false)
         for transaction in log {
             items.append(Item(transaction: transaction, isWaiting: false, hasClient: false))
             execute(transaction)
@@ -315,7 +325,7 @@ final class SimulatedServer {
             (isReadOnly, waitsForACK, isOffline) = (true, false, true)
             return ServerTask.Outcome(expendable: unreported)
         case .examine(let surplus, let unprovedReason):
-            let changes = items.map(\.transaction).filter { $0.row != nil && surplus.contains($0.gtid) }
+            let changes = changes(in: surplus)
             let isLate = answeredAt.map { lateWrite ?? 0 > $0 + 10 } ?? false
             let isCrash =
                 unprovedReason == nil && !isLate && (sabotage == .trustsShutdown || changes.allSatisfy { crashed.contains($0.gtid) })
