@@ -82,9 +82,8 @@ import Testing
         }
     }
 
-    /// The file has 100 MB. If it were decompressed again for each commit, that would be 250 GB. The limit is so long because the test has a
-    /// low priority beside those with servers.
-    @Test(.enabled(if: runsAllTests), .timeLimit(.minutes(10)), arguments: formats)
+    /// The file has 100 MB. If it were decompressed again for each commit, that would be 250 GB.
+    @Test(.enabled(if: runsAllTests), .timeLimit(.minutes(computingMinutes)), arguments: formats)
     func `many XA transactions are committed in another order than they were prepared`(format: CompressionFormat) throws {
         let groups = [0..<4000, 4000..<5000]
         let reader = RowChangeReader(paths: [

@@ -1,4 +1,5 @@
 @testable import Common
+import TestSupport
 import Testing
 
 @Suite struct JSONBTests {
@@ -121,7 +122,9 @@ import Testing
         #expect(try apply(diff(.remove, "$.k"), to: document) == apply(diff(.insert, "$.l", inner), to: JSONScript.emptyObject))
     }
 
-    @Test("what is deep inside, and needs the large format, is not written again for each container around it", .timeLimit(.minutes(5)))
+    @Test(
+        "what is deep inside, and needs the large format, is not written again for each container around it",
+        .timeLimit(.minutes(computingMinutes)))
     func deepLargeFormat() throws {
         var nested = JSONScript.emptyArray
         for _ in 0..<90 { nested = try JSONScript.array([nested, two]) }

@@ -112,7 +112,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(10))) func `mutated sessions end without a trace in every state`() async throws {
+    @Test(.timeLimit(.minutes(computingMinutes))) func `mutated sessions end without a trace in every state`() async throws {
         let sessions = AdminSessions(fixture.routes)
         let tokens = AdminTokens(full: AdminFixture.fullToken, read: AdminFixture.readToken)
         let pool = NIOThreadPool(numberOfThreads: Self.threads)
