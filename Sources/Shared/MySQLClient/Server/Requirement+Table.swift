@@ -365,7 +365,7 @@ extension Requirement {
         },
         variable(
             "max_user_connections", "0, or at least 20", [.registered: .warning, .primary: .warning],
-            "Each node needs up to three connections, and the leader five more. From 100 on, it keeps three more for a failover."
+            "Each node needs up to three connections, and the leader five more. From 100 on, it keeps up to four more for a failover."
         ) { value, facts in (1..<20).contains(UInt64(value) ?? 0) ? facts.setting("max_user_connections", to: "0") : nil },
         variable(
             "default_password_lifetime", "0", [.upstream: .advice, .primary: .advice], "The password of Kingbus's user may expire."
