@@ -24,7 +24,7 @@ extension IntegrationTests {
         }
 
         /// A server whose commits wait, and no running node.
-        private static func formerPrimary() async throws -> Site {
+        static func formerPrimary() async throws -> Site {
             let site = try await Site([("db1", ["--plugin-load-add=semisync_source.so"])], nodes: 1)
             try await site.primary.execute(
                 """
