@@ -107,6 +107,8 @@ final class FailoverSimulation {
         servers[1].hasFilter = chance(10)
         // A gap needs this and much more, so its mutant always has it.
         if servers.count == 3, chance(20) || sabotage == .ignoresGaps { servers[2].serverID = servers[0].serverID }
+        // By chance, few runs have a switchover to a server with a backup.
+        servers[1].hasBackupLock = sabotage == .ignoresBackups
         if chance(20) { wallSecond = 10_000 }
         // Otherwise a member runs release 0.4.0, perhaps until some time in the run.
         settings.featureLevel = .four
