@@ -115,9 +115,11 @@ struct HAProxyConfiguration {
 
     /// `init-state down` would do this, but needs HAProxy 3.1. A MySQL client sends nothing before the server's greeting, so HAProxy
     /// evaluates the rules only at the beginning and at the end of the delay.
+    ///
+    /// A result reaches `primary` a moment after `is_primary`, and another thread can accept a client in between. So both are counted.
     private static let waitForChecks: String = indented([
-        "acl checked nbsrv(is_primary) le 1", "tcp-request inspect-delay 500ms", "tcp-request content accept if checked",
-        "tcp-request content reject if WAIT_END !checked",
+        "acl unchecked nbsrv(is_primary) gt 1", "acl unchecked nbsrv(primary) gt 1", "tcp-request inspect-delay 500ms",
+        "tcp-request content accept if !unchecked", "tcp-request content reject if WAIT_END unchecked",
     ])
 
     private var writers: String {
