@@ -129,7 +129,12 @@ update_packages() {
         printf "ALTER USER %s IDENTIFIED BY 'of %s';\nSHUTDOWN;\n" "$account" "$server" | write "$server" /tmp/tmp.0123456789
         on "$server" systemctl stop mysql
         on "$server" timeout 120 runuser --user mysql -- mysqld --datadir=/var/lib/mysql --socket=/tmp/update.sock --skip-networking \
-            --log-error=/var/lib/mysql/error.log --server-id="${server#db}" --init-file=/tmp/tmp.0123456789 || fail "the update of $server does not end"
+            --log-error=/var/lib/mysql/error.log --server-id="${server#db}" --init-file=/tmp/tmp.0123456789 || {
+            # The timeout has killed it, as the manual advises for a server that hangs in its own shutdown.
+            on "$server" grep -q 'Received SHUTDOWN from user boot' /var/lib/mysql/error.log ||
+                fail "the update of $server does not end: $(on "$server" tail -n 5 /var/lib/mysql/error.log)"
+            note "MySQL on $server has hung in its shutdown, and was killed"
+        }
         on "$server" systemctl start mysql
         wait_for 60 "MySQL on $server" sql "$server" 'SELECT 1'
         with "s/db2/$server/" run desk docs/guides/placement.md "Upgrade MySQL" 1 'maintenance off'
