@@ -115,12 +115,19 @@ struct HAProxyConfiguration {
 
     /// `init-state down` would do this, but needs HAProxy 3.1. A MySQL client sends nothing before the server's greeting, so HAProxy
     /// evaluates the rules only at the beginning and at the end of the delay.
-    ///
-    /// A result reaches `primary` a moment after `is_primary`, and another thread can accept a client in between. So both are counted.
     private static let waitForChecks: String = indented([
-        "acl unchecked nbsrv(is_primary) gt 1", "acl unchecked nbsrv(primary) gt 1", "tcp-request inspect-delay 500ms",
-        "tcp-request content accept if !unchecked", "tcp-request content reject if WAIT_END unchecked",
+        "acl checked nbsrv(is_primary) le 1", "tcp-request inspect-delay 500ms", "tcp-request content accept if checked",
+        "tcp-request content reject if WAIT_END !checked",
     ])
+
+    /// The result of a check reaches `primary` a moment after `is_primary`, and another thread can accept a client in between. So these
+    /// rules choose by `is_primary`. HAProxy skips a rule whose server is down.
+    private var choiceOfPrimary: String {
+        Self.indented(
+            servers.flatMap { name, address in
+                (address.isName ? ["\(name):dns", name] : [name]).map { "use-server \($0) if { srv_is_up(is_primary/\(name)) }" }
+            })
+    }
 
     private var writers: String {
         """
@@ -128,6 +135,7 @@ struct HAProxyConfiguration {
         listen primary
             bind :3306
         \(Self.waitForChecks)
+        \(choiceOfPrimary)
             default-server on-marked-down shutdown-sessions
         \(serverLines(tracking: "is_primary"))
         """

@@ -7,7 +7,7 @@ import Testing
 ///
 /// It has the configuration of `docs/reference/load-balancers.md`. `HAProxyConfigurationTests` shows that `export --haproxy` prints the same.
 final class HAProxy: Sendable {
-    private static let program = "/usr/sbin/haproxy"
+    static let program = "/usr/sbin/haproxy"
     private static let installed = Task {
         if !FileManager.default.isExecutableFile(atPath: program) {
             _ = try? await Command.succeed("\(Repository.root)/scripts/install", ["balancer"], within: .seconds(600))
@@ -72,7 +72,7 @@ final class HAProxy: Sendable {
         replacements[tls + "/etc/haproxy/kingbus.pem"] = certificates == nil ? "" : tls + folder.path("ca.pem")
         // The manual has three servers.
         var configuration = try ManualPage.block(with: "listen primary", in: "reference/load-balancers")
-        if site.names.count < 3 { configuration.replace(/\ *server db3.*\n/, with: "") }
+        if site.names.count < 3 { configuration.replace(/\ *(use-)?server db3.*\n/, with: "") }
         for name in site.names { replacements["\(name):3306"] = "\(site.address(of: name)):\(site[name].port)" }
         for (number, node) in zip(1..., site.cluster.nodes) {
             replacements["kb\(number):8707"] = "\(node.address):\(node.adminPort)"
