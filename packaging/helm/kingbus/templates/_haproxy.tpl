@@ -1,6 +1,7 @@
 {{/* The configuration of docs/reference/load-balancers.md, for names whose addresses change. */}}
 {{- define "kingbus.haproxy" -}}
 {{- $connections := .Values.primary.maxConnections | default 4000 | int -}}
+{{- $servers := required "primary.enabled needs cluster.servers" (.Values.cluster).servers -}}
 global
     # The checks need connections, too.
     maxconn {{ add $connections 200 }}
@@ -37,20 +38,27 @@ listen kingbus
     server node{{ . }}b {{ $address }} backup
     {{- end }}
 
-listen primary
-    bind {{ .Values.listenAddress }}:3306
-    maxconn {{ $connections }}
+# The checks have their own backend. Otherwise, a server would count as the primary when its name returns to DNS, until the next check.
+backend is_primary
     option httpchk
     http-check send meth GET uri-lf /v1/servers/%[srv_name]/primary
     timeout check 2s
-    default-server check addr 127.0.0.1 port 8700 inter 300ms fastinter 100ms fall 2 rise 1 on-marked-down shutdown-sessions
-    {{- range $name, $server := required "primary.enabled needs cluster.servers" (.Values.cluster).servers }}
+    default-server check inter 300ms fastinter 100ms fall 2 rise 1
+    {{- range $name, $_ := $servers }}
+    server {{ $name }} 127.0.0.1:8700
+    {{- end }}
+
+listen primary
+    bind {{ .Values.listenAddress }}:3306
+    maxconn {{ $connections }}
+    default-server on-marked-down shutdown-sessions
+    {{- range $name, $server := $servers }}
     {{- if kindIs "map" $server }}{{ $server = $server.url }}{{ end }}
     {{- $address := (urlParse $server).host }}
     {{- if not (regexMatch ":[0-9]+$" $address) }}{{ $address = print $address ":3306" }}{{ end }}
     {{- if regexMatch "^[^.\\[]+$|\\.svc:" $address }}
     {{- fail (printf "cluster.servers.%s needs an IP address or a full name, because HAProxy does not search domains" $name) }}
     {{- end }}
-    server {{ $name }} {{ $address }}
+    server {{ $name }} {{ $address }} track is_primary/{{ $name }}
     {{- end }}
 {{- end }}
