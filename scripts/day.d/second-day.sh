@@ -130,10 +130,11 @@ update_packages() {
         on "$server" systemctl stop mysql
         on "$server" timeout 120 runuser --user mysql -- mysqld --datadir=/var/lib/mysql --socket=/tmp/update.sock --skip-networking \
             --log-error=/var/lib/mysql/error.log --server-id="${server#db}" --init-file=/tmp/tmp.0123456789 || {
+            (($? == 124)) || fail "the update of $server has failed: $(on "$server" tail -n 5 /var/lib/mysql/error.log)"
             # The timeout has killed it, as the manual advises for a server that hangs in its own shutdown.
             on "$server" grep -q 'Received SHUTDOWN from user boot' /var/lib/mysql/error.log ||
                 fail "the update of $server does not end: $(on "$server" tail -n 5 /var/lib/mysql/error.log)"
-            note "MySQL on $server has hung in its shutdown, and was killed"
+            note "MySQL on $server hung during its shutdown and was killed"
         }
         on "$server" systemctl start mysql
         wait_for 60 "MySQL on $server" sql "$server" 'SELECT 1'
