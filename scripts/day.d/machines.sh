@@ -132,12 +132,19 @@ reboot() {
     local home=$folder/machines/$1 id
     id=$(<"$home/pid")
     on "$1" systemctl --no-block poweroff || true
-    wait_for 180 "$1 to stop" has_ended "$id"
+    wait_for 180 "$1 to stop" is_off "$id"
     ip link delete "$1" 2>/dev/null || true
     wait_for 30 "$1 to end" remove_groups "$1"
     # It marks the disk as not synced.
     rm -rf "$home/upper.work"
     start_machine "$1"
+}
+
+# is_off PID: whether the machine with this first process has ended. At its end, systemd stops all processes for a moment. An nsenter then stops
+# itself, too, and the machine waits until it has collected its child.
+is_off() {
+    pkill -CONT --full "^nsenter --target $1 " || true
+    has_ended "$1"
 }
 
 # end_machines: ends them all at once, and removes what they leave in the real machine's control groups.
