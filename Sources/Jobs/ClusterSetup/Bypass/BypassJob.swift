@@ -85,7 +85,7 @@ package struct BypassJob: PlannedJob {
     private func guardAgainstOlderNodes() async -> String? {
         let stopped = "nodes of a release before 0.7.0 ignore a bypass; if you have any, keep them stopped until they are upgraded"
         guard let endpoint = way.witness,
-            let members = try? await client.request(API.members, from: endpoint, within: BypassWay.shortWait).decoded()
+            let members = try? await client.request(API.members, from: endpoint, within: BypassWay.maxWait).decoded()
         else { return stopped }
         guard members.featureLevel ?? 1 < FeatureLevel.seven.rawValue else { return nil }
         let seconds = max(request.duration?.seconds ?? 0, Self.maintenanceSeconds)

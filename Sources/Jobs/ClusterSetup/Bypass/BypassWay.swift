@@ -13,9 +13,8 @@ struct BypassWay {
 
     private typealias Node = (endpoint: String, answer: ServersAnswer)
 
-    /// The time limits for the first question to the nodes, which is short because commits wait, and for its repetition.
-    static let shortWait = Duration.milliseconds(500)
-    private static let longWait = Duration.seconds(4)
+    /// How long a node may need to answer. Commits wait meanwhile, but a slow node may know that the primary was replaced.
+    static let maxWait = Duration.seconds(4)
 
     let route: Route
     let plan: BypassAnswer
@@ -25,20 +24,7 @@ struct BypassWay {
     static func find(_ request: BypassRequest, _ servers: BypassJob.Servers, _ client: AdminClient, _ dialogue: Dialogue)
         async throws(ToolError) -> BypassWay
     {
-        let first = try await ask(client, within: shortWait)
-        do throws(ToolError) { return try await find(request, servers, client, dialogue, asked: first) } catch {
-            // A node may only be slow.
-            guard first.nodes.isEmpty, !error.has(.bypassRefused), case let second = try await ask(client, within: longWait),
-                !second.nodes.isEmpty
-            else { throw error }
-            return try await find(request, servers, client, dialogue, asked: second)
-        }
-    }
-
-    private static func find(
-        _ request: BypassRequest, _ servers: BypassJob.Servers, _ client: AdminClient, _ dialogue: Dialogue,
-        asked: (nodes: [Node], failures: [ToolError])
-    ) async throws(ToolError) -> BypassWay {
+        let asked = try await ask(client)
         let newest = asked.nodes.first
         var (trial, refusal) = (request, ToolError?.none)
         trial.dryRun = true
@@ -52,7 +38,7 @@ struct BypassWay {
             }
         }
         var log = GTIDSet()
-        if let newest, let status = try? await client.request(API.status, from: newest.endpoint, within: shortWait).decoded() {
+        if let newest, let status = try? await client.request(API.status, from: newest.endpoint, within: maxWait).decoded() {
             log = (try? GTIDSet(parsing: status.executedGTIDSet)) ?? log
         }
         guard let own = try OwnLogins(servers, known: newest?.answer, log: log, isForced: request.force == true, dialogue: dialogue) else {
@@ -69,23 +55,28 @@ struct BypassWay {
         }
     }
 
-    /// Asks all nodes at the same time. The one that knows the latest primary comes first.
-    private static func ask(_ client: AdminClient, within time: Duration) async throws(ToolError) -> (nodes: [Node], failures: [ToolError])
-    {
+    /// Asks all nodes at the same time, and waits for all of them, or until a majority with a leader has answered. One node is not enough: a
+    /// leader that was cut off or paused believes that it still leads. The one that knows the latest primary comes first.
+    private static func ask(_ client: AdminClient) async throws(ToolError) -> (nodes: [Node], failures: [ToolError]) {
         var (nodes, failures): ([Node], [ToolError]) = ([], [])
-        await withTaskGroup(of: (String, Result<ServersAnswer, ToolError>).self) { group in
+        await withTaskGroup(of: Result<(node: Node, hasLeader: Bool), ToolError>.self) { group in
             for endpoint in client.endpoints {
                 group.addTask {
                     do throws(ToolError) {
-                        return (
-                            endpoint,
-                            .success(try await client.request(API.servers, from: endpoint, within: time, isRetried: true).decoded())
-                        )
-                    } catch { return (endpoint, .failure(error)) }
+                        let reply = try await client.request(API.servers, from: endpoint, within: maxWait, isRetried: true)
+                        return .success(((endpoint, try reply.decoded()), reply.hasLeader))
+                    } catch { return .failure(error) }
                 }
             }
-            for await (endpoint, result) in group {
-                do throws(ToolError) { nodes.append((endpoint, try result.get())) } catch { failures.append(error) }
+            var ledCount = 0
+            for await result in group {
+                switch result {
+                case .success(let (node, hasLeader)):
+                    nodes.append(node)
+                    if hasLeader { ledCount += 1 }
+                case .failure(let error): failures.append(error)
+                }
+                if 2 * ledCount > client.endpoints.count { return group.cancelAll() }
             }
         }
         if let other = failures.first(where: { $0.has(.otherCluster) }) { throw other }
