@@ -4,6 +4,7 @@ import Job
 import LogFormat
 import MySQLClient
 import MySQLWire
+import NodeBase
 import Synchronization
 
 /// Runs `CLONE INSTANCE` at a server, and follows it through the server's restart.
@@ -40,6 +41,8 @@ package struct CloneCopy {
 
     /// How long the server may need to start with the copy.
     private static let restartTime = Duration.seconds(600)
+    /// How often commits that wait behind the ``WriteBarrier`` are ended.
+    private static let barrierInterval = Duration.milliseconds(500)
     /// MySQL's error for a copy that is complete, at a server that no supervisor starts again.
     private static let noRestart = ErrorCode(rawValue: 3707)
     /// It is saved before a copy begins, and the leader removes it afterwards. So it tells this copy from an earlier one.
@@ -110,13 +113,12 @@ package struct CloneCopy {
         }
         // The copy brings the donor's channel. It must not start before the leader has checked the server, and no client may write there.
         var statements = facts.isReplicating ? ["STOP REPLICA"] : []
-        // It would refuse plugins, and the deletion of its tables. `read_only` stays on.
-        if facts.isSuperReadOnly { statements.append("SET GLOBAL super_read_only = OFF") }
         // A server cannot have the old and the new plugin for semi-synchronous replication together.
         let rivals = recipient.plugins.filter { plugin in
             missing.contains { ReplicationWords.oldName(of: $0.name) == ReplicationWords.oldName(of: plugin.name) }
         }
-        statements += rivals.map { "UNINSTALL PLUGIN \($0.name)" } + missing.map(\.installation) + Requirement.readOnlyStart
+        statements += facts.despiteReadOnly(rivals.map { "UNINSTALL PLUGIN \($0.name)" } + missing.map(\.installation))
+        statements += Requirement.readOnlyStart
         statements += [
             "SET PERSIST_ONLY skip_replica_start = ON",
             "SET PERSIST \(Self.marker) = \(SQLText.quoted("\(address),\(ObservedServer.copyMarker)"))",
@@ -127,11 +129,19 @@ package struct CloneCopy {
         let clone =
             "CLONE INSTANCE FROM \(SQLText.quoted(donor.url.user))@\(SQLText.quoted(address.host)):\(address.port) IDENTIFIED BY "
             + SQLText.quoted(password) + (tls.mode == .preferred || tls.mode == .disabled ? "" : " REQUIRE SSL")
+        let barrier = WriteBarrier(session: session, own: [session, copying].map(\.connection.connectionID), nodeUser: donor.url.user)
         do throws(ToolError) {
             for session in [session, copying] { try session.use(.standard) }
-            try keepOutWriters(in: session, besides: [session, copying].map(\.connection.connectionID), nodeUser: donor.url.user)
+            try barrier.keepOutClients()
+            let before = try session.gtids("@@GLOBAL.gtid_executed")
             for statement in statements { try session.query(statement) }
-        } catch { throw failure(error.reason, of: recipient) }
+            // The marker comes first. Otherwise the leader would take the waiting for a wrong setting, and switch it off.
+            try barrier.holdCommits(with: recipient.plugins.filter { !rivals.contains($0) } + missing)
+            let written = try session.gtids("@@GLOBAL.gtid_executed").subtracting(before).committed(at: facts.serverUUID)
+            guard written.isEmpty else { throw ToolError(.failure, "a client has committed \(written.brief) there just now") }
+            // It would refuse the deletion of its tables. `read_only` stays on.
+            if facts.isSuperReadOnly { try session.query("SET GLOBAL super_read_only = OFF") }
+        } catch { throw failure(error.reason, of: recipient, behind: barrier) }
         let end = Ending()
         // Only the thread uses it from here on.
         nonisolated(unsafe) let connection = copying.connection
@@ -141,35 +151,29 @@ package struct CloneCopy {
                 end.result.withLock { $0 = .some(nil) }
             } catch { end.result.withLock { $0 = error } }
         }.detach()
-        var reportAt = Deadline.now + .seconds(2)
+        var (reportAt, checkAt) = (Deadline.now + .seconds(2), Deadline.now)
         while true {
             await Deadline.pause(for: .milliseconds(200))
             guard let error = end.result.withLock({ $0 }) else {
+                if Deadline.now > checkAt {
+                    endWaitingCommits(behind: barrier)
+                    checkAt = Deadline.now + Self.barrierInterval
+                }
                 if Deadline.now > reportAt, let state = try? Self.state(at: session) { reportAt = report(state) }
                 continue
             }
             if error?.code == .server(Self.noRestart) {
                 report("the copy is complete, and nothing starts MySQL again at \(session.endpoint); start it now")
             } else if let error, error.code != .closed, error.code != .unreachable, error.code != .silent {
-                throw failure(error.failure(of: clone), of: recipient)
+                throw failure(error.failure(of: clone), of: recipient, behind: barrier)
             }
             return try await wait()
         }
     }
 
-    /// Without `super_read_only`, an account with ALL, SUPER or CONNECTION_ADMIN could commit rows that the copy then deletes. So new sessions
-    /// begin read-only until the server restarts, and the present ones are ended.
-    ///
-    /// - Parameter nodeUser: its sessions stay.
-    private func keepOutWriters(in session: MySQLSession, besides own: [UInt32], nodeUser: String) throws(ToolError) {
-        try session.query("SET GLOBAL transaction_read_only = ON")
-        for row in try session.rows("SHOW PROCESSLIST")
-        where row.count > 1 && ![nodeUser, "system user", "event_scheduler"].contains(row[1]) {
-            guard let id = UInt32(row[0]), !own.contains(id), let refusal = try session.refusal(of: "KILL \(id)"),
-                refusal.code != .noSuchThread
-            else { continue }
-            throw ToolError(.failure, "the session \(id) of \(row[1]) could write during the copy, and cannot be ended: \(refusal.message)")
-        }
+    /// A failure only delays the copy, and is usual while the server restarts.
+    private func endWaitingCommits(behind barrier: WriteBarrier) {
+        try? barrier.endWaitingCommits { () throws(ClientError) in try connect().session }
     }
 
     private final class Ending: Sendable {
@@ -209,9 +213,10 @@ package struct CloneCopy {
     }
 
     /// Sets the recipient back if it still has its data, and returns the error.
-    private func failure(_ reason: String, of recipient: CloneSubject) -> ToolError {
+    private func failure(_ reason: String, of recipient: CloneSubject, behind barrier: WriteBarrier) -> ToolError {
         let facts = recipient.facts
         let hint = "correct that, and run the command again"
+        endWaitingCommits(behind: barrier)
         guard let session = try? connect().session, let now = try? CloneSubject(of: session.connection),
             (try? session.query(
                 "SELECT 1 FROM performance_schema.clone_progress WHERE STAGE = 'DROP DATA' AND STATE <> 'Not Started' AND "
@@ -223,7 +228,10 @@ package struct CloneCopy {
             facts.persisted?[name].map { "SET PERSIST_ONLY \(name) = \(name == Self.marker ? SQLText.quoted($0) : $0)" }
                 ?? "RESET PERSIST IF EXISTS \(name)"
         }
-        var statements = saved + now.plugins.filter { !recipient.plugins.contains($0) }.map { "UNINSTALL PLUGIN \($0.name)" }
+        // The server keeps its data, so the commits that this confirms are not deleted.
+        var statements = [WriteBarrier.release(with: now.plugins, former: facts)].compactMap(\.self) + saved
+        if now.plugins != recipient.plugins { statements.append("SET GLOBAL super_read_only = OFF") }
+        statements += now.plugins.filter { !recipient.plugins.contains($0) }.map { "UNINSTALL PLUGIN \($0.name)" }
         statements += recipient.plugins.filter { !now.plugins.contains($0) }.map(\.installation)
         if facts.isSuperReadOnly { statements.append("SET GLOBAL super_read_only = ON") }
         if facts["transaction_read_only"] != "ON" || facts.hasUnfinishedCopy { statements.append("SET GLOBAL transaction_read_only = OFF") }
