@@ -90,4 +90,14 @@ extension GTIDSet {
         }
         return result
     }
+
+    /// The GTIDs of this set that `other` lacks, although it has a higher number of the same source.
+    package func holes(in other: GTIDSet) -> GTIDSet {
+        var result = GTIDSet()
+        for entry in subtracting(other).entries {
+            let last = other.lastNumber(source: entry.source, tag: entry.tag) ?? 0
+            for range in entry.ranges where range.upperBound < last { result.insert(source: entry.source, tag: entry.tag, range: range) }
+        }
+        return result
+    }
 }

@@ -21,7 +21,7 @@ extension AdminRoutes {
                 body: { (removal: ServerRemoval) async throws(AdminError) in try await node.removeServer(removal.name) }),
             .change(API.removeServer, "Removes a MySQL server from the list.", name: node.removeServer),
             .change(
-                API.rejoinServer, "Lets a held server replicate again: a former primary or a replica.",
+                API.rejoinServer, "Lets a held server replicate again, or accepts a suspect one.",
                 name: node.rejoinServer),
             .change(
                 API.trimServer, "Answers what can be cut from the binary log of a former primary that has crashed and is not started yet.",

@@ -16,7 +16,7 @@ extension Failover {
         let known = BypassPlan.Knowledge(
             primaryUUID: settings.openPrimary?.serverUUID,
             closedUUIDs: Set(settings.servers.filter { $0.standing != .member }.map(\.serverUUID)),
-            required: state.requiredOfServers)
+            required: state.requiredOfServers, unsyncedUUIDs: Set(settings.servers.filter { $0.durability != .synced }.map(\.serverUUID)))
         let targets = settings.servers.map { bypassTarget($0, isNeeded: $0.priority > 0 || $0.serverUUID == known.primaryUUID) }
         let result: Result<BypassPlan, BypassRefusal> = await withCheckedContinuation { continuation in
             WorkerThread {

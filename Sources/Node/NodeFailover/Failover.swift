@@ -138,7 +138,10 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             name: server.name, ageSeconds: Double((NIODeadline.now() - answer.askedAt).nanoseconds) / 1e9,
             lossRisk: server.reasonToLeaveAlone(answer.facts) ?? answer.facts.weaknesses.first,
             unstored: "\(answer.facts.executed.subtracting(state.executed))",
-            isWritable: isRecent && server.reasonNotToWrite(answer) == nil, answeredAt: answer.facts.time)
+            isWritable: isRecent && server.reasonNotToWrite(answer) == nil, answeredAt: answer.facts.time,
+            shutdown: .init(
+                reportedAt: watch.shutdownTime(of: name), dump: upstream.status, isPortClosed: watch.isPortClosed(at: name),
+                hasSlowCommits: !answer.facts.slowCommits.isEmpty, now: .now()))
     }
 
     private var openPrimary: String? { committed.snapshot.state.settings.failover.openPrimary?.name }
@@ -394,9 +397,10 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
 
     /// - Parameter answers: read before the log. Otherwise a transaction that arrives in between would look like a surplus.
     private func view(of answers: [String: ServerMonitor.Answer]) -> FailoverDecision.View {
-        let state = committed.snapshot.state
-        let settings = state.settings.failover
+        let snapshot = committed.snapshot
+        let (state, settings) = (snapshot.state, snapshot.state.settings.failover)
         var view = FailoverDecision.View(settings: settings, log: state.executed, required: state.requiredOfServers)
+        view.purged = snapshot.purged
         view.facts = answers.mapValues(\.facts)
         view.progress = answers.mapValues(\.progress)
         let lastAnswers = watch.lastAnswers
@@ -581,6 +585,10 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         case .events(let events): logger.info("\(events.names.count) scheduled events are noted for the next primary", metadata: metadata)
         case .bypasses(let bypasses):
             logger.warning("a bypass has \(bypasses.allSatisfy { $0.step == .ended } ? "ended" : "begun")", metadata: metadata)
+        case .durability(let name, _, .suspect): logger.error("\(name) is suspect: \(Durability.suspicion)", metadata: metadata)
+        case .durability(let name, _, .synced): logger.notice("\(name) syncs each commit", metadata: metadata)
+        case .durability(let name, _, .unsynced):
+            logger.warning("\(name) does not sync each commit, so it is suspect after a crash", metadata: metadata)
         case .standing(.held, let name, _, let reason, _):
             logger.error("\(name) waits for a person: \(reason)", metadata: metadata)
         case .standing(let standing, let name, _, _, _):
@@ -628,6 +636,9 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             logger.notice("\(name): settings that Kingbus needs are set", metadata: ["goal": "\(ended.task.goal)"])
         }
         if ended.task == .renewLogin { logger.notice("\(name) has got the present password for the nodes") }
+        if case .refetchRelayLog = ended.task {
+            logger.notice("\(name) could not read its relay log, and fetches these transactions again")
+        }
         if case .receive(let address) = ended.task { logger.notice("\(name) replicates from the node at \(address) now") }
         // Try to pull from the server at once: ``Upstream`` may have refused it because it still replicated.
         if ended.task == .endReplication || ended.task == .open { upstream.tryAgain() }
@@ -663,6 +674,7 @@ extension FailoverDecision.Change {
         case .endMaintenance, .resumeMaintenance: "maintenance"
         case .trust: "trusted"
         case .events: "events"
+        case .durability: "durability"
         case .bypasses: "bypass"
         case .close: "\(PrimaryStep.Step.closed)"
         case .choose: "\(PrimaryStep.Step.chosen)"

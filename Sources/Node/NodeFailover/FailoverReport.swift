@@ -13,12 +13,24 @@ package struct FailoverReport: Codable, Hashable, Sendable {
         package var isWritable: Bool
         /// The time of the answer, in seconds since 1970 by the server's clock. Releases before 0.7.0 do not report it.
         package var answeredAt: UInt64?
+        /// Nil unless it has reported a shutdown to the node since that answer. Releases before 0.8.0 do not report it.
+        package var shutdown: Shutdown?
 
         private enum CodingKeys: String, CodingKey {
-            case name, ageSeconds, unstored, isWritable, answeredAt
+            case name, ageSeconds, unstored, isWritable, answeredAt, shutdown
             /// Members of release 0.5.0 read this key.
             case lossRisk = "doubt"
         }
+    }
+
+    /// A clean shutdown of the primary. MySQL confirms its waiting commits to the clients as soon as no dump is connected.
+    package struct Shutdown: Codable, Hashable, Sendable {
+        /// How long ago the node has seen it.
+        package var ageSeconds: Double
+        /// Whether the node has read the primary's binlog through it, and has taken all that it got. It counts only if the node leads.
+        package var isAcknowledged: Bool
+
+        package static let risk: String = "it was shut down while the cluster could not acknowledge its commits"
     }
 
     /// The names of the servers that give it no sign of life.
@@ -57,6 +69,7 @@ package struct FailoverReport: Codable, Hashable, Sendable {
         var report = self
         report.quietSeconds = nil
         report.primary?.ageSeconds = 0
+        report.primary?.shutdown?.ageSeconds = 0
         report.primary?.unstored = ""
         report.primary?.answeredAt = nil
         return report

@@ -150,6 +150,9 @@ struct DumpAssembler {
             assembledBytes: builder.byteCount)
     }
 
+    /// Whether a part of a transaction or of an event has arrived, and its rest has not.
+    var isIncomplete: Bool { builder.isInTransaction || large != nil }
+
     mutating func takeBatch(eager: Bool) -> Batch? { builder.next(eager: eager) }
 
     /// Processes bytes from the socket.
@@ -231,6 +234,9 @@ struct DumpAssembler {
         scanner.nextSequence = SemiSyncEventPrefix.sequenceAfterRequest
     }
 
+    /// The server has ended the dump without an error, as at a shutdown.
+    static let orderlyEnd: UpstreamFailure = .retry(.upstreamDumpEnded, "the upstream ended the dump")
+
     private static func endOfDump(_ payload: RawSpan) -> UpstreamFailure {
         if let error = try? ErrorPacket(decoding: payload) {
             // Do not try again: a new dump would begin in a later file, and skip the transaction without an error.
@@ -239,7 +245,7 @@ struct DumpAssembler {
             }
             return refusal(error)
         }
-        return .retry(.upstreamDumpEnded, "the upstream ended the dump")
+        return orderlyEnd
     }
 
     /// MySQL's replicas stop for good at this error, whatever its text.

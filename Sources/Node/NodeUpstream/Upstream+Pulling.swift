@@ -63,6 +63,7 @@ extension Upstream {
         let progress = handler.progress
         shared.withLock {
             $0.pendingBytes = proposedBytes + handler.assembledBytes
+            if progress.hasBegun { $0.isDrained = $0.pendingBytes == 0 && !handler.isIncomplete && !isPausedForSpace }
             $0.neededBytes = progress.neededBytes
             $0.lastTimestamp = max($0.lastTimestamp, progress.lastTimestamp)
             if progress.events > counted.events { $0.lastArrival = .now() }

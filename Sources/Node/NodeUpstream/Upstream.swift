@@ -36,6 +36,8 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         package var lastArrival: NIODeadline = .uptimeNanoseconds(0)
         /// Whether this leader's last dump was ended from the server's side, and no other one has begun.
         package var isCut: Bool = false
+        /// Whether this leader has taken all that the server has sent: the dump is idle, or the server has ended it in good order.
+        package var isDrained: Bool = false
         /// Whether an ``ACKWaker`` is under way.
         package var isWaking: Bool = false
         package var events: UInt64 = 0
@@ -261,6 +263,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
             }
             guard isPausedForSpace == fullDisks.isEmpty else { return }
             isPausedForSpace.toggle()
+            if isPausedForSpace, connection != nil { shared.withLock { $0.isDrained = false } }
             if isPausedForSpace { connection?.handler.pause() } else { pump() }
         }
     }
@@ -284,7 +287,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         connection?.nextFailure = nil
         choice = CandidateChoice(count: settings.urls.count, last: settings.candidate)
         watch = ProbeSchedule()
-        shared.withLock { $0.isCut = false }
+        shared.withLock { ($0.isCut, $0.isDrained) = (false, $0.isDrained && connection != nil) }
     }
 
     // MARK: - Connecting
@@ -426,6 +429,11 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         }
         let isCut = connection.hasBegun && failure.isCut
         shared.withLock { ($0.neededBytes, $0.isCut) = (0, $0.isCut || isCut) }
+        if connection.hasBegun {
+            // The batches that are still in flight come before each later entry of this leader.
+            let isComplete = connection.isTrusted && !connection.handler.isIncomplete && connection.handler.assembledBytes == 0
+            shared.withLock { $0.isDrained = failure == DumpAssembler.orderlyEnd && isComplete }
+        }
         if isCut { reportCut() }
         if failure.prohibitsResuming { mayResume = false }
         if failure.code == UpstreamFailure.misplacedCode { logger.notice("\(failure.message); the dump begins again") }

@@ -99,6 +99,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
     func takeBatch(eager: Bool) -> Batch? { assembler?.takeBatch(eager: eager) }
 
     var assembledBytes: Int { assembler?.builder.byteCount ?? 0 }
+    var isIncomplete: Bool { assembler?.isIncomplete ?? false }
     var progress: DumpAssembler.Progress { assembler?.progress ?? .init() }
     /// The newest transaction of the dump.
     var lastTransaction: HeldTransaction? { assembler?.lastTransaction }

@@ -33,9 +33,13 @@ package struct BypassPlan: Sendable {
         package var closedUUIDs: Set<String>
         /// The transactions that the primary must have.
         package var required: GTIDSet
+        /// The `server_uuid` of each server that has run without syncs, or is suspect.
+        package var unsyncedUUIDs: Set<String>
 
-        package init(primaryUUID: String? = nil, closedUUIDs: Set<String> = [], required: GTIDSet = GTIDSet()) {
-            (self.primaryUUID, self.closedUUIDs, self.required) = (primaryUUID, closedUUIDs, required)
+        package init(
+            primaryUUID: String? = nil, closedUUIDs: Set<String> = [], required: GTIDSet = GTIDSet(), unsyncedUUIDs: Set<String> = []
+        ) {
+            (self.primaryUUID, self.closedUUIDs, self.required, self.unsyncedUUIDs) = (primaryUUID, closedUUIDs, required, unsyncedUUIDs)
         }
     }
 
@@ -73,6 +77,11 @@ package struct BypassPlan: Sendable {
             throw BypassRefusal(
                 .unsafe, "\(primary) lacks transactions that the nodes have, and would use their GTIDs again: \(lost)",
                 hint: "Start a majority of the nodes. They return these transactions, or make another server the primary.")
+        }
+        if facts.isReadOnly, facts.isUnsynced || known.unsyncedUUIDs.contains(facts.serverUUID) {
+            let reason = "\(primary) is read-only, and has run without syncing each commit; if it has crashed, it may lack rows"
+            guard isForced else { throw BypassRefusal(.unsafe, reason, hint: "If it has not crashed, or you accept that, add --force.") }
+            warnings.append(reason)
         }
         for other in servers where other.isCandidate {
             guard case .failure(let error) = other.facts else { continue }
@@ -128,11 +137,7 @@ package struct BypassPlan: Sendable {
         if primaryFacts.bypass?.record.primaryUUID == primaryFacts.serverUUID, !primaryFacts.waitsForACK {
             warnings.append("a bypass runs already; this one continues it, and does not shorten it")
         }
-        guard primaryFacts.isReadOnly else { return }
-        changes.append("\(primary): open it for writes")
-        if primaryFacts["sync_binlog"] != "1" {
-            warnings.append("\(primary) runs without sync_binlog = 1; if it has crashed, the nodes may have transactions that it has lost")
-        }
+        if primaryFacts.isReadOnly { changes.append("\(primary): open it for writes") }
     }
 
     // MARK: - Checks under the lock

@@ -43,6 +43,9 @@ package struct ClientError: Error, Hashable, Sendable {
         self.hint = hint
     }
 
+    /// Whether the server has answered that it is shutting down.
+    package var isShutdown: Bool { code == .server(.serverShutdown) || code == .refused(.serverShutdown) }
+
     /// Whether the same request may succeed a little later without a change by the user: the network fails, or the server restarts.
     package var isTransient: Bool {
         switch code {

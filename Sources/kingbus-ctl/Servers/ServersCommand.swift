@@ -55,7 +55,7 @@ struct ServersCommand: AsyncParsableCommand {
 
         @OptionGroup var connection: ConnectionOptions
 
-        @Flag(help: "Do not ask. The command asks only on a terminal, and only for the primary.")
+        @Flag(help: "Do not ask. The command asks for a suspect server, and on a terminal for the primary.")
         var yes = false
 
         @Argument(help: "The server.")
@@ -65,6 +65,11 @@ struct ServersCommand: AsyncParsableCommand {
             let servers = try await client.call(API.servers).servers
             guard let server = servers.first(where: { $0.name == name }) else {
                 throw ToolError(.failure, "there is no server '\(name)'", hint: "kingbus-ctl servers list shows all servers")
+            }
+            if server.isSuspect == true {
+                var dialogue = connection.dialogue
+                dialogue.isConfirmed = yes
+                _ = try dialogue.allows("Forgets that \(name) may lack rows, so add it again only with --clone")
             }
             if servers.count == 1, !yes, StandardStreams.hasTerminal {
                 try connection.dialogue.confirm(
@@ -80,9 +85,12 @@ struct ServersCommand: AsyncParsableCommand {
 
     struct Rejoin: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Lets a held server replicate again: a former primary or a replica.",
+            abstract: "Lets a held server replicate again, or accepts a suspect one.",
             discussion: """
                 kingbus-ctl servers list shows what it waits for. Transactions that only this server has are saved in a file and undone there.
+
+                A suspect server has crashed while it did not sync each commit, and may lack rows. With this command you accept that: the \
+                server gets readers again, and can be the primary. servers add --clone is the safe way.
 
                 EXAMPLES
                   kingbus-ctl servers rejoin db1
@@ -103,21 +111,27 @@ struct ServersCommand: AsyncParsableCommand {
         /// Whether to go on. Scripts need no `--yes`.
         ///
         /// - Throws: if a person declines.
-        func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
+        func propose(isSuspect: Bool = false, in dialogue: Dialogue) throws(ToolError) -> Bool {
             var dialogue = dialogue
             (dialogue.isDryRun, dialogue.isConfirmed) = (dryRun, yes)
-            return try dialogue.allows(
-                "If \(name) is held, undoes the transactions that only it has, and lets it replicate", needsYes: false)
+            let change =
+                isSuspect
+                ? "Uses \(name) again, ALTHOUGH IT MAY LACK ROWS. If it is also held, undoes the transactions that only it has"
+                : "If \(name) is held, undoes the transactions that only it has, and lets it replicate"
+            return try dialogue.allows(change, needsYes: false)
         }
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
-            if dryRun, try await !client.call(API.servers).servers.contains(where: { $0.name == name }) {
-                throw ToolError(.failure, "no server '\(name)' is registered", apiCode: .unknownServer)
-            }
-            guard try propose(in: connection.dialogue) else { return .success }
+            let known = try await client.call(API.servers).servers.first { $0.name == name }
+            if dryRun, known == nil { throw ToolError(.failure, "no server '\(name)' is registered", apiCode: .unknownServer) }
+            guard try propose(isSuspect: known?.isSuspect == true, in: connection.dialogue) else { return .success }
             let answer = try await client.request(API.rejoinServer(name))
-            try print(answer) { () throws(ToolError) in
-                let server = try answer.decoded().servers.first { $0.name == name }
+            let server = try answer.decoded().servers.first { $0.name == name }
+            guard server?.isSuspect != true else {
+                throw ToolError(.failure, "Kingbus has yet to find out whether \(name) has crashed", hint: "try again in a few seconds")
+            }
+            try print(answer) {
+                if known?.isSuspect == true { return "\(name) is no longer suspect; rows that it has lost stay missing\n" }
                 guard server?.standing != .member else { return "\(name) replicates, or is the primary\n" }
                 guard server?.version == nil else { return "\(name) is being prepared to replicate (see kingbus-ctl servers list)\n" }
                 return "\(name) may rejoin, but Kingbus gets no answer from it; if it was set up again, use servers add --clone\n"
@@ -137,7 +151,8 @@ extension ServersAnswer {
         for server in servers {
             table.add(
                 [
-                    server.name, server.address, "\(server.shownRole)", "\(server.priority)", server.version ?? Wording.absent,
+                    server.name, server.address, "\(server.shownRole)\(server.isSuspect == true ? " (suspect)" : "")", "\(server.priority)",
+                    server.version ?? Wording.absent,
                     server.lagSeconds.map { "\($0) s" } ?? Wording.absent,
                     server.reachedBy.isEmpty ? Wording.absent : server.reachedBy.joined(separator: ","),
                 ] + columns.map { $0.cell(server) ?? Wording.absent })

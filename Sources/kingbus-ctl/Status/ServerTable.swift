@@ -32,6 +32,7 @@ struct ServerTable {
 
     /// `left (undoing)`: a former primary, and how far it has come on its way back.
     static func role(of server: ServerStatus) -> String {
+        if server.isSuspect == true { return "\(server.shownRole) (suspect)" }
         guard server.role == .left else { return "\(server.role)" }
         if server.shownRole == .gone { return "gone (was the primary)" }
         return server.standing == .left ? "left" : "left (\(server.standing))"

@@ -154,7 +154,7 @@ struct FailoverDecisionTests {
         #expect(!isAppliedAgain && !isOtherHistory)
     }
 
-    @Test func `a primary whose commits may be missing in the cluster is only left on request`() {
+    @Test func `a primary whose commits may be missing in the cluster is only left by force`() {
         var view = Self.view()
         view.facts["db1"] = nil
         view.isPrimarySilent = true
@@ -162,7 +162,7 @@ struct FailoverDecisionTests {
         #expect(Self.next(view) == .wait(for: ""))
         var requested = Self.view { _ = $0.leavePrimary(to: "", at: 1) }
         (requested.facts["db1"], requested.isPrimarySilent, requested.lossRisk) = (nil, true, view.lossRisk)
-        #expect(Self.next(requested) == .change(.close(.request, lossRisk: view.lossRisk)))
+        #expect(Self.next(requested) == .wait(for: "db1"))
     }
 
     @Test func `settings for the next start that somebody has changed are set again`() {

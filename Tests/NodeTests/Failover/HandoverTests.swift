@@ -76,6 +76,18 @@ import Testing
             })
     }
 
+    @Test func `the plans name the syncs that a registration sets, and that leave takes back`() {
+        let relaxed = plain("db2") { $0.replica.facts.variables["sync_binlog"] = "0" }
+        let takeover = Takeover(of: relaxed, role: .replica, isCandidate: true, clone: .wanted, clusterUUID: "c")
+        #expect(takeover.changes(isNew: true).contains { $0.contains("sync_binlog=1") && $0.contains("one more disk sync") })
+        #expect(!takeover.changes(isNew: false).contains { $0.contains("sync_binlog") })
+        var settings = settings([plain("db1"), relaxed])
+        settings.remember(relaxed.record(of: ["sync_binlog"]), of: relaxed.facts.serverUUID)
+        var synced = taken("db2", isPrimary: false)
+        synced.replica.facts.variables["sync_binlog"] = "1"
+        #expect(handback("db2", synced, settings).changes.contains { $0.hasPrefix("set sync_binlog=0 again") })
+    }
+
     @Test func `a copy starts read-only after leave, although its my.cnf lacks the line of the others`() throws {
         let model = try #require(plain("db2") { $0.options = ["read_only"] }.formerSettings(asPrimary: false))
         #expect(plain("db3").formerSettings(like: model).variables["read_only"]?.persisted == "ON")

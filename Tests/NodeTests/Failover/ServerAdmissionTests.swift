@@ -195,9 +195,11 @@ import Testing
         view.facts["db2"]!.waitsForACK = true
         view.facts["db2"]!.channels[0] = .init()
         (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
-        #expect(FailoverDecision(view).next == .change(.standing(.undone, of: "db1", surplus: surplus)))
+        #expect(FailoverDecision(view).next == .perform(.skip(surplus), on: "db1"))
         view.facts["db1"]!.executed = ServerSamples.set("db1:1-12")
         #expect(FailoverDecision(view).next == .perform(.examine(surplus, unprovedReason: nil), on: "db1"))
+        view.evidence["db1"] = .init(skipped: surplus)
+        #expect(FailoverDecision(view).next == .change(.standing(.undone, of: "db1", surplus: surplus)))
     }
 
     @Test func `what a person has accepted does not hold a former primary again`() {

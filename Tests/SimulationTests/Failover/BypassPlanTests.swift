@@ -33,7 +33,16 @@ import Testing
     @Test func `the replicas are marked before the primary, which is opened if it has restarted`() {
         #expect(plan().hasPrefix("db2: mark it, so that no failover opens it\ndb1: mark it, and let its commits go on"))
         let restarted = plan { first, _ in first!.isReadOnly = true }
-        #expect(restarted.contains("db1: open it for writes") && restarted.contains("without sync_binlog = 1"))
+        #expect(restarted.contains("db1: open it for writes"))
+    }
+
+    @Test(arguments: ObservedServer.syncVariables) func `a primary that has restarted without syncs is opened only by force`(name: String) {
+        func restarted(isForced: Bool) -> String {
+            plan(isForced: isForced) { first, _ in (first!.isReadOnly, first!.variables[name]) = (true, "0") }
+        }
+        #expect(restarted(isForced: false).hasPrefix("refused: db1 is read-only, and has run without syncing each commit"))
+        #expect(restarted(isForced: true).contains("db1: open it for writes") && restarted(isForced: true).contains("it may lack rows"))
+        #expect(plan { first, _ in first!.variables[name] = "0" }.hasPrefix("db2: mark it"))
     }
 
     @Test func `a candidate that cannot be asked needs force, and another server does not`() {

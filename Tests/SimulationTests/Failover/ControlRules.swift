@@ -27,9 +27,13 @@ struct ControlRules {
         let isFinishing = settings.maintenance.contains { $0.server.isEmpty && $0.epoch < primary.epoch }
         switch action {
         case .perform(let task, let name):
+            // It only reads.
+            if case .findCrash = task { return nil }
             let standing = settings[task.owner(at: name)]?.standing
             if settings[name]?.isLeaving == true, task != .endEarlierTask { return "\(name) is being given back: \(task.name)" }
             if task == .fence && standing == .fenced || task == .endEarlierTask { return nil }
+            // It comes before the fence.
+            if case .skip = task, view.facts[name]?.isOpen == true { return nil }
             if isInMaintenance(name), primary.step != .leaving || primary.server != name {
                 return "\(name) is in maintenance: \(task.name)"
             }

@@ -84,6 +84,12 @@ enum FailoverSabotage: CaseIterable, Sendable {
     case ignoresMarks
     /// A bypass ends at a person's word, before commits wait again.
     case endsBypassAtOnce
+    /// A primary is replaced although a node has seen a shutdown that the leader has not acknowledged.
+    case ignoresShutdown
+    /// A crash of a server without syncs is taken for a clean shutdown.
+    case trustsUnsyncedServer
+    /// A trimmed server is not given the GTIDs that were cut, so that a write there gets one of them.
+    case keepsCutGTIDsFree
 
     var needsBypass: Bool {
         [

@@ -55,6 +55,12 @@ final class FailoverSimulation {
     private var answers: [String: ServerMonitor.Answer] = [:]
     private var progress: [String: ServerProgress] = [:]
     private var lastSign: [String: UInt64] = [:]
+    /// The servers that have reported a shutdown to a node, and have not answered since.
+    private var seenShutdowns: Set<String> = []
+    /// The servers whose shutdown has ended the present dump after all of their transactions.
+    private var drained: Set<String> = []
+    /// The former primaries whose commits at a shutdown may be lost: no node had seen one when they were closed, or a person has forced that.
+    private var givenUp: Set<String> = []
 
     /// The microseconds in a second of ``wallClock``. An hour passes within seconds, so that the limit of automatic changes is rarely an obstacle.
     private var wallSecond: UInt64 = 1000
@@ -65,6 +71,8 @@ final class FailoverSimulation {
 
     /// Whether people run `bypass` in this run.
     private let hasBypasses: Bool
+    /// Whether the first server runs without syncs.
+    private let hasUnsyncedServer: Bool
     private var runningBypasses = 0
     /// Whether a person has overruled a bypass with `--force` or by hand, so that its commits may be lost.
     private var isBypassOverruled = false
@@ -94,6 +102,7 @@ final class FailoverSimulation {
     init(seed: UInt64, sabotage: FailoverSabotage? = nil) {
         self.sabotage = sabotage
         hasBypasses = sabotage?.needsBypass ?? seed.isMultiple(of: 3)
+        hasUnsyncedServer = sabotage.map { $0 == .trustsUnsyncedServer } ?? (seed % 6 == 1)
         random = SeededGenerator(seed: seed)
         servers = (0..<Int.random(in: 2...3, using: &random)).map(SimulatedServer.init)
         settings.failover.isAutomatic = true
@@ -112,7 +121,12 @@ final class FailoverSimulation {
         if chance(20) { wallSecond = 10_000 }
         // Otherwise a member runs release 0.4.0, perhaps until some time in the run.
         settings.featureLevel = .four
-        if chance(70) || hasBypasses { upgrade() } else if chance(50) { later(draw(0...Self.duration)) { $0.upgrade() } }
+        if chance(70) || hasBypasses || hasUnsyncedServer {
+            upgrade()
+        } else if chance(50) {
+            later(draw(0...Self.duration)) { $0.upgrade() }
+        }
+        if hasUnsyncedServer { relax(servers[0]) }
         if sabotage.map({ $0 == .holdsHarmless }) ?? seed.isMultiple(of: 4) { flush() }
     }
 
@@ -167,6 +181,10 @@ final class FailoverSimulation {
             return fail("\(bypassing.name) reports commits in a bypass, and so does \(other.name)")
         }
         for server in servers {
+            if givenUp.contains(server.name) { server.reportedAtShutdown = [] }
+            if !server.lostRows.isEmpty, server.isRunning, !server.isReadOnly, server.waitsForACK {
+                return fail("\(server.name) is opened, and has lost rows in a crash")
+            }
             while server.checkedReports < server.reported.count {
                 let row = server.reported[server.checkedReports]
                 server.checkedReports += 1
@@ -201,6 +219,9 @@ final class FailoverSimulation {
                 return nil
             }
             guard server.isReadOnly == (server.name != primary.name) else { return "\(server.name) has the wrong role" }
+            if let row = server.reportedAtShutdown.subtracting(rows).first {
+                fail("\(server.name) has reported row \(row) at its shutdown, and it is lost")
+            }
             if !isBypassOverruled, let row = server.bypassedRows.subtracting(rows).first {
                 fail("\(server.name) has reported row \(row) in a bypass, and it is lost")
             }
@@ -242,7 +263,7 @@ final class FailoverSimulation {
         defer { later(draw(5000...30_000)) { $0.pull() } }
         isPulling = false
         let (version, term) = (settings.upstream.version, term)
-        if dump?.version != version || dump?.term != term || !hasLeader { dump = nil }
+        if dump?.version != version || dump?.term != term || !hasLeader { (dump, drained) = (nil, []) }
         guard hasLeader, let source else { return }
         if source.resets || dump?.run != source.runCount { dump?.isCut = true }
         guard source.answers || source.isRunning && source.isReachable && dump?.isCut == false, !source.isReplicating else { return }
@@ -281,7 +302,13 @@ final class FailoverSimulation {
         later(draw(50_000...500_000)) { $0.ask(server) }
         refusedSince[server.name] = server.refuses ? refusedSince[server.name] ?? now : nil
         if server.refuses { ports[server.name, default: .init()].refused(at: clock) } else { ports[server.name]?.end() }
+        // The mutants of the dump's rules matter only if the nodes miss that error.
+        if server.isRunning, server.isReachable, server.isShuttingDown, sabotage != .ignoresDraining, sabotage != .ignoresDump {
+            seenShutdowns.insert(server.name)
+        }
         guard server.answers else { return }
+        seenShutdowns.remove(server.name)
+        drained.remove(server.name)
         let (facts, askedAt, hasTask) = (server.facts, clock, server.lockHolder != nil && sabotage != .ignoresEarlierTasks)
         later(draw(100...30_000)) { simulation in
             simulation.answers[server.name] = ServerMonitor.Answer(facts: facts, askedAt: askedAt, hasTask: hasTask)
@@ -342,7 +369,8 @@ final class FailoverSimulation {
     private var answeredAt: UInt64? { settings.failover.openPrimary.flatMap { lastSign[$0.name] }.map { $0 / 1_000_000 } }
 
     private var lossRisk: String? {
-        guard let facts = settings.failover.openPrimary.flatMap({ answers[$0.name]?.facts }) else { return nil }
+        guard let name = settings.failover.openPrimary?.name, let facts = answers[name]?.facts else { return nil }
+        if seenShutdowns.contains(name), !drained.contains(name), sabotage != .ignoresShutdown { return FailoverReport.Shutdown.risk }
         return facts.weaknesses.first ?? (facts.executed.isSubset(of: executed) ? nil : "it has transactions that the log lacks")
     }
 
@@ -353,6 +381,7 @@ final class FailoverSimulation {
     /// Checks a step against what the servers have answered.
     private func check(_ change: FailoverDecision.Change, _ view: FailoverDecision.View) {
         if case .close(.silence, _, _, _, _) = change, let lossRisk { fail("the primary is replaced automatically, although \(lossRisk)") }
+        if case .close = change, let name = settings.failover.primary?.server, !seenShutdowns.contains(name) { givenUp.insert(name) }
         if case .choose(let name) = change, let server = server(name),
             log.contains(where: { $0.row != nil && $0.serverID == server.serverID && !server.executed.contains($0.gtid) })
         {
@@ -428,7 +457,10 @@ final class FailoverSimulation {
             if case .close(let cause, _, _, _, _) = change, cause.isAutomatic { simulation.automaticChanges.append(simulation.wallClock) }
             simulation.ownStep = simulation.settings.failover.primary
             if case .close(_, _, _, _, true) = change { simulation.totals.crashes += 1 }
-            if case .open = change { simulation.totals.changes += 1 }
+            if case .open(let name) = change {
+                simulation.totals.changes += 1
+                simulation.givenUp.remove(name)
+            }
             simulation.note("\(change)")
             // People are most likely to ask for it while a failover keeps them waiting.
             if simulation.hasBypasses, simulation.settings.failover.primary?.step != .open || change.isOpening, simulation.chance(25) {
@@ -439,6 +471,10 @@ final class FailoverSimulation {
 
     private func perform(_ task: ServerTask, at name: String, seeing facts: ObservedServer?) {
         guard let server = server(name) else { return }
+        if sabotage == .keepsCutGTIDsFree, case .skip(let cut) = task {
+            _ = settings.setStanding(.undone, of: name, surplus: cut)
+            return
+        }
         if sabotage == .keepsGTIDs, case .cover(let gtids, _) = task {
             // As if they were there.
             executed.formUnion(gtids)
@@ -537,7 +573,10 @@ final class FailoverSimulation {
             note("a backup begins at \(server.name)")
             server.hasBackupLock = true
             later(draw(1_000_000...40_000_000)) { _ in server.hasBackupLock = false }
-        case 14 where server.answers: shutDownSlowly(server)
+        case 14 where server.answers:
+            // At a reboot, the leader stops together with the server.
+            if chance(50) { changeLeader() }
+            shutDownSlowly(server)
         default: requestChange()
         }
     }
@@ -548,9 +587,23 @@ final class FailoverSimulation {
         server.isShuttingDown = true
         later(draw(200_000...8_000_000)) { simulation in
             guard server.isRunning, server.isShuttingDown else { return }
-            server.shutDown()
+            simulation.shutDown(server)
             simulation.later(simulation.draw(200_000...15_000_000)) { $0.restart(server) }
         }
+    }
+
+    private func shutDown(_ server: SimulatedServer) {
+        note("\(server.name) has shut down")
+        if isPulling, server === source, server.isReachable, server.unsent(after: executed, limit: 1).isEmpty {
+            drained.insert(server.name)
+        }
+        server.shutDown()
+    }
+
+    /// A server has run without syncs for long enough that the log notes it.
+    private func relax(_ server: SimulatedServer) {
+        server.isUnsynced = true
+        commit { $0.changeDurability(of: server.name, from: .synced, to: server.facts.durability ?? .synced) }
     }
 
     /// A person lets the commits of a former primary go on while it is still cut off, and it crashes.
@@ -576,9 +629,9 @@ final class FailoverSimulation {
         note("\(server.name) is cut off, and \(shutsDown ? "shut down" : "stops waiting")")
         // Kingbus may or may not see that commits have stopped waiting.
         later(draw(0...600_000)) { _ in server.isReachable = false }
-        later(draw(0...(shutsDown ? 2_000_000 : 600_000))) { _ in
+        later(draw(0...(shutsDown ? 2_000_000 : 600_000))) { simulation in
             guard server.isRunning else { return }
-            if shutsDown { server.shutDown() } else { server.switchWaitingOff() }
+            if shutsDown { simulation.shutDown(server) } else { server.switchWaitingOff() }
         }
         later(draw(3_000_000...15_000_000)) { simulation in
             server.isReachable = true
@@ -595,9 +648,21 @@ final class FailoverSimulation {
             let surplus = server.trim(to: executed)
             note("\(server.name) is trimmed by \(surplus)")
             if !surplus.isEmpty { _ = settings.setStanding(.left, of: server.name, surplus: surplus) }
+            if !surplus.isEmpty, chance(sabotage == .keepsCutGTIDsFree ? 100 : 30) {
+                later(draw(0...1_000_000)) { $0.writeAfterTrim(server) }
+            }
         }
         note("\(server.name) starts")
         server.restart()
+    }
+
+    private func writeAfterTrim(_ server: SimulatedServer) {
+        guard !isHealed, server.isRunning, server.isReadOnly, [.left, .undone].contains(settings.failover[server.name]?.standing) else {
+            return
+        }
+        note("somebody writes at the trimmed \(server.name)")
+        server.commitByHand(row: nextRow)
+        nextRow += 1
     }
 
     private func changeLeader() {
@@ -629,6 +694,7 @@ final class FailoverSimulation {
                 : settings.leavePrimary(to: target.name, at: wallClock)
         }
         guard isAccepted else { return }
+        if isForced, let name = settings.failover.primary?.former { givenUp.insert(name) }
         ownStep = settings.failover.primary
         note("a person wants \(target.name)\(isForced ? " at once" : "")")
     }
@@ -637,7 +703,7 @@ final class FailoverSimulation {
 
     /// The last member is upgraded, and a person uses what that allows.
     private func upgrade() {
-        settings.featureLevel = chance(80) || hasBypasses ? .seven : .five
+        settings.featureLevel = hasUnsyncedServer ? .eight : chance(80) || hasBypasses ? .seven : .five
         let crossesZones = settings.featureLevel < .six || chance(70)
         let (zones, detectSeconds) = (servers.map { _ in ["", "east", "east", "west"][Int(draw(0...3))] }, chance(30) ? draw(4...8) : 3)
         let times: [FailoverPolicy.RefusalTime] = [.usual, .usual, .unset, .never, .after(milliseconds: draw(50...2000))]
@@ -742,6 +808,7 @@ final class FailoverSimulation {
             commit(by: "ann", { adoption.apply(to: &$0, required: view.required, at: wallClock) })
         else { return }
         note("a person has \(server.name) adopted")
+        if let name = settings.failover.primary?.former, !seenShutdowns.contains(name) { givenUp.insert(name) }
         totals.adoptions += 1
         ownStep = settings.failover.primary
         if !executed.isSubset(of: server.executed) { fail("\(server.name) is adopted, and lacks \(executed.subtracting(server.executed))") }
@@ -783,6 +850,11 @@ final class FailoverSimulation {
         for server in servers where settings.failover[server.name]?.standing == .member && primary?.server != server.name {
             if primary?.step == .open, server.executed.isSubset(of: executed) { server.isReplicating = true }
         }
+        for server in servers where settings.failover[server.name]?.durability == .suspect {
+            note("\(server.name) gets its rows back, and is accepted")
+            server.restoreRows()
+            commit(by: "ann") { $0.changeDurability(of: server.name, from: .suspect, to: server.facts.durability ?? .synced) }
+        }
         for server in servers where settings.failover[server.name]?.standing == .held {
             note("\(server.name) gets a copy")
             if bypassedReplicas.remove(server.name) != nil { isBypassOverruled = true }
@@ -799,7 +871,7 @@ extension FailoverDecision.Change {
 extension ServerTask {
     fileprivate var needsLock: Bool {
         switch self {
-        case .examine, .cover: false
+        case .examine, .findCrash, .cover: false
         default: true
         }
     }

@@ -1,4 +1,5 @@
 import Common
+import LogFormat
 import MySQLClient
 
 @testable import NodeFailover
@@ -63,8 +64,17 @@ final class SimulatedServer {
     private(set) var reported: [Int] = []
     /// How many of them the simulation has looked for in the log.
     var checkedReports = 0
-    /// Rows of commits that were reported without an ACK, because of what a person did. Only a person may give them up.
+    /// Rows of commits that were reported without an ACK. Only a person may give them up.
     private(set) var reportedAlone: Set<Int> = []
+    /// Those of them that a shutdown has reported, although no person had switched the waiting off.
+    var reportedAtShutdown: Set<Int> = []
+    /// Whether it runs without syncs, so that a crash can take rows and leave their GTIDs.
+    var isUnsynced = false
+    /// The rows that it has lost in this way.
+    private(set) var lostRows: Set<Int> = []
+    /// The number of its present run, and that of the last one that has ended with a crash.
+    private var startNumber: UInt64 = 1
+    private var lastCrash: UInt64 = 0
     /// Whether a person has let commits end without an ACK.
     private(set) var isTampered = false
     /// The transactions that waited for an ACK when it crashed.
@@ -98,7 +108,8 @@ final class SimulatedServer {
         var facts = ObservedServer()
         facts.serverUUID = "\(uuid)"
         facts.serverID = UInt32(serverID + 1)
-        facts.executed = executed
+        (facts.executed, facts.startedAt) = (executed, startNumber)
+        if isUnsynced { facts.variables["innodb_flush_log_at_trx_commit"] = "2" }
         if !isReadOnly { facts.owned = waiting }
         facts.isReadOnly = isReadOnly
         facts.isSuperReadOnly = isReadOnly
@@ -129,6 +140,13 @@ final class SimulatedServer {
         write(row)
     }
 
+    /// A person opens a read-only server for one commit.
+    func commitByHand(row: Int) {
+        let wasTampered = exchange(&isTampered, with: true)
+        write(row)
+        isTampered = wasTampered
+    }
+
     /// Cron runs FLUSH, which gets a GTID even at a read-only server.
     func flush() {
         if isRunning, !isOffline { write(nil) }
@@ -136,7 +154,7 @@ final class SimulatedServer {
 
     private func write(_ row: Int?) {
         for item in items where item.transaction.gtid.source == uuid { lastNumber = max(lastNumber, item.transaction.gtid.number) }
-        lastNumber += 1
+        lastNumber = max(lastNumber, executed.lastNumber(source: uuid) ?? 0) + 1
         guard let gtid = GTID(source: uuid, number: lastNumber) else { return }
         let transaction = Transaction(gtid: gtid, row: row, serverID: serverID)
         items.append(Item(transaction: transaction, isWaiting: true, hasClient: true))
@@ -166,7 +184,8 @@ final class SimulatedServer {
                 bypassedRows.insert(row)
                 bypassed.insert(items[index].transaction.gtid)
             }
-            if isTampered || isBypassing { reportedAlone.insert(row) } else { reported.append(row) }
+            if isTampered || isBypassing || !isRunning { reportedAlone.insert(row) } else { reported.append(row) }
+            if !isTampered, !isBypassing, !isRunning { reportedAtShutdown.insert(row) }
         }
     }
 
@@ -228,21 +247,29 @@ final class SimulatedServer {
         guard !isTampered else { return shutDown() }
         // The binlog does not show which commits have waited.
         crashed = waiting.union(bypassed)
-        isRunning = false
+        (isRunning, lastCrash) = (false, startNumber)
+        if isUnsynced, let row = rows.max() {
+            rows.remove(row)
+            lostRows.insert(row)
+        }
     }
 
     /// A person switches semi-synchronous replication off, a client commits, and the server crashes. Its binlog looks as if all had waited.
     func crash(afterReporting row: Int, at second: UInt64) {
         write(row)
         (crashed, lateWrite) = (waiting, second)
+        switchWaitingOff()
         shutDown()
     }
 
     /// A clean shutdown reports all waiting commits.
     func shutDown() {
-        switchWaitingOff()
-        isRunning = false
+        (isRunning, waitsForACK) = (false, false)
+        endWaiting(through: items.count - 1, reports: true)
     }
+
+    /// A person puts back the rows that a crash has taken.
+    func restoreRows() { rows.formUnion(exchange(&lostRows, with: [])) }
 
     /// A person switches semi-synchronous replication off.
     func switchWaitingOff() {
@@ -267,7 +294,7 @@ final class SimulatedServer {
         for index in items.indices { items[index].hasClient = false }
         endWaiting(through: items.count - 1, reports: false)
         (isReadOnly, waitsForACK, isOffline, isReplicating, isTampered) = (true, false, false, !(savesStart && startsStopped), false)
-        (isBypassing, hasSavedSwitch, isShuttingDown) = (false, true, false)
+        (isBypassing, hasSavedSwitch, isShuttingDown, startNumber) = (false, true, false, startNumber + 1)
     }
 
     /// Removes the transactions at the end of the binlog that the log does not have, before a start. If there are others before them, all stay.
@@ -276,6 +303,7 @@ final class SimulatedServer {
         guard let first = missing.first, missing.count == items.count - first, items[first].isWaiting, mark == nil else { return GTIDSet() }
         let removed = items[first...].reduce(into: GTIDSet()) { $0.insert($1.transaction.gtid) }
         items.removeSubrange(first...)
+        crashed = crashed.subtracting(removed)
         lastNumber = 0
         return removed
     }
@@ -286,7 +314,7 @@ final class SimulatedServer {
         if isBypassing { restart() }
         (items, rows, executed, hasDDL, hasFilter, reportedAlone) = ([], [], GTIDSet(), false, false, [])
         (serverID, skipped, hasGap, isOutOfOrder) = (number, GTIDSet(), false, false)
-        (bypassed, hasSkipped) = (GTIDSet(), false)
+        (bypassed, hasSkipped, lostRows) = (GTIDSet(), false, [])
         for transaction in log {
             items.append(Item(transaction: transaction, isWaiting: false, hasClient: false))
             execute(transaction)
@@ -309,7 +337,12 @@ final class SimulatedServer {
         case .removeMark: mark = nil
         case .restoreWaiting:
             if !isReadOnly || !hasSavedSwitch { (waitsForACK, isTampered, isBypassing) = (sabotage != .opensWithoutACKs, false, false) }
-        case .endEarlierTask, .restorePrimary, .resetChannel, .enableEvents, .renewLogin: break
+        case .endEarlierTask, .restorePrimary, .resetChannel, .enableEvents, .renewLogin, .refetchRelayLog: break
+        case .findCrash(let last, _):
+            return ServerTask.Outcome(hasCrashed: lastCrash >= last.startedAt && sabotage != .trustsUnsyncedServer)
+        case .skip(let gtids):
+            guard gtids.intersection(executed.union(waiting)).isEmpty else { return failed("it has some of these GTIDs") }
+            executed.formUnion(gtids)
         case .endLocks: hasBackupLock = false
         case .restoreReplica: if isReadOnly { waitsForACK = false }
         case .makeReadOnly: isReadOnly = true

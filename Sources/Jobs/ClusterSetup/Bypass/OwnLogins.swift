@@ -77,7 +77,8 @@ struct OwnLogins: Sendable {
         let primaryUUID = registered.first { $0.name == answer?.primary.server }?.serverUUID
         known = BypassPlan.Knowledge(
             primaryUUID: primaryUUID, closedUUIDs: Set(registered.filter { $0.standing != .member }.map(\.serverUUID)),
-            required: log.committed(at: primaryUUID ?? ""))
+            required: log.committed(at: primaryUUID ?? ""), unsyncedUUIDs: Set(registered.filter { $0.isSuspect == true }.map(\.serverUUID))
+        )
         self.isForced = isForced
     }
 

@@ -54,6 +54,7 @@ package struct CloneJob: PlannedJob {
             if donor.tls.mode == .verifyIdentity { warnings.append("MySQL checks the CA of \(donor.name) for the copy, but not its name") }
             recipient = found
         }
+        if let change = found.facts.syncChange { changes.append(change) }
         changes.append("let it replicate from the nodes, make it read-only, and register it")
     }
 
@@ -147,7 +148,13 @@ package struct CloneJob: PlannedJob {
             let url = try? MySQLURL(parsing: donor.url ?? "")
         else {
             let versions = servers.servers.filter { $0.name != name && (!fromPrimary || $0.role != .replica) }.map {
-                "\($0.name) \($0.version.map { "runs \($0)" } ?? "does not answer")"
+                "\($0.name) \($0.isSuspect == true ? "is suspect" : $0.version.map { "runs \($0)" } ?? "does not answer")"
+            }
+            if let primary = servers.servers.first(where: { $0.role == .primary && $0.isSuspect == true }) {
+                throw ToolError(
+                    .failure,
+                    "no sound server can give a copy: the primary \(primary.name) is suspect, and no replica could take its place",
+                    hint: "kingbus-ctl status shows how to go on with \(primary.name)", apiCode: .noDonor)
             }
             throw ToolError(
                 .failure, "no sound server can give a copy to MySQL \(recipient.facts.version): \(versions.joined(separator: ", "))",

@@ -123,7 +123,8 @@ struct CloneSubject {
     /// The server to copy from: a sound replica, or else the primary; nil if none has a release that fits.
     static func donor(for name: String, release: ServerVersion, _ servers: ServersAnswer, onlyPrimary: Bool) -> ServerStatus? {
         let fitting = servers.servers.filter { server in
-            server.name != name && server.version.map { canCopy(between: ServerVersion(parsing: $0), release) } == true
+            server.name != name && server.isSuspect != true
+                && server.version.map { canCopy(between: ServerVersion(parsing: $0), release) } == true
         }
         // A candidate has no filter, no hole and no transactions of its own.
         let replicas = fitting.filter { !onlyPrimary && $0.role == .replica && $0.isCandidate == true && $0.lagSeconds ?? .max <= 10 }

@@ -62,6 +62,7 @@ package enum AlertCode: String, CaseIterable, Sendable {
     case eventsDisabled = "events_disabled"
     case hookFailed = "hook_failed"
     case serverHeld = "server_held"
+    case serverSuspect = "server_suspect"
     case serverReturning = "server_returning"
     case serverUnsuitable = "server_unsuitable"
     case serverSettings = "server_settings"

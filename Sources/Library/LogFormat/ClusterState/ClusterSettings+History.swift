@@ -102,6 +102,8 @@ extension FailoverSettings {
             if last.summary != server.summary { add(.server, "is changed: \(server.summary)") }
             if last.serverUUID != server.serverUUID { add(.server, "is replaced with the server \(server.serverUUID)") }
             if last.isLeaving != server.isLeaving { add(.server, server.isLeaving ? "is being given back" : "stays") }
+            if last.durability != .suspect, server.durability == .suspect { add(.held, "is suspect: \(Durability.suspicion)") }
+            if last.durability == .suspect, server.durability != .suspect { add(.server, "is no longer suspect") }
             guard last.standing != server.standing else { continue }
             switch server.standing {
             case .held: add(.held, "waits for a person: \(server.reason)")

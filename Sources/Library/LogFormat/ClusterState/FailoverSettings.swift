@@ -126,6 +126,8 @@ public struct RegisteredServer: Hashable, Sendable {
     package internal(set) var answeredAt: UInt64?
     /// It counts only if it is ``Standing/held``. Nil if it was held below feature level 7.
     package internal(set) var holdCause: HoldCause?
+    /// It does not depend on the ``standing``: the primary can be suspect, too. Below feature level 8, it is always ``Durability/synced``.
+    package internal(set) var durability: Durability = .synced
 
     /// If it is ``Standing/undoing``: the transactions that may be undone; nil if release 0.4.0 has written the step. They are stored as text in
     /// ``reason``, which that release reads and ignores.
@@ -212,7 +214,7 @@ extension ClusterSettings {
         if let known = failover[server.name] {
             var server = server
             (server.standing, server.surplus, server.reason) = (known.standing, known.surplus, known.reason)
-            (server.answeredAt, server.holdCause) = (known.answeredAt, known.holdCause)
+            (server.answeredAt, server.holdCause, server.durability) = (known.answeredAt, known.holdCause, known.durability)
             failover.update(server.name) { $0 = server }
         } else {
             failover.servers.append(server)
@@ -371,6 +373,13 @@ extension ClusterSettings {
         return true
     }
 
+    /// Changes ``RegisteredServer/durability`` if it is still `old`. It needs feature level 8.
+    package mutating func changeDurability(of name: String, from old: Durability, to new: Durability) -> Bool {
+        guard failover[name]?.durability == old else { return false }
+        failover.update(name) { $0.durability = new }
+        return true
+    }
+
     /// Notes ``PrimaryStep/hasCrashed``, in the entry that closes a primary. It needs feature level 7.
     package mutating func noteCrash() { failover.primary?.hasCrashed = true }
 
@@ -393,7 +402,7 @@ extension RegisteredServer {
     private enum Tag {
         static let name: UInt16 = 1, url: UInt16 = 2, password: UInt16 = 3, serverUUID: UInt16 = 4
         static let priority: UInt16 = 5, standing: UInt16 = 6, surplus: UInt16 = 7, reason: UInt16 = 8, zone: UInt16 = 9
-        static let leaving: UInt16 = 10, answeredAt: UInt16 = 11, holdCause: UInt16 = 12
+        static let leaving: UInt16 = 10, answeredAt: UInt16 = 11, holdCause: UInt16 = 12, durability: UInt16 = 13
     }
 
     func encoded() -> [UInt8] {
@@ -412,6 +421,7 @@ extension RegisteredServer {
         if isLeaving { writer.field(Tag.leaving, true) }
         if let answeredAt { writer.field(Tag.answeredAt, answeredAt) }
         if let holdCause { writer.field(Tag.holdCause, holdCause.rawValue) }
+        if let bytes = durability.encoded() { writer.field(Tag.durability, bytes) }
         return writer.bytes
     }
 
@@ -431,6 +441,7 @@ extension RegisteredServer {
             case Tag.zone: zone = value.string
             case Tag.answeredAt: answeredAt = try fields.integer(value)
             case Tag.holdCause: holdCause = try fields.word(value) as HoldCause
+            case Tag.durability: durability = try Durability(decoding: value)
             case Tag.leaving: isLeaving = try fields.integer(value) != 0
             default: throw fields.unknownField()
             }

@@ -38,9 +38,11 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     /// ``FailoverPolicy``: the time for refusals (field 6). ``PrimaryStep``: whether the primary had crashed (field 8).
     /// ``ClusterSettings/User``: its generation (field 6).
     case seven = 7
+    /// ``RegisteredServer``: whether it runs without syncs, or has crashed without them (field 13).
+    case eight = 8
 
     /// The highest level that this build reads and writes.
-    public static let supported = FeatureLevel.seven
+    public static let supported = FeatureLevel.eight
 
     /// The first release that supports it.
     public var release: String {
@@ -52,6 +54,7 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
         case .five: "0.5.0"
         case .six: "0.6.0"
         case .seven: "0.7.0"
+        case .eight: "0.8.0"
         }
     }
 
@@ -145,6 +148,7 @@ extension ClusterSettings {
         Addition("ending a user's connections", .seven) { $0.users.contains { $0.generation > 0 } },
         Addition("a drill's selection, window or age", .seven) { $0.drill.selections.contains(where: \.needsLevelSeven) },
         Addition("keeping the log for a recovery", .seven) { !$0.recoveryHolds.isEmpty },
+        Addition("the record of a server without syncs", .eight) { $0.failover.servers.contains { $0.durability != .synced } },
     ]
 
     /// Something is set that some members cannot read.

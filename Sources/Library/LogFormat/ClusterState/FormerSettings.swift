@@ -61,6 +61,12 @@ extension ClusterSettings {
         formerSettings.remove(at: oldest ?? 0)
     }
 
+    /// Adds variables to the noted settings of a server, unless they are among them already.
+    package mutating func remember(_ variables: [String: FormerSettings.Variable], of serverUUID: String) {
+        guard let index = formerSettings.firstIndex(where: { $0.serverUUID == serverUUID }) else { return }
+        formerSettings[index].variables.merge(variables) { first, _ in first }
+    }
+
     /// The former settings of a server that had the role which this one has now. After a failover, they are those of another server.
     package func model(for server: RegisteredServer) -> FormerSettings? {
         let primary = failover.openPrimary

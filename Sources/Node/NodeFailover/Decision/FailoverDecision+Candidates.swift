@@ -83,6 +83,7 @@ extension FailoverDecision {
         guard let facts = facts[server.name] else {
             return view.facts[server.name].flatMap(server.reasonToLeaveAlone) ?? "it does not answer"
         }
+        if let reason = server.reasonToSuspect(facts) { return reason }
         if let obstacle = facts.obstacles.first { return obstacle.problem }
         guard facts.areBinlogFiltersKnown else { return "its commits are slow, so its binlog filters are not known" }
         if isAdopted(server, facts, isNamed: isNamed) { return reasonNotToAdopt(server, facts) }

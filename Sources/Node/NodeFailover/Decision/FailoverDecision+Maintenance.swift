@@ -15,6 +15,7 @@ extension FailoverDecision {
         if let name = view.unsettled.keys.filter(isEarlierTask).min() {
             return .perform(.endEarlierTask, on: name)
         }
+        if let action = trackDurability { return action }
         guard let primary = view.settings.primary, primary.step == .open else { return wanted }
         if view.settings.maintenance.contains(where: { $0.until <= view.now }) { return .change(.endMaintenance) }
         if let hold = holdInMaintenance { return hold }

@@ -28,7 +28,8 @@ extension FailoverDecision {
         guard let old = facts[name] else {
             // The hook has not allowed the change, so only the rules of an automatic one can.
             if view.waitsForHook { return (view.isPrimaryOverdue ? replace(because: .silence) : nil) ?? .wait(for: name) }
-            return (view.isPrimarySilent ? replace(because: .request) : nil) ?? .wait(for: name)
+            // Only a person who adds --force accepts a loss.
+            return (view.isPrimarySilent && view.lossRisk == nil ? replace(because: .request) : nil) ?? .wait(for: name)
         }
         if let wait = waitForTask(of: name) { return wait }
         // Give up a change that another leader began: it may be old. The person who requested the change can request it again.

@@ -44,9 +44,12 @@ extension FailoverDecision {
         .change(.standing(.held, of: server.name, surplus: undone(at: server, facts), reason: reason, holdCause: cause))
     }
 
-    /// The transactions that are undone at the server, or were cut from its binary log. It may still have those that it was only allowed to cut.
+    /// The transactions that are undone at the server, or were cut from its binary log. It may still have those that it was only allowed to cut, or
+    /// have used their GTIDs again.
     private func undone(at server: RegisteredServer, _ facts: ObservedServer) -> GTIDSet {
-        server.standing == .left ? server.surplus.subtracting(facts.executed.subtracting(view.log)) : server.surplus
+        guard server.standing == .left else { return server.surplus }
+        let used = facts.executed.union(facts.owned).subtracting(view.log).subtracting(view.evidence[server.name]?.skipped ?? GTIDSet())
+        return server.surplus.subtracting(used)
     }
 
     /// Proves that no client can miss these transactions, or holds the server.
@@ -101,6 +104,7 @@ extension FailoverDecision {
         if view.settings.openPrimary == nil || view.isPrimarySilent, let action = examineOwnTransactions(of: server) { return action }
         // A playbook may set read_only by an inventory in which this server is still the primary.
         if !facts.isReadOnly, server.priority > 0, !isPromotedByHand(server.name) { return .perform(.makeReadOnly, on: server.name) }
+        if !server.mayLackRows(facts), let action = refetchRelayLog(at: server.name, facts) { return action }
         if let action = move(server, facts) ?? renewLogin(server, facts) ?? removeMark(at: server.name, facts) { return action }
         let isChanged = !facts.startsReadOnly || facts.isReadOnly && facts.waitsForACK
         return isChanged && facts.isReadOnly && !view.restored.contains(server.name) ? .perform(.restoreReplica, on: server.name) : nil
@@ -111,7 +115,13 @@ extension FailoverDecision {
     private func bringBack(_ server: RegisteredServer, _ facts: ObservedServer) -> Action? {
         // It keeps its clients unless another primary has them.
         guard !isBypassed(facts) || view.settings.openPrimary.flatMap({ observed($0.name) })?.isReadOnly == false else { return nil }
+        // A suspect server is only fenced. It may lack the rows that would be undone.
+        guard facts.isOpen || !server.mayLackRows(facts) else { return nil }
         let undone = undone(at: server, facts)
+        // In each later standing, a write that got one of these GTIDs would count as undone.
+        if server.standing == .left, case let cut = undone.subtracting(facts.executed), !cut.isEmpty {
+            return .perform(.skip(cut), on: server.name)
+        }
         /// The transactions that only this server has, without those that are undone already.
         let surplus = facts.executed.subtracting(view.log).subtracting(undone)
         func next(_ standing: RegisteredServer.Standing, reason: String = "") -> Action {
@@ -164,7 +174,7 @@ extension FailoverDecision {
         let unused = server.surplus.subtracting(view.log)
         guard unused.isEmpty else { return cover(unused, of: server) }
         let lost = lostTransactions(of: server, facts)
-        guard lost.isEmpty || facts.canGetBack && lost.isSubset(of: view.required) else {
+        guard lost.isEmpty || facts.canGetBack(lost) && lost.isSubset(of: view.required) else {
             let copy = Remedy(needsCopy: true).hint(at: server.name)
             return hold(server, facts, "it has lost transactions that it committed itself, and may have later ones: \(lost.brief). \(copy)")
         }

@@ -22,6 +22,8 @@ package struct FailoverDecision {
         /// The transactions that the next primary must have. This leaves out transactions that the cluster never got, and those whose loss a person
         /// has accepted.
         package var required: GTIDSet
+        /// The transactions that the nodes can no longer serve.
+        var purged = GTIDSet()
         /// The last answer of each server that answers, if it is newer than the last task at that server. In ``PrimaryStep/Step/closed`` and later
         /// steps the log no longer grows, so that answers can be compared with it.
         package var facts: [String: ObservedServer] = [:]
@@ -85,6 +87,7 @@ package struct FailoverDecision {
         var running: [String: ServerTask] = [:]
         /// What this leader's tasks have shown about each server.
         var evidence: [String: Evidence] = [:]
+        var crashChecks: [String: CrashCheck] = [:]
         /// Whether the hook has yet to allow the next step; see ``HookSchedule``.
         var waitsForHook = false
         /// Why the hook `closed` has failed, if the change waits for its success. It completes "the hook …".
@@ -105,9 +108,19 @@ package struct FailoverDecision {
         var expendable = GTIDSet()
         /// The transactions that the last task has undone; nil if it was another task.
         var undone: GTIDSet?
+        /// The GTIDs that the server has from ``ServerTask/skip(_:)``.
+        var skipped = GTIDSet()
+        /// The run of the last ``ServerTask/refetchRelayLog(inRun:)`` that has succeeded.
+        var refetchedRun: UInt64?
         /// Why the last task cannot succeed before a person has done something.
         var reasonToHold: String?
         var holdCause = RegisteredServer.HoldCause.other
+    }
+
+    /// A ``ServerTask/findCrash(after:before:)``, and its result.
+    struct CrashCheck: Hashable, Sendable {
+        var task: ServerTask
+        var hasCrashed: Bool
     }
 
     enum Action: Hashable, Sendable {
@@ -132,6 +145,7 @@ package struct FailoverDecision {
         case events(ScheduledEvents)
         /// Bypasses have begun or ended.
         case bypasses([BypassRecord])
+        case durability(of: String, from: Durability, to: Durability)
         case standing(
             RegisteredServer.Standing, of: String, surplus: GTIDSet = GTIDSet(), reason: String = "",
             holdCause: RegisteredServer.HoldCause = .other)
@@ -172,6 +186,7 @@ package struct FailoverDecision {
             case .bypasses(let bypasses):
                 settings.note(bypasses: bypasses)
                 return true
+            case .durability(let name, let old, let new): return settings.changeDurability(of: name, from: old, to: new)
             case .standing(.held, let name, let surplus, let reason, let cause):
                 return settings.hold(name, because: cause, surplus: surplus, reason: reason)
             case .standing(let standing, let name, let surplus, let reason, _):
@@ -253,8 +268,14 @@ package struct FailoverDecision {
         guard let facts = facts[name] else { return view.isPrimaryOverdue ? replace(because: .silence) : replaceAfterCrash() }
         guard !view.backingOff.contains(name), view.running[name] == nil else { return nil }
         if !view.forgotten(by: name).isEmpty { return replace(because: .loss) }
+        if view.settings[name]?.isOpenedUnduly(facts) == true { return .perform(.makeReadOnly, on: name) }
         // Kingbus has not opened it for writes yet, or it has restarted.
         let isNew = facts.isYetToBeOpened
+        if isNew, let server = view.settings[name], server.mayLackRows(facts) {
+            guard server.durability == .suspect else { return nil }
+            return replace(because: .loss) ?? reconcileReplicas()
+                ?? .wait(for: "a person to replace or accept \(name), which may lack rows")
+        }
         if isNew, !view.required.isSubset(of: facts.executed) {
             // It has lost transactions, and would use their GTIDs again. Another server that has them can become the primary at once.
             return replace(because: .loss) ?? recoverLostTransactions(on: name, facts)
@@ -289,8 +310,8 @@ package struct FailoverDecision {
     private func recoverLostTransactions(on name: String, _ facts: ObservedServer) -> Action {
         // It would wait for an ACK after the first of them.
         if facts.waitsForACK { return .perform(.fence, on: name) }
-        if facts.canGetBack, let server = view.settings[name] {
-            return .perform(.replicate(recovering: lostTransactions(of: server, facts)), on: name)
+        if let server = view.settings[name], case let lost = lostTransactions(of: server, facts), facts.canGetBack(lost) {
+            return .perform(.replicate(recovering: lost), on: name)
         }
         return reconcileReplicas() ?? .wait(for: "a person to make another server the primary: \(name) has lost transactions")
     }
@@ -322,7 +343,12 @@ package struct FailoverDecision {
             return "\(view.settings.policy.limitReached), so a person has to decide"
         }
         if let obstacle = obstacleToOpening(nil) { return "\(obstacle), so a person has to decide" }
-        return view.lossRisk.map { "commits that it has reported to clients can be lost (\($0)), so a person has to decide" }
+        return reasonOfLoss
+    }
+
+    /// Why only `failover --force` may replace the primary while it does not answer; nil if no commit can be lost.
+    package var reasonOfLoss: String? {
+        view.lossRisk.map { "commits that it has reported to clients can be lost (\($0)), so a person has to decide" }
     }
 
     /// The server of the present step, as a set.
@@ -427,6 +453,7 @@ package struct FailoverDecision {
         guard view.required.isSubset(of: facts.executed) else {
             // Somebody has switched this on. The server applies nothing while it waits for ACKs.
             if facts.waitsForACK { return .perform(.fence, on: name) }
+            if !others.contains(where: hasEverything), let action = refetchRelayLog(at: name, facts) { return action }
             // It may need a long time to get them, or never get them.
             let channel = facts.channel ?? ReplicationChannel()
             // If the applier has an error or stands still, choose any other candidate, even one that lacks transactions: that one may only need

@@ -40,6 +40,7 @@ struct FailoverMemory: Sendable {
     /// The task that is under way for each server.
     private var running: [String: ServerTask] = [:]
     private var evidence: [String: FailoverDecision.Evidence] = [:]
+    private var crashChecks: [String: FailoverDecision.CrashCheck] = [:]
     /// The standing of each server at the last decision, and when its last task began.
     private var standings: [String: RegisteredServer.Standing] = [:]
     private var standingsAtTask: [String: RegisteredServer.Standing] = [:]
@@ -102,7 +103,7 @@ struct FailoverMemory: Sendable {
         view.restored = Set(restoredAt.filter { now - $0.value < Self.backoff }.keys)
         view.running = running
         view.areEventsBackingOff = eventsRetryTime > now
-        view.evidence = evidence
+        (view.evidence, view.crashChecks) = (evidence, crashChecks)
         bypassProgress.take(view, answers, at: now)
         (view.bypassProgress, view.leavingWait) = (bypassProgress, leavingWait)
     }
@@ -150,6 +151,7 @@ struct FailoverMemory: Sendable {
         if case .receive = task { if hasFailed { unmoved.insert(name) } else { unmoved.remove(name) } }
         // Its failure must not keep a person from changing the primary.
         if case .enableEvents = task { return eventsRetryTime = now + Self.eventsBackoff }
+        if !hasFailed, case .findCrash = task { crashChecks[name] = .init(task: task, hasCrashed: outcome.hasCrashed) }
         if !hasFailed, case .replicate = task { goals[name] = nil }
         if task.isOptional {
             restoredAt[name] = now
@@ -165,5 +167,7 @@ struct FailoverMemory: Sendable {
             evidence[name]?.holdCause = failure.holdCause
         }
         if !hasFailed, case .undo(let surplus) = task { evidence[name]?.undone = surplus }
+        if !hasFailed, case .skip(let gtids) = task { evidence[name]?.skipped.formUnion(gtids) }
+        if !hasFailed, case .refetchRelayLog(let run) = task { evidence[name]?.refetchedRun = run }
     }
 }

@@ -41,6 +41,7 @@ package struct HealthCheck: Sendable {
         guard let server = settings[name] else { return Self.unknown }
         guard settings.openPrimary?.name != name else { return "it is the primary" }
         guard settings.maintenance(of: name, at: now) == nil else { return "it is in maintenance" }
+        if let reason = server.reasonToSuspect(answer?.facts) { return reason }
         // Its tables may have rows that no other server has. A replica with a filter is held, too, and its clients may rely on it.
         guard server.standing == .member || server.standing == .held && answer?.facts.filters.isEmpty == false else {
             return server.standing == .held ? "it waits for a person" : "it was the primary, and does not replicate again yet"
@@ -81,6 +82,7 @@ extension RegisteredServer {
     func reasonNotToWrite(_ answer: ServerMonitor.Answer) -> String? {
         guard answer.facts.serverUUID == serverUUID else { return reasonToLeaveAlone(answer.facts) }
         if answer.facts.isReadOnly { return "it does not accept writes" }
+        if isOpenedUnduly(answer.facts) { return reasonToSuspect(answer.facts) }
         return answer.facts.isOffline ? "it does not accept clients" : answer.progress.reasonForWaiting
     }
 }

@@ -29,6 +29,12 @@ enum ServerTask: Hashable, Sendable {
     case receive(from: HostPort)
     /// Give a replica the present password for the nodes.
     case renewLogin
+    /// Delete a replica's torn relay log, so that it asks for these transactions again. It has the time of the server's start.
+    case refetchRelayLog(inRun: UInt64)
+    /// Find out from the binary log whether the server has crashed between a run and the start at this time.
+    case findCrash(after: ServerRun, before: UInt64)
+    /// Give a trimmed server the GTIDs that were cut from its binary log, so that a write there cannot get one of them.
+    case skip(GTIDSet)
     /// Stop replicating, and keep the settings for it. After its next start the server accepts no writes and receives nothing.
     case endReplication
     /// Disconnect all clients of a former primary and end their waiting commits without reporting success, and make it read-only. See ``Fence``.
@@ -52,6 +58,8 @@ enum ServerTask: Hashable, Sendable {
         var failure: ServerTaskError?
         /// See ``FailoverDecision/Evidence/expendable``. A task that fails may have proved that, too.
         var expendable = GTIDSet()
+        /// What ``findCrash(after:before:)`` has found.
+        var hasCrashed = false
     }
 }
 
@@ -68,7 +76,10 @@ extension ServerTask {
     var isRestoring: Bool { [.restoreWaiting, .restorePrimary, .restoreReplica].contains(self) }
 
     /// Whether it may have no effect, so that other tasks must get their turn before it is repeated.
-    var isOptional: Bool { isRestoring || [.endLocks, .resetChannel, .removeMark, .renewLogin].contains(self) }
+    var isOptional: Bool {
+        if case .refetchRelayLog = self { return true }
+        return isRestoring || [.endLocks, .resetChannel, .removeMark, .renewLogin].contains(self)
+    }
 
     /// For the log.
     var name: String {
@@ -82,6 +93,9 @@ extension ServerTask {
         case .makeReadOnly: "make read-only"
         case .receive: "receive"
         case .renewLogin: "renew login"
+        case .refetchRelayLog: "refetch relay log"
+        case .findCrash: "find crash"
+        case .skip: "skip"
         case .endReplication: "end replication"
         case .fence: "fence"
         case .examine: "examine"
@@ -105,6 +119,9 @@ extension ServerTask {
         case .makeReadOnly: "become read-only"
         case .receive: "receive transactions"
         case .renewLogin: "get the present password for the nodes"
+        case .refetchRelayLog: "fetch its relay log again"
+        case .findCrash: "show whether it has crashed"
+        case .skip: "reserve the GTIDs that were cut from its binary log"
         case .endReplication: "stop replicating"
         case .fence: "end its clients' writes"
         case .examine(let surplus, _): "send \(surplus.count) transactions that only it has"
@@ -118,17 +135,18 @@ extension ServerTask {
     /// Blocks the thread until the task has ended, or ``ServerTools/stopper`` ends it.
     func perform(at target: ServerTarget) -> Outcome {
         var outcome = Outcome()
-        do throws(ServerTaskError) { try perform(at: target, expendable: &outcome.expendable) } catch { outcome.failure = error }
+        do throws(ServerTaskError) { try perform(at: target, &outcome) } catch { outcome.failure = error }
         return outcome
     }
 
-    private func perform(at target: ServerTarget, expendable: inout GTIDSet) throws(ServerTaskError) {
+    private func perform(at target: ServerTarget, _ outcome: inout Outcome) throws(ServerTaskError) {
         switch self {
         case .examine(let surplus, let unprovedReason):
             try SurplusExamination.run(surplus, unprovedReason: unprovedReason, at: target)
-            expendable = surplus
+            outcome.expendable = surplus
+        case .findCrash(let last, _): outcome.hasCrashed = try ServerSession(at: target).hasCrashed(since: last)
         case .undo(let surplus): try SurplusUndoing(surplus, at: target).run()
-        case .fence: try Fence.run(at: target, unreported: &expendable)
+        case .fence: try Fence.run(at: target, unreported: &outcome.expendable)
         case .cover(let gtids, _):
             let session = try ServerSession(at: target)
             try target.confirm()
@@ -140,7 +158,7 @@ extension ServerTask {
     private func perform(in session: ServerSession) throws(ServerTaskError) {
         let target = session.target
         switch self {
-        case .endEarlierTask, .examine, .undo, .fence, .cover: break
+        case .endEarlierTask, .examine, .findCrash, .undo, .fence, .cover: break
         case .open: try session.open()
         case .openWithoutWaiting: try session.openWithoutWaiting()
         case .removeMark: for statement in try session.bypassMark()?.removal ?? [] { try session.run(statement) }
@@ -160,6 +178,8 @@ extension ServerTask {
             try session.createChannel(target.login)
             try session.receive(from: address, target.login)
         case .renewLogin: try session.renew(target.login)
+        case .refetchRelayLog: try session.refetchRelayLog()
+        case .skip(let gtids): try session.skip(gtids)
         case .endReplication: try session.endReplication()
         case .replicate(let lost):
             let isNew = try session.createChannel(target.login)

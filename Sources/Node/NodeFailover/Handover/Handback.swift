@@ -66,6 +66,15 @@ package struct Handback: Sendable {
             let isKept = keepsReplication || name == ServerInventory.startVariable || isPrimary && name.hasSuffix("read_only")
             settings += isKept ? Self.statements(saving: name, as: variable.persisted, at: facts) : statements(name, variable)
         }
+        for name in ObservedServer.syncVariables {
+            guard let variable = own?.variables[name], facts[name] == "1" || facts.persisted?[name] == "1" else { continue }
+            // A primary whose commits still wait for the cluster needs its syncs. And a person may have set another value since.
+            let isKept = keepsReplication && isPrimary || facts[name] != "1"
+            if !isKept, variable.value != "1" {
+                changes.append("set \(name)=\(variable.value) again, with which a power cut can lose rows")
+            }
+            settings += isKept ? Self.statements(saving: name, as: variable.persisted, at: facts) : statements(name, variable)
+        }
         // It has restarted in the middle of this.
         if isPrimary, !keepsReplication, facts.isYetToBeOpened { settings.append("SET GLOBAL read_only = OFF") }
         if !settings.isEmpty { changes.append("set its variables and its saved settings back") }

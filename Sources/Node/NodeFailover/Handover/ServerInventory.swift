@@ -80,23 +80,30 @@ package struct ServerInventory: Sendable {
 
     /// The record for the log; nil if the user may not read the saved settings.
     package func formerSettings(asPrimary: Bool) -> FormerSettings? {
-        guard let persisted = facts.persisted else { return nil }
+        guard facts.persisted != nil else { return nil }
         var former = FormerSettings(serverUUID: facts.serverUUID, wasPrimary: asPrimary)
-        for variable in Self.roleVariables + [Self.timeoutVariable, Self.startVariable] {
-            let name = facts.name(of: variable)
-            guard let value = facts[variable], Self.isWord(value), persisted[name].map(Self.isWord) != false else { continue }
-            former.variables[variable] = .init(value: value, persisted: persisted[name], isOption: options.contains(name))
-        }
+        former.variables = record(of: Self.roleVariables + [Self.timeoutVariable, Self.startVariable])
         former.absentPlugins = [ServerPlugin.semiSync, .clone].map(\.name).filter { !plugins.contains($0) }
         former.channel = channel
         return former
+    }
+
+    /// The present state of some variables, by their names in the newest MySQL.
+    package func record(of variables: [String]) -> [String: FormerSettings.Variable] {
+        variables.reduce(into: [:]) { record, variable in
+            let name = facts.name(of: variable)
+            guard let value = facts[variable], Self.isWord(value), facts.persisted?[name].map(Self.isWord) != false else { return }
+            record[variable] = .init(value: value, persisted: facts.persisted?[name], isOption: options.contains(name))
+        }
     }
 
     /// The record of a server that is to be set up like another one.
     package func formerSettings(like model: FormerSettings) -> FormerSettings {
         var former = model
         former.serverUUID = facts.serverUUID
-        for (name, variable) in model.variables where !options.contains(facts.name(of: name)) {
+        // A copy keeps its own syncs.
+        for name in ObservedServer.syncVariables { former.variables[name] = nil }
+        for (name, variable) in former.variables where !options.contains(facts.name(of: name)) {
             guard variable.isOption || name.hasSuffix("read_only") && variable.value == "ON" else { continue }
             // Its own my.cnf may lack the line, and it would start writable.
             former.variables[name] = .init(value: variable.value, persisted: variable.value)

@@ -89,6 +89,7 @@ package struct Takeover: Sendable {
             changes.append("let it replicate from the nodes\(role == .copy ? "" : source), with a password that the cluster makes")
         }
         changes += update?.changes ?? []
+        if isNew || role == .copy, let change = inventory.facts.syncChange { changes.append(change) }
         guard isNew else { return changes }
         if role == .primary {
             changes.append("let all its commits wait for a majority of the nodes, without a time limit")

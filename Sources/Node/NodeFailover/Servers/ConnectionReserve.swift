@@ -15,6 +15,8 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
     /// The lowest `max_connections` and `max_user_connections` that leave room for all three connections of a fence.
     private static let ampleConnections = 100
     private static let pingMilliseconds: UInt64 = 500
+    /// It is shorter, because the detection of a crash waits for it.
+    private static let shutdownMilliseconds: UInt64 = 200
 
     private struct Kept {
         let connection: MySQLConnection
@@ -77,6 +79,23 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
             else { return nil }
             if last.facts.waitsForACK { putBack(last) } else { kept = [] }
             return (last.facts, hasTask)
+        }
+    }
+
+    /// Whether the server answers that it shuts down. This uses up one connection, if possible one that a fence can do without.
+    ///
+    /// - Parameter mayAsk: if false, only the late answer to an earlier ping counts.
+    func reportsShutdown(mayAsk: Bool) -> Bool {
+        monitor.locked {
+            let spare = mayAsk ? kept.firstIndex { !$0.hasRole } ?? kept.indices.first : nil
+            guard let index = kept.firstIndex(where: \.isPinged) ?? spare else { return false }
+            var one = kept.remove(at: index)
+            if !one.isPinged { one.connection.begin("DO 1") }
+            do throws(ClientError) {
+                one.isPinged = try !one.connection.hasEnded(withinMilliseconds: Self.shutdownMilliseconds)
+                kept.insert(one, at: index)
+                return false
+            } catch { return error.isShutdown }
         }
     }
 

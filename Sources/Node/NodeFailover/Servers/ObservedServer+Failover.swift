@@ -65,8 +65,13 @@ extension ObservedServer {
     /// permanently.
     static let borrowedServerIDs: ClosedRange<UInt32> = 0xffff_0000...0xffff_ffff
 
-    /// Whether it can get back the transactions that it has lost. If it had already replicated later ones, the lost ones would overwrite newer rows.
-    var canGetBack: Bool { self["skip_replica_start"] == "ON" && (!isReplicating || Self.borrowedServerIDs.contains(serverID)) }
+    /// Whether it can get back the transactions that it has lost. If it has later ones, its own or by replication, the lost ones would overwrite
+    /// newer rows.
+    func canGetBack(_ lost: GTIDSet) -> Bool {
+        guard self["skip_replica_start"] == "ON" else { return false }
+        // While it gets them back, parallel appliers can leave holes.
+        return Self.borrowedServerIDs.contains(serverID) || !isReplicating && lost.holes(in: executed).isEmpty
+    }
 }
 
 extension [DirectReader] {

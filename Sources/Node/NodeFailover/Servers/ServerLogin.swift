@@ -53,6 +53,7 @@ struct ServerLogin {
             hasTask = try TaskLock.isHeld(at: connection)
             if let known { found = try Self.plugins(at: connection, of: known) } else { found = nil }
             var facts = try ObservedServer(of: connection, isUnattended: isUnattended, known: found != nil && found == last ? known : nil)
+            if isForPolls { try facts.readStartTime(over: connection) }
             (facts.bypass, facts.readers) = (try BypassMark.read(at: connection), try DirectReader.all(at: connection))
             return facts
         }

@@ -102,6 +102,9 @@ package final class ServerMonitor: Sendable {
     /// Whether the server's machine has refused the last connection.
     func isPortClosed(at name: String) -> Bool { watchers[name]?.isPortClosed ?? false }
 
+    /// When a server has reported that it shuts down; nil if it has not, or has answered since.
+    func shutdownTime(of name: String) -> NIODeadline? { watchers[name]?.shutdownAt }
+
     /// How long ago each server gave its last sign of life, in seconds.
     var quietSeconds: [String: Double] { watchers.mapValues(\.quietSeconds) }
 

@@ -40,6 +40,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         var failure: ClientError?
         var outages = LinkOutages()
         var closedPort = ClosedPort()
+        /// When the server has reported that it shuts down; nil if it has answered since.
+        var shutdownAt: NIODeadline?
         var isAsked = false
         var isHurried: Bool
         var isPrimary = false
@@ -152,6 +154,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
 
     var isPortClosed: Bool { monitor.locked { shared.closedPort.isClosed } }
 
+    var shutdownAt: NIODeadline? { monitor.locked { shared.shutdownAt } }
+
     /// See ``ClosedPort/isLasting``.
     var isRefusing: Bool { monitor.locked { shared.closedPort.isLasting } }
 
@@ -249,7 +253,10 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         } catch {
             let wasConnected = session != nil
             (session, isLockedOut) = (nil, !wasConnected && error.code != .unreachable)
+            // The connection may have ended without that error, as if the server had crashed.
+            let isShutdown = error.isShutdown || error.isPortClosed && shutdownAt == nil && reserve.reportsShutdown(mayAsk: !isPortClosed)
             let hasSign = monitor.locked {
+                if isShutdown { shared.shutdownAt = shared.shutdownAt ?? .now() }
                 if case .server = error.code { shared.see() }
                 if error.code == .unreachable { shared.outages.lost(at: .now()) }
                 if error.isPortClosed { shared.closedPort.refused(at: .now()) } else { shared.closedPort.end() }
@@ -263,7 +270,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             problem = error.reason
             // Only a new connection shows whether the primary is gone.
             if wasConnected, error.code == .closed, monitor.locked({ shared.isPrimary }) { return (0, false) }
-            if hasSign, error.code != .unreachable { return (Self.interval, false) }
+            if hasSign, error.code != .unreachable { return (Self.interval, isShutdown) }
             return (min(Self.retryInterval, monitor.locked { shared.closedPort.missingMilliseconds } ?? .max), false)
         }
     }
@@ -327,7 +334,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             var last = shared.answer
             last?.facts.time = facts.time
             shared.answer = ServerMonitor.Answer(facts: facts, askedAt: askedAt, progress: progress, hasTask: hasTask)
-            shared.answeredAt = .now()
+            (shared.answeredAt, shared.shutdownAt) = (.now(), nil)
             // The fence ends the readers' connections while the server still accepts writes.
             if !facts.isReadOnly, !facts.isOffline { shared.formerReaders = facts.readers }
             shared.refusesSince = shared.isPrimary && (facts.isReadOnly || facts.isOffline) ? shared.refusesSince ?? askedAt : nil

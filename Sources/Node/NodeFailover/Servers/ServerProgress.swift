@@ -33,6 +33,7 @@ package struct ServerProgress: Hashable, Sendable {
     package private(set) var diskSeconds: UInt64 = 0
     /// For how long a global read lock has been held, in seconds.
     private(set) var lockSeconds: UInt64 = 0
+    private(set) var syncs = SyncProgress()
 
     /// False if ``behindSeconds`` may be too low, because the node's log was old or could not be searched.
     private var isBehindKnown = true
@@ -74,6 +75,7 @@ package struct ServerProgress: Hashable, Sendable {
         takeLag(facts, log, at: now)
         takeCommits(facts, log, at: now)
         takeLoss(facts, log)
+        syncs.take(facts, at: now)
     }
 
     private mutating func takeLoss(_ facts: ObservedServer, _ log: LogMoment) {

@@ -333,8 +333,10 @@ struct ServerSession {
     /// The server's place in its relay log is invalid.
     private static let relayLogIsLost = ErrorCode(rawValue: 1872)
 
-    /// A former primary that has stopped during its RESET REPLICA may have lost its relay log. The cluster has all that was in it.
+    /// A former primary may have lost its relay log in a power cut, or if it has stopped during its RESET REPLICA. It had applied all that
+    /// was in it when it became the primary.
     private func startReplication() throws(ServerTaskError) {
+        if try defaultChannel().hasTornRelayLog { return try refetchRelayLog() }
         let refusal: ErrorPacket?
         do { refusal = try session.refusal(of: "START REPLICA") } catch { throw ServerTaskError(error) }
         guard let refusal else { return }

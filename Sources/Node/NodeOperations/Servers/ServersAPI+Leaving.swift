@@ -75,6 +75,11 @@ extension ServersAPI {
             throw .notGivenBack(
                 name, "it is \(server.standing), and not a replica again", code: .notReplicating, hint: Self.removeHint(name))
         }
+        // Nothing would keep its clients away afterwards.
+        guard server.durability != .suspect else {
+            throw .notGivenBack(
+                name, Durability.suspicion, hint: "kingbus-ctl status shows how to give it a new copy of the data, or to accept that.")
+        }
         guard !keepsReplication else { return }
         guard settings.primary?.step == .open, let primary = settings.openPrimary else {
             throw .notGivenBack(name, "the primary is being replaced", code: .changeInProgress, hint: "Try again when that has ended.")

@@ -76,6 +76,7 @@ extension ServersAPI: HandoverBackend {
         guard committed.snapshot.state.settings.failover.primary == settings.failover.primary else {
             throw .notAdded(.changeInProgress, "the primary is being replaced", hint: "Try again when that has ended.")
         }
+        if role == .copy { try await startSyncing(inventory, admission) }
         // The nodes refuse a held server that has more than they have, as after a FLUSH. The copy has ended the reason for that.
         if role == .copy, inventory.facts.hasUnfinishedCopy, settings.failover[name]?.standing ?? .member != .member {
             try await replace(with: admission.server, keepsMaintenance: true)
@@ -212,6 +213,22 @@ extension ServersAPI: HandoverBackend {
                 hint: copy)
         }
         return harmless
+    }
+
+    /// Lets a new server, or a copy, sync each commit. Call this after ``remember(_:_:isCopy:)``, and before the server is registered.
+    func startSyncing(_ inventory: ServerInventory, _ admission: ServerAdmission) async throws(AdminError) {
+        let (names, uuid) = (inventory.facts.relaxedSyncVariables, inventory.facts.serverUUID)
+        let noted = committed.snapshot.state.settings.formerSettings(of: uuid)?.variables ?? [:]
+        // An earlier attempt may have ended between setting the variables and flushing the logs.
+        guard !names.isEmpty || ObservedServer.syncVariables.contains(where: { noted[$0] != nil }) else { return }
+        if names.contains(where: { noted[$0] == nil }) {
+            try await proposer.change { [former = inventory.record(of: names)] in $0.remember(former, of: uuid) }
+        }
+        var server = admission.server
+        server.serverUUID = uuid
+        do throws(NodeError) { try await failover.startSyncing(names, at: server) } catch {
+            throw .notAdded(.serverRefuses, "its syncs cannot be switched on: \(error)", hint: "Try again when that is corrected.")
+        }
     }
 
     // MARK: - The log

@@ -63,6 +63,7 @@ struct ServersAPI: ServersBackend {
         if admission.known == nil, let inventory = try await inventory(admission) {
             harmless = try await check(inventory, as: inventory.facts, admission)
             try await remember(inventory, admission)
+            try await startSyncing(inventory, admission)
         }
         let facts = try await onThread { [admission, serverIDs, harmless] () throws(AdminError) in
             try admission.inspect { (facts) throws(AdminError) in
@@ -113,16 +114,17 @@ struct ServersAPI: ServersBackend {
 
     func rejoinServer(_ name: String) async throws(AdminError) -> ServersAnswer {
         guard let server = committed.snapshot.state.settings.failover[name] else { throw .unknownServer(name) }
+        // The attempt would only take the server away from its readers.
+        if server.standing == .held, server.isHeldForOwnTransactions, let later = await failover.transactionAfterSurplus(of: server) {
+            throw AdminError(
+                .conflict, code: .notUndoable,
+                message: "what only \(name) has cannot be undone: the transaction \(later) came after it there, and may depend on it",
+                hint:
+                    "Give it a new copy of another server's data with kingbus-ctl servers add \(name) \(ShellText.word(server.url)) --clone. If the changes may stay only there, run "
+                    + "kingbus-ctl servers errant \(name) --cover --force.")
+        }
+        if server.durability == .suspect { try await accept(suspect: server) }
         if server.standing == .held {
-            // The attempt would only take the server away from its readers.
-            if server.isHeldForOwnTransactions, let later = await failover.transactionAfterSurplus(of: server) {
-                throw AdminError(
-                    .conflict, code: .notUndoable,
-                    message: "what only \(name) has cannot be undone: the transaction \(later) came after it there, and may depend on it",
-                    hint:
-                        "Give it a new copy of another server's data with kingbus-ctl servers add \(name) \(ShellText.word(server.url)) --clone. If the changes may stay only there, run "
-                        + "kingbus-ctl servers errant \(name) --cover --force.")
-            }
             try await proposer.commitStep(of: failover) { settings in
                 // The reason stays: it is what the person has accepted.
                 settings.failover[name]?.standing == .held
@@ -130,6 +132,17 @@ struct ServersAPI: ServersBackend {
             }
         }
         return serversAnswer()
+    }
+
+    /// A person accepts that the server may lack rows.
+    private func accept(suspect server: RegisteredServer) async throws(AdminError) {
+        let durability: Durability
+        do throws(NodeError) { durability = try await failover.accept(suspect: server) } catch {
+            throw AdminError(
+                .conflict, code: .serverRefuses, message: "\(server.name) stays suspect: \(error)",
+                hint: "Try again when that is corrected, or give it a new copy of the data with servers add --clone.")
+        }
+        try await proposer.commitStep(of: failover) { $0.changeDurability(of: server.name, from: .suspect, to: durability) }
     }
 
     // MARK: - A former primary before its start

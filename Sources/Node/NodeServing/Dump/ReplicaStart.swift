@@ -40,6 +40,7 @@ struct ReplicaStart {
         guard let first = segments.first else { throw DumpFailure.empty }
         if request.expandsPayloads, !request.isNonBlocking, case .position = request.start { throw DumpFailure.expandedByPosition }
         if let held = request.held, let end = request.bounds?.end(in: held) { throw DumpFailure.pastEnd(end) }
+        try Self.refuseHoles(of: request, snapshot.state)
         let supply = SegmentSupply(catalog)
         let archive = catalog.earlierArchive(snapshot.state)
         // A place that other dumps have passed after the snapshot may be after a cut that no search has seen.
@@ -73,6 +74,18 @@ struct ReplicaStart {
             if archive != nil, !first.startState.executed.isSubset(of: snapshot.purged) { throw Archived() }
             try self.init(request, in: first, from: supply)
         }
+    }
+
+    /// Without `sync_binlog = 1`, a power cut takes the GTID of a statement that has changed nothing, such as a `DROP TABLE IF EXISTS`. The
+    /// replica starts by itself and asks for it again, before a leader knows of the crash. The statement would then drop the table that was
+    /// created next.
+    private static func refuseHoles(of request: ReplicaRequest, _ state: LogState) throws(DumpFailure) {
+        guard let held = request.held,
+            state.settings.failover.servers.contains(where: { $0.serverUUID == request.replicaUUID && $0.durability != .synced }),
+            case let holes = state.executed.subtracting(state.lost).subtracting(state.settings.upstream.acceptedLoss).holes(in: held),
+            !holes.isEmpty
+        else { return }
+        throw .holes(holes)
     }
 
     /// The purged transactions, without those that an operator has skipped after the end of the bounds.

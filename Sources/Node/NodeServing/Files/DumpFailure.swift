@@ -45,6 +45,13 @@ struct DumpFailure: Error, CustomStringConvertible {
         return failure
     }
 
+    /// A registered server without syncs has lost GTIDs from the middle of its set.
+    static func holes(_ holes: GTIDSet) -> DumpFailure {
+        fatal(
+            "The replica has lost the GTIDs \(holes.text(upTo: maxSummaryBytes)) in a crash, and has later ones. Applying them again "
+                + "could destroy newer data. See kingbus-ctl status.")
+    }
+
     /// A bounded reader is past the end of its dump.
     ///
     /// - Parameter end: the transaction before which the dump ends.

@@ -74,6 +74,7 @@ extension ClusterView: PrimaryWitnesses {
         membership.members.compactMap { member in
             guard var seen = report(of: member)?.failover?.primary, seen.name == primary else { return nil }
             seen.ageSeconds += silentSeconds(member) ?? 0
+            seen.shutdown?.ageSeconds += silentSeconds(member) ?? 0
             seen.isWritable = seen.isWritable && isReachable(member)
             return seen
         }.sorted { $0.ageSeconds < $1.ageSeconds }
@@ -86,7 +87,21 @@ extension ClusterView: PrimaryWitnesses {
         guard let seen = sightings(of: primary).first else { return "it has not answered any node since the nodes started" }
         // While commits wait for the cluster, the server executes no transaction before the log has it.
         let isStored = (try? GTIDSet(parsing: seen.unstored))?.isSubset(of: log) == true
-        return seen.lossRisk ?? (isStored ? nil : "it has committed transactions that the cluster does not have")
+        return seen.lossRisk ?? shutdownRisk(about: primary, answeredAgo: seen.ageSeconds)
+            ?? (isStored ? nil : "it has committed transactions that the cluster does not have")
+    }
+
+    /// A report that was under way for a while looks newer than it is. So only an answer that is this many seconds newer than a shutdown is
+    /// from the next run.
+    private static let restartSeconds = 2.0
+
+    /// Nil unless a member has seen a shutdown through which the leader's dump has not lasted.
+    ///
+    /// - Parameter answeredAgo: the age of the newest answer to any member, in seconds.
+    private func shutdownRisk(about primary: String, answeredAgo: Double) -> String? {
+        let isShutDown = sightings(of: primary).contains { $0.shutdown?.ageSeconds ?? .infinity < answeredAgo + Self.restartSeconds }
+        let isAcknowledged = failover.primary.map { $0.name == primary && $0.shutdown?.isAcknowledged == true } ?? false
+        return isShutDown && !isAcknowledged ? FailoverReport.Shutdown.risk : nil
     }
 
     package func timeOfLastAnswer(of primary: String) -> UInt64? { sightings(of: primary).compactMap(\.answeredAt).first }

@@ -57,7 +57,7 @@ extension ServerOverview {
         return isPrimary(server) ? alert.code == .primaryClosed || !opened.isEmpty : opened.contains { $0.name == server.name }
     }
 
-    private static func clone(_ server: RegisteredServer) -> String {
+    static func clone(_ server: RegisteredServer) -> String {
         "kingbus-ctl servers add \(server.name) \(ShellText.word(server.url)) --clone"
     }
 
@@ -75,11 +75,21 @@ extension ServerOverview {
 
     private func causes(at server: RegisteredServer) -> [ServerAlert] {
         guard view.maintenance(of: server.name) == nil else {
-            return (alertsInMaintenance(about: server) + [isolated(server)]).compactMap(\.self)
+            return (alertsInMaintenance(about: server) + [isolated(server), suspect(server)]).compactMap(\.self)
         }
         var alerts = [held(server), login(server), refusal(server), isolated(server), weakLink(server, view.facts[server.name])]
-        guard let facts = view.facts[server.name] else { return (alerts + [unknown(server)]).compactMap(\.self) }
+        guard let facts = view.facts[server.name] else { return (alerts + [unknown(server), suspect(server)]).compactMap(\.self) }
         if let alert = other(server, facts) { return [alert] }
+        // The hints about its transactions and its replication would not help.
+        if let alert = suspect(server) {
+            if isPrimary(server), facts.isReadOnly {
+                alerts.append(
+                    ServerAlert(
+                        code: .primaryClosed, predicate: "is the primary, and is not opened while it may lack rows", hint: alert.hint))
+            }
+            alerts += [alert, isPrimary(server) ? waiting(server, facts) : writable(server, facts), wrongSettings(server, facts)]
+            return alerts.compactMap(\.self)
+        }
         alerts +=
             isPrimary(server)
             ? [writes(server, facts), waiting(server, facts), purged(server, facts), stoppedEvents(server, facts)]
@@ -128,8 +138,11 @@ extension ServerOverview {
         let (waitsFor, isLeader) = (cluster.failover.waitsFor, cluster.leader == cluster.own.name)
         let leaders =
             isLeader || !view.isPrimaryOverdue || waitsFor.isEmpty ? nil : "the leader \(cluster.leader ?? "") waits for \(waitsFor)"
-        let reason = decision.reasonNotToReplace ?? leaders ?? (decision.automaticCandidates.isEmpty ? Self.noCandidate(decision) : nil)
-        let force = view.bypasses.isEmpty ? "" : " --force"
+        let reason =
+            decision.reasonOfLoss ?? decision.reasonNotToReplace ?? leaders
+            ?? (decision.automaticCandidates.isEmpty ? Self.noCandidate(decision) : nil)
+        let other = view.lossRisk == nil ? "Or make" : "If you accept that loss, make"
+        let force = view.lossRisk == nil ? "" : " --force"
         // A server that runs and lets nobody in looks the same. The leader's alert has the way out of that.
         let start = cluster.leaderReport?.alerts.contains { $0.has(.upstreamSilent) } == true ? "If it is down, start" : "Start"
         let later = "replaced as the primary after \(settings.policy.detectSeconds) s without an answer"
@@ -139,7 +152,7 @@ extension ServerOverview {
                 + (reason.map { "not replaced as the primary: \($0)" }
                     ?? (view.isPrimaryOverdue ? "being replaced as the primary" : later)),
             hint: reason == nil
-                ? "" : "\(start) \(server.name) again. Or make another server the primary with kingbus-ctl failover\(force).")
+                ? "" : "\(start) \(server.name) again. \(other) another server the primary with kingbus-ctl failover\(force).")
     }
 
     /// Why no server would be chosen without a person, as a clause.
@@ -371,8 +384,10 @@ extension ServerOverview {
         guard !findings.isEmpty else { return nil }
         let (hint, needsCopy) = (findings.hint(at: server.name), findings.contains(where: \.remedy.needsCopy))
         guard hasObstacles, !isPrimary(server) else {
+            let syncs = findings.contains { ObservedServer.syncVariables.contains($0.name) }
+            let risk = syncs ? "; it can lose rows in a power cut, so after any crash it needs a new copy of the data" : ""
             return ServerAlert(
-                code: .serverSettings, predicate: "has settings that put commits at risk: \(findings.problems)", hint: hint,
+                code: .serverSettings, predicate: "has settings that put commits at risk: \(findings.problems)\(risk)", hint: hint,
                 needsCopy: needsCopy)
         }
         return ServerAlert(
@@ -434,6 +449,12 @@ extension ServerOverview {
                 code: .serverReplication, predicate: "lacks transactions that the cluster has skipped: \(skipped.brief)",
                 hint: Remedy(needsCopy: true).hint(at: name)
                     + " If it has their rows, run on \(name): SET GLOBAL gtid_purged = '+\(skipped)'; START REPLICA.", needsCopy: true)
+        }
+        if decision.canRefetchRelayLog(facts) {
+            return ServerAlert(
+                code: .serverReplication, predicate: "cannot read its relay log: \(channel.error)\(failure(at: server))",
+                hint: "Kingbus lets it fetch these transactions again, except in maintenance. "
+                    + "If the error stays, correct its cause, and run START REPLICA there.")
         }
         guard channel.isConnected, channel.isApplying else {
             let hint =

@@ -40,6 +40,7 @@ package struct ServerOverview: Sendable {
             status.zone = server.zone.isEmpty ? nil : server.zone
             status.url = server.url
             status.replicationTLS = isPrimary(server) ? nil : view.facts[server.name]?.channel?.tls.link.description
+            status.isSuspect = server.mayLackRows(view.facts[server.name]) ? true : nil
             status.isCandidate = successors.contains(server.name)
             status.choice = isPrimary(server) ? nil : zoneChoice(of: server) ?? choice(of: server, next: successors.first)
             return status
@@ -130,6 +131,11 @@ package struct ServerOverview: Sendable {
                 hint: "kingbus-ctl servers list shows what that waits for. Name a server with --to if another one should be the primary.")
         }
         try checkBypass(request)
+        if let name = settings.openPrimary?.name, request.force != true, view.isPrimarySilent, let risk = view.lossRisk {
+            throw AdminError(
+                .conflict, code: .lacksTransactions, message: "\(name) may have commits that no other server has: \(risk)",
+                hint: "Start \(name) again. Or accept their loss with --force.")
+        }
         if let rival = rival(of: request) {
             throw AdminError(
                 .conflict, code: .changeInProgress, message: "the primary is being replaced with \(rival) already",

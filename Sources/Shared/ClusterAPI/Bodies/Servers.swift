@@ -103,6 +103,8 @@ package struct ServerStatus: APIObject {
     package var problemCodes: [String]?
     @Field("Only for a replica that answers: the TLS of its replication, as an ssl-mode, and +cert if it shows a certificate.", .occasional)
     package var replicationTLS: String?
+    @Field("Only for a server that may lack rows after a crash without syncs: true.", key: "suspect", .occasional)
+    package var isSuspect: Bool?
 
     package init() {}
 

@@ -38,6 +38,7 @@ extension ObservedServer {
         if self["log_bin"] == "ON", areBinlogFiltersKnown,
             let rows = try connection.permitted(ReplicationWords(of: release).showBinlogStatus), !rows.rows.isEmpty
         {
+            binlogFile = rows.text(row: 0, column: "File") ?? ""
             for column in ["Binlog_Do_DB", "Binlog_Ignore_DB"] {
                 if let value = rows.text(row: 0, column: column), !value.isEmpty { binlogFilters[column.lowercased()] = value }
             }
@@ -89,7 +90,7 @@ extension ObservedServer {
         self.init()
         version = connection.serverVersion
         let switches = ["read_only", "super_read_only", "offline_mode"]
-        variables = ["server_uuid": "", "sync_binlog": ""].merging(switches.map { ($0, "OFF") }) { $1 }
+        variables = Dictionary(uniqueKeysWithValues: (["server_uuid"] + Self.syncVariables).map { ($0, "") } + switches.map { ($0, "OFF") })
         for name in [Requirement.semiSyncSwitch, ReplicationWords.oldName(of: Requirement.semiSyncSwitch)] {
             do throws(ClientError) { try connection.query("SELECT @@GLOBAL.\(name)") } catch {
                 guard error.code == .server(.unknownSystemVariable) else { throw error }

@@ -14,6 +14,10 @@ package struct ObservedServer: Hashable, Sendable {
     package var serverID: UInt32 = 0
     /// The time of the answer, in seconds since 1970 by its own clock.
     package var time: UInt64?
+    /// The time of its start, in seconds since 1970 by its own clock. Only the nodes ask for it.
+    package var startedAt: UInt64?
+    /// Its binlog file at the login; empty if that is not known.
+    package var binlogFile: String = ""
     package var executed = GTIDSet()
     /// The transactions that are not in its binary log.
     package var purged = GTIDSet()

@@ -25,6 +25,8 @@ package struct ReplicationChannel: Hashable, Sendable {
     package var applierError = ""
     /// The number of ``applierError``; nil if there is none.
     package var applierErrorCode: ErrorCode?
+    /// What its relay log should have. It is read only if ``hasTornRelayLog``, and is nil otherwise.
+    package var retrieved: GTIDSet?
     /// How far the applier is behind the receiver, in seconds; nil if that is not known. It is 0 if the receiver gets nothing or drops what it gets.
     package var lagSeconds: UInt64?
     /// `SOURCE_DELAY`, in seconds.
@@ -52,6 +54,12 @@ package struct ReplicationChannel: Hashable, Sendable {
     /// Whether the source refuses its password, or its connection without TLS. Trying again does not help then.
     package var isRefused: Bool { receiverErrorCode == .accessDenied || receiverErrorCode == .secureTransportRequired }
 
+    /// Whether the applier has stopped because it cannot read the relay log. MySQL does not sync that log, so a power cut can tear it.
+    package var hasTornRelayLog: Bool { !isApplying && applierErrorCode.map { Self.relayLogErrors.contains($0.rawValue) } == true }
+
+    /// ER_SERVER_REPLICA_FATAL_ERROR for a file without a header, …_RELAY_LOG_READ_FAILURE, and …_AM_INIT_REPOSITORY.
+    private static let relayLogErrors: Set<UInt16> = [13117, 13121, 13124]
+
     /// The columns with replication filters. In lower case, they are the names of the options.
     static let filterColumns = [
         "Replicate_Do_DB", "Replicate_Ignore_DB", "Replicate_Do_Table", "Replicate_Ignore_Table", "Replicate_Wild_Do_Table",
@@ -76,6 +84,7 @@ package struct ReplicationChannel: Hashable, Sendable {
         receiverErrorCode = UInt16(text("Last_IO_Errno")).flatMap { $0 == 0 ? nil : ErrorCode(rawValue: $0) }
         applierError = text("Last_SQL_Error")
         applierErrorCode = UInt16(text("Last_SQL_Errno")).flatMap { $0 == 0 ? nil : ErrorCode(rawValue: $0) }
+        if hasTornRelayLog { retrieved = try? GTIDSet(parsing: text("Retrieved_Gtid_Set")) }
         lagSeconds = UInt64(text("Seconds_Behind_Source", "Seconds_Behind_Master"))
         delaySeconds = UInt64(text("SQL_Delay")) ?? 0
         usesGTIDs = text("Auto_Position") != "0"

@@ -139,13 +139,15 @@ extension Requirement {
 
     // MARK: - Durability
 
+    private static let suspicion = "After any crash, a registered server is suspect, and needs a new copy of the data."
+
     private static let durability: [Requirement] = [
         variable(
-            "sync_binlog", is: "1", [.upstream: .warning, .primary: .warning],
-            "If its machine fails, the server can lose transactions that Kingbus has. Kingbus then stops reading from it."),
+            "sync_binlog", is: "1", [.upstream: .warning, .registered: .advice, .primary: .warning],
+            "After a power cut, the server can lack transactions that Kingbus has. \(suspicion)"),
         variable(
-            "innodb_flush_log_at_trx_commit", is: "1", [.upstream: .warning, .primary: .warning],
-            "If its machine fails, the server's tables can lose transactions that its binary log and all replicas have."),
+            "innodb_flush_log_at_trx_commit", is: "1", [.upstream: .warning, .registered: .advice, .primary: .warning],
+            "After a power cut, the server's tables can lack rows, although it has their GTIDs. \(suspicion)"),
         variable(
             "default_storage_engine", is: "InnoDB", [.primary: .warning],
             "Tables without transactions change before Kingbus has the change, and a crash can damage them."),

@@ -1,0 +1,154 @@
+import ClusterAPI
+import Common
+import LogFormat
+import MySQLClient
+import MySQLWire
+import NIOCore
+import Testing
+
+@testable import NodeFailover
+@testable import NodeStatus
+
+/// Servers after a power cut: those without syncs, and those with a torn relay log.
+@Suite struct DurabilityTests {
+    private static let run = ServerRun(startedAt: 100, binlogFile: "binlog.000007")
+    private static let check = ServerTask.findCrash(after: run, before: 200)
+
+    private static func overview(
+        _ name: String = "db2", _ durability: Durability, _ change: (inout ClusterSettings) -> Void = { _ in },
+        seen: (inout FailoverDecision.View) -> Void = { _ in }
+    ) -> ServerOverview {
+        ServerSamples.overview { settings in
+            _ = settings.changeDurability(of: name, from: .synced, to: durability)
+            change(&settings)
+        } seen: { view in
+            (view.facts[name]!.startedAt, view.facts[name]!.binlogFile) = (run.startedAt, run.binlogFile)
+            seen(&view)
+        }
+    }
+
+    private static func restart(_ view: inout FailoverDecision.View) {
+        (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
+    }
+
+    @Test(arguments: ObservedServer.syncVariables) func `a run without syncs is noted from level 8 on, also in maintenance`(name: String) {
+        func next(_ level: FeatureLevel) -> FailoverDecision.Action {
+            Self.overview("db2", .synced) {
+                $0.failover.begin(Maintenance(server: "db2", since: 1, until: .max, reason: ""))
+            } seen: {
+                ($0.facts["db2"]!.variables[name], $0.featureLevel) = ("0", level)
+            }.decision.next
+        }
+        #expect(next(.eight) == .change(.durability(of: "db2", from: .synced, to: .unsynced(Self.run))))
+        #expect(next(.seven) == .wait(for: ""))
+    }
+
+    @Test(arguments: [.unsynced(run), .suspect] as [Durability]) func `it is stored, and survives a registration`(state: Durability) throws
+    {
+        var settings = ServerSamples.settings { $0.featureLevel = .eight }
+        let server = try #require(settings.failover["db2"])
+        let isChanged = settings.changeDurability(of: "db2", from: .synced, to: state)
+        let isChangedAgain = settings.changeDurability(of: "db2", from: .synced, to: .synced)
+        settings.register(server, at: 2)
+        #expect(isChanged && !isChangedAgain && settings.failover["db2"]?.durability == state)
+        let bytes = settings.encoded()
+        #expect(try ClusterSettings(decoding: bytes.span.bytes) == settings)
+        settings.featureLevel = .seven
+        #expect(throws: ClusterSettings.LevelError.self) { try settings.checkLevel() }
+    }
+
+    @Test func `syncs that are switched on again count after the next commit, or after a minute`() {
+        func covers(after seconds: UInt64, _ executed: String) -> Bool {
+            var (progress, facts) = (SyncProgress(), ServerSamples.facts("db1"))
+            facts.owned = ServerSamples.set("db1:11")
+            progress.take(facts, at: .uptimeNanoseconds(0))
+            facts.executed = ServerSamples.set(executed)
+            progress.take(facts, at: .uptimeNanoseconds(seconds * 1_000_000_000))
+            return progress.coverEarlierCommits
+        }
+        #expect(!covers(after: 59, "db1:1-11") && covers(after: 60, "db1:1-11") && covers(after: 1, "db1:1-12"))
+        #expect(Self.overview("db2", .unsynced(Self.run)).decision.next == .wait(for: ""))
+    }
+
+    @Test(arguments: [false, true]) func `after a restart it is not used until its binlog has shown a clean shutdown`(hasCrashed: Bool) {
+        var overview = Self.overview("db2", .unsynced(Self.run), seen: { $0.facts["db2"]!.startedAt = 200 })
+        #expect(overview.decision.next == .perform(Self.check, on: "db2") && overview.decision.candidates(besides: ["db1"]) == ["db3"])
+        #expect(overview.alerts.map(\.code) == ["server_suspect"])
+        let answer = ServerMonitor.Answer(facts: overview.view.facts["db2"]!, askedAt: .now())
+        #expect(
+            HealthCheck(settings: overview.settings, log: overview.view.log, answer: answer).reasonNotToRead(from: "db2", maxLag: nil)
+                != nil)
+        overview.view.crashChecks["db2"] = .init(task: Self.check, hasCrashed: hasCrashed)
+        let wanted = FailoverDecision.Change.durability(of: "db2", from: .unsynced(Self.run), to: hasCrashed ? .suspect : .synced)
+        #expect(overview.decision.next == .change(wanted))
+    }
+
+    @Test(arguments: ["db1", "db2"]) func `the alert about a suspect server names both commands`(name: String) throws {
+        let overview = Self.overview(name, .suspect)
+        let alert = try #require(overview.alerts.first { $0.has(.serverSuspect) })
+        #expect(alert.hint.contains("servers add \(name) mysql://k@\(name):3306 --clone") && alert.hint.contains("servers rejoin \(name)"))
+        #expect(overview.answer.servers.filter { $0.isSuspect == true }.map(\.name) == [name])
+    }
+
+    @Test func `the hint for a suspect replica names what must come before a copy`() throws {
+        let overview = Self.overview("db2", .suspect) { settings in
+            for name in ["db1", "db3"] { _ = settings.changeDurability(of: name, from: .synced, to: .suspect) }
+        } seen: {
+            $0.facts["db2"]!.channels[0].delaySeconds = 10
+        }
+        let alert = try #require(overview.alerts.first { $0.has(.serverSuspect) && $0.message.contains("db2") })
+        #expect(alert.hint.hasPrefix("First decide about the primary db1") && alert.hint.contains("SOURCE_DELAY = 0"))
+    }
+
+    @Test func `a suspect primary is replaced or waits, and is not opened`() {
+        #expect(Self.overview("db1", .synced, seen: Self.restart).decision.next == .perform(.open, on: "db1"))
+        #expect(Self.overview("db1", .suspect, seen: Self.restart).decision.next.waitsFor.hasPrefix("a person to replace or accept db1"))
+        #expect(
+            Self.overview("db1", .suspect, { $0.failover.isAutomatic = true }, seen: Self.restart).decision.next == .change(.close(.loss)))
+    }
+
+    @Test func `a suspect primary raises the alert of an outage, and is closed again if somebody opens it`() {
+        #expect(Self.overview("db1", .suspect, seen: Self.restart).alerts.contains { $0.has(.primaryClosed) })
+        let opened = Self.overview("db1", .suspect, seen: { $0.facts["db1"]!.waitsForACK = false })
+        #expect(opened.decision.next == .perform(.makeReadOnly, on: "db1"))
+        #expect(opened.settings["db1"]?.reasonNotToWrite(.init(facts: opened.view.facts["db1"]!, askedAt: .now())) == Durability.suspicion)
+    }
+
+    @Test func `nothing is undone at a suspect former primary`() {
+        let overview = Self.overview("db1", .suspect, ServerSamples.replace) { view in
+            ServerSamples.replaced(&view)
+            view.facts["db1"]!.executed = ServerSamples.set("db1:1-11")
+        }
+        #expect(overview.decision.next == .wait(for: ""))
+    }
+
+    @Test func `a server gets back its last transactions, and none from before later ones`() {
+        func next(_ executed: String) -> FailoverDecision.Action {
+            Self.overview("db1", .synced, ServerSamples.replace) { view in
+                ServerSamples.replaced(&view)
+                (view.facts["db1"]!.executed, view.facts["db1"]!.variables["skip_replica_start"]) = (ServerSamples.set(executed), "ON")
+            }.decision.next
+        }
+        #expect(next("db1:1-8") == .perform(.replicate(recovering: ServerSamples.set("db1:9-10")), on: "db1"))
+        guard case .change(.standing(.held, "db1", _, _, _)) = next("db1:1-7:9-10") else {
+            Issue.record("\(next("db1:1-7:9-10"))")
+            return
+        }
+        let holes = ServerSamples.set("db1:1-10,db2:1-3").holes(in: ServerSamples.set("db1:2-4:7"))
+        #expect(holes == ServerSamples.set("db1:1:5-6"))
+    }
+
+    @Test(arguments: [("db1:5-10", "db1:1-4", true), ("db1:5-10", "db1:1-5", false), ("db1:5-11", "db1:1-4", false)])
+    func `a torn relay log is fetched again only if the nodes can serve all of it`(retrieved: String, purged: String, isFetched: Bool) {
+        var overview = ServerSamples.overview(seen: { view in
+            var channel = view.facts["db2"]!.channels[0]
+            (channel.isApplying, channel.applierErrorCode) = (false, ErrorCode(rawValue: 13121))
+            (channel.retrieved, view.purged) = (ServerSamples.set(retrieved), ServerSamples.set(purged))
+            (view.facts["db2"]!.channels, view.facts["db2"]!.executed) = ([channel], ServerSamples.set("db1:1-4"))
+        })
+        let refetch = FailoverDecision.Action.perform(.refetchRelayLog(inRun: 0), on: "db2")
+        #expect((overview.decision.next == refetch) == isFetched)
+        overview.view.evidence["db2"] = .init(refetchedRun: 0)
+        #expect(overview.decision.next != refetch)
+    }
+}
