@@ -25,13 +25,15 @@ extension Site {
     ///   - isRegistered: whether the servers are registered with the cluster. If not, db1 is its upstream, and the others are replicas.
     static func forFailover(
         count: Int = 2, release: MySQLRelease = .default, layout: Layout = .linked, options: [String] = [], firstOptions: [String] = [],
-        nodeFlags: [String] = [], ownFlags: (String) -> [String] = { _ in [] }, lastStep: String? = nil, isRegistered: Bool = true
+        nodeFlags: [String] = [], ownFlags: (String) -> [String] = { _ in [] }, lastStep: String? = nil, isRegistered: Bool = true,
+        hasDisks: Bool = false
     ) async throws -> Site {
         let required = ["--plugin-load-add=semisync_source.so", "--sync-binlog=1", "--innodb-flush-log-at-trx-commit=1"]
         let options = required + ["--binlog-row-metadata=FULL"] + options
         let site = try await Site(
             (1...count).map { ("db\($0)", $0 == 1 ? options + firstOptions : options) }, release: release, layout: layout,
-            as: failoverAccount, flags: nodeFlags, ownFlags: ownFlags, environment: ["KINGBUS_TEST_LAST_STEP": lastStep])
+            as: failoverAccount, flags: nodeFlags, ownFlags: ownFlags, environment: ["KINGBUS_TEST_LAST_STEP": lastStep], hasDisks: hasDisks
+        )
         try await site.primary.execute(
             """
             CREATE USER \(site.account.name) IDENTIFIED BY '\(site.account.password)'; \(failoverGrants);

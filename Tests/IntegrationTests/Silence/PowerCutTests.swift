@@ -3,12 +3,12 @@ import Testing
 
 extension IntegrationTests {
     /// Measures the times that the manual promises for the loss of a host.
-    @Suite("Power cuts", .enabled(if: isLongRun), .needsNamespaces, .needsHAProxy) struct PowerCuts {
+    @Suite("Power cuts", .enabled(if: isLongRun), .needsNamespaces, .needsLoopDevices, .needsHAProxy) struct PowerCuts {
         private static let count = 20
 
         @Test("when the host of the primary and the leader loses power, clients, primary --follow and replicas go on within seconds")
         func powerCuts() async throws {
-            let site = try await Site.onHosts()
+            let site = try await Site.onHosts(hasDisks: true)
             let balancer = try await HAProxy.start(for: site)
             let (watch, follow) = (try await PrimaryWatch(site), try await FollowCommand(site))
             // These clients give up only when the load balancer closes their connections.

@@ -5,8 +5,8 @@ import Testing
 /// Three hosts, each with a server and a node: db1 with n1, and so on. A host has the name of its server.
 extension Site {
     /// Starts all, and attaches the servers as the manual says. The cluster may replace its primary as often as its settings can allow.
-    static func onHosts(nodeFlags: [String] = []) async throws -> Site {
-        let site = try await forFailover(count: 3, layout: .hosts, nodeFlags: nodeFlags)
+    static func onHosts(options: [String] = [], nodeFlags: [String] = [], hasDisks: Bool = false) async throws -> Site {
+        let site = try await forFailover(count: 3, layout: .hosts, options: options, nodeFlags: nodeFlags, hasDisks: hasDisks)
         let login = ["--replica-user", site.account.name, "--replica-password-file", site.folder.path("password")]
         for server in site.servers {
             // The user root can log in only on the server's own host.
@@ -87,9 +87,7 @@ extension Site {
     /// Makes a host silent, and then kills its programs, so that no other host learns of their end. Afterwards, it starts them again.
     func withoutPower(at host: String, during body: () async throws -> Void) async throws {
         try await with([.isolation], at: host) {
-            self[host].signal(SIGKILL)
-            await node(beside: host).kill()
-            await self[host].kill()
+            try await cutPower(of: [self[host]], and: [node(beside: host)])
             try await body()
         }
         try node(beside: host).launch()

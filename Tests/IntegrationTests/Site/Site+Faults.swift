@@ -39,6 +39,17 @@ extension Site {
         if !isRunning(name) { try await self[name].start() }
     }
 
+    /// Ends servers and nodes at the same moment. Those with a ``LoopDisk`` lose all that they have not synced.
+    func cutPower(of servers: [MySQLServer], and nodes: [NodeProcess] = []) async throws {
+        for server in servers { server.signal(SIGSTOP) }
+        for node in nodes { node.signal(SIGSTOP) }
+        let disks = servers.compactMap(\.disk) + nodes.compactMap { nodeDisks[$0.name] }
+        for disk in disks { try disk.cutPower() }
+        for server in servers { await server.kill() }
+        for node in nodes { await node.kill() }
+        for disk in disks { try await disk.restorePower() }
+    }
+
     /// Starts nodes again that have ended.
     func restartNodes() async throws {
         for node in cluster.nodes where !node.isRunning {

@@ -37,6 +37,8 @@ final class Site: Sendable {
     /// For the files of the test.
     let folder: TemporaryFolder
     let outages = Outages()
+    /// The data directories of the nodes, by name; empty unless their power can be cut.
+    let nodeDisks: [String: LoopDisk]
     private let namespaces: NamespaceNetwork?
     private let stalledDisk: StalledDisk?
     private let archivePlace: ArchivePlace?
@@ -51,28 +53,33 @@ final class Site: Sendable {
     ///   - ownFlags: more flags for the node of this name.
     ///   - environment: more variables for each node.
     ///   - stallsDisks: whether the test can stall the disks of the nodes with ``disk``.
+    ///   - hasDisks: whether each server and each node has a ``LoopDisk``.
     ///   - place: where the nodes can keep an archive.
     init(
         _ plans: [(name: String, options: [String])], release: MySQLRelease = .default, layout: Layout = .loopback, nodes: Int = 3,
         isStandalone: Bool = false, as account: MySQLServer.Account = MySQLServer.Account(), flags: [String] = [],
         ownFlags: (String) -> [String] = { _ in [] }, environment: [String: String?] = [:], stallsDisks: Bool = false,
-        place: ArchivePlace? = nil
+        hasDisks: Bool = false, place: ArchivePlace? = nil
     ) async throws {
         var network: NamespaceNetwork?
         if layout != .loopback, layout != .linked {
             network = try await NamespaceNetwork(members: layout == .hosts ? max(nodes, plans.count) : nodes)
         }
         let machines = plans.indices.map { layout == .hosts ? network?.members[$0] : network?.outside }
-        let servers = try await Self.start(plans, of: release, on: machines)
+        let servers = try await Self.start(plans, of: release, on: machines, hasDisks: hasDisks)
         var links = layout == .linked ? try servers.map { try Link(to: $0.port) } : []
         for machine in network?.members ?? [] where layout == .machines(isRelayed: true) {
             links.append(try await Link(in: machine.space, toPort: NodeProcess.portsOfMachine.peer))
         }
         let disk = stallsDisks ? try await StalledDisk() : nil
-        cluster = try NodeCluster(
+        let cluster = try NodeCluster(
             count: nodes, isStandalone: isStandalone, in: network, opensAdminPorts: layout == .hosts,
             upstreamPort: layout == .linked ? links[0].port : servers[0].port, of: machines[0]?.address ?? "127.0.0.1", as: account,
             flags: flags, ownFlags: ownFlags, environment: { name in environment.merging(disk?.environment(of: name) ?? [:]) { $1 } })
+        var disks: [String: LoopDisk] = [:]
+        for node in cluster.nodes where hasDisks { disks[node.name] = try await LoopDisk(in: node.folder, name: "data") }
+        nodeDisks = disks
+        self.cluster = cluster
         folder = try TemporaryFolder("site")
         self.layout = layout
         self.servers = servers
@@ -90,12 +97,14 @@ final class Site: Sendable {
 
     /// Starts all servers at the same time.
     private static func start(
-        _ plans: [(name: String, options: [String])], of release: MySQLRelease, on machines: [NamespaceNetwork.Machine?]
+        _ plans: [(name: String, options: [String])], of release: MySQLRelease, on machines: [NamespaceNetwork.Machine?], hasDisks: Bool
     ) async throws -> [MySQLServer] {
         try await withThrowingTaskGroup(of: MySQLServer.self) { group in
             for (plan, machine) in zip(plans, machines) {
                 let options = plan.options + (machine == nil ? [] : ["--bind-address=*"])
-                group.addTask { try await MySQLServer.start(plan.name, release: release, options: options, in: machine?.space) }
+                group.addTask {
+                    try await MySQLServer.start(plan.name, release: release, options: options, in: machine?.space, hasDisk: hasDisks)
+                }
             }
             var started: [String: MySQLServer] = [:]
             for try await server in group { started[server.name] = server }

@@ -15,6 +15,8 @@ final class MySQLServer: Sendable {
     let release: MySQLRelease
     /// Where it runs, if it has a network of its own.
     let space: NetworkNamespace?
+    /// Nil unless its power can be cut.
+    let disk: LoopDisk?
     private let process: Mutex<ChildProcess?>
     private let startOptions: Mutex<[String]>
 
@@ -32,12 +34,15 @@ final class MySQLServer: Sendable {
     /// - Parameters:
     ///   - options: for mysqld, for example `--binlog-transaction-compression=ON` or `--disable-log-bin`.
     ///   - space: the network to run in.
+    ///   - hasDisk: whether its folder is a ``LoopDisk``.
     static func start(
-        _ name: String, release: MySQLRelease = .default, options: [String] = [], in space: NetworkNamespace? = nil
+        _ name: String, release: MySQLRelease = .default, options: [String] = [], in space: NetworkNamespace? = nil, hasDisk: Bool = false
     ) async throws -> MySQLServer {
-        let server = try MySQLServer(name, release, options, space)
+        let server = try await MySQLServer(name, release, options + (hasDisk ? LoopDisk.serverOptions : []), space, hasDisk: hasDisk)
         if release >= .v80, options.contains(lowerCaseNames) { try await server.initialiseWithLowerCaseNames() }
         try await server.start()
+        // MySQL does not sync the keys that it makes at its first start, and neither is its installation synced.
+        try await server.disk?.writeBack()
         return server
     }
 
@@ -60,13 +65,15 @@ final class MySQLServer: Sendable {
             within: .seconds(300))
     }
 
-    private init(_ name: String, _ release: MySQLRelease, _ options: [String], _ space: NetworkNamespace?) throws {
+    private init(_ name: String, _ release: MySQLRelease, _ options: [String], _ space: NetworkNamespace?, hasDisk: Bool) async throws {
+        let folder = try TemporaryFolder(name)
+        disk = hasDisk ? try await LoopDisk(in: folder) : nil
         self.name = name
         self.release = release
         startOptions = Mutex(options)
         self.space = space
         port = FreePort.next()
-        folder = try TemporaryFolder(name)
+        self.folder = folder
         process = Mutex(nil)
     }
 

@@ -66,6 +66,9 @@ extension IntegrationTests {
 
         /// A server reports commits that Kingbus does not have.
         private static let unsafeCommits = [
+            plan("shutdown without a majority", [.pausedNode(1), .pausedNode(2), .shutDown(0)], [.pool]),
+            plan("reboot without a majority", [.reboot(2), .reboot(0)], [.pool], servers: 3),
+            plan("power cut of the primary", [.powerLoss(0)], [.pool]),
             plan("short semi-sync timeout", .shortTimeout, .running, cutOff),
             plan("short semi-sync timeout at a failover", .shortTimeout, .beforeFault, cutOff),
             plan("saved read_only=OFF", .savedWritable, .running, unansweredKill),

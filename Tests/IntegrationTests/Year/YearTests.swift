@@ -40,6 +40,7 @@ enum Lives {
         func say(_ text: String) { FileHandle.standardOutput.write(Data("\(plan.name)\(text)\n".utf8)) }
         let folder = FileManager.default.temporaryDirectory.appending(path: "kingbus-year/\(plan.name.replacing(" ", with: "-"))")
         let (began, logs) = (ContinuousClock.now, folder.path(percentEncoded: false))
+        if plan.cutsPower, await !LoopDisk.isPermitted() { return say(" is skipped: its power cut needs loop devices and mkfs.ext4") }
         say(": \(plan)")
         let outcome = await Life.live(plan, logs: logs)
         let result = outcome.violations.isEmpty ? "ok" : "FAILED \(outcome.violations.map { "\($0)".prefix(700) })"

@@ -35,6 +35,16 @@ extension Life {
                 "large", in: "shop", "ADD COLUMN c\(round) INT INVISIBLE", port: primary.port, zone: "+00:00", from: primary.space)
         case .longComments:
             try await site.run("\(shop.comment)ANALYZE TABLE shop.items", on: try await site.roles()[1 - round % 2], within: .seconds(10))
+        case .playbook:
+            let (server, report) = (site.servers[0], try await site.report())
+            guard report.primary.server != server.name, report[server.name]?.standing == "member" else { return }
+            let excuse = site.excuses.begin(at: server)
+            defer { site.excuses.end([excuse]) }
+            await habit.repeatOnce(at: site.servers, round: round, site.report)
+            try await eventually("\(server.name) to be read-only, or the primary", within: .seconds(600), pausingUpTo: .milliseconds(500)) {
+                if try await site.run("SELECT @@read_only", on: server) == [["1"]] { return true }
+                return try await site.report().primary.server == server.name
+            }
         case .restartedProxy: try await site.proxy.whileDown(by: round % 2 == 0 ? SIGKILL : SIGTERM) {}
         default: await habit.repeatOnce(at: site.servers, round: round, site.report)
         }

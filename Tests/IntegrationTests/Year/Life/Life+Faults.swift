@@ -41,7 +41,7 @@ extension Life {
                 let begun = Signal()
                 group.addTask {
                     defer { begun.set() }
-                    try await self.carryOut(event, at: hosts, begun: begun, until: judged)
+                    try await self.carryOut(event, of: episode, at: hosts, begun: begun, until: judged)
                 }
                 try await begun.wait()
             }
@@ -82,8 +82,17 @@ extension Life {
         }
     }
 
-    private func carryOut(_ event: LifePlan.Event, at hosts: Hosts, begun: Signal, until judged: Signal) async throws {
+    private func carryOut(_ event: LifePlan.Event, of episode: LifePlan.Episode, at hosts: Hosts, begun: Signal, until judged: Signal)
+        async throws
+    {
+        var excuses: [Int] = []
+        switch event.fault {
+        case .shutDown(let host), .reboot(let host):
+            if episode.excusesShutdown(of: host) { excuses = [site.excuses.begin(at: hosts.server(host))] }
+        default: break
+        }
         try await cause(event.fault, at: hosts) {
+            site.excuses.end(excuses)
             site.journal.add("begins: \(event.fault)")
             begun.set()
             if let milliseconds = event.milliseconds {
@@ -166,10 +175,22 @@ extension Life {
             let services = [site.nodes[machine]] + site.mysqld.dropFirst(machine).prefix(1)
             // The host goes silent first, so that no other one learns of the end of its programs.
             try await drop([.isolation], at: machine) {
+                let disk = site.servers.dropFirst(machine).first?.disk
+                for service in services { service.signal(SIGSTOP) }
+                try disk?.cutPower()
                 for service in services { await service.hold() }
+                try await disk?.restorePower()
                 try await body()
             }
             for service in services { service.release() }
+        case .reboot(let host):
+            let machine = hosts.machine(host)
+            let services = [site.nodes[machine]] + site.mysqld.dropFirst(machine).prefix(1)
+            await withTaskGroup(of: Void.self) { group in
+                for service in services { group.addTask { await service.hold(by: SIGTERM) } }
+            }
+            defer { for service in services { service.release() } }
+            try await body()
         case .partition(let host): try await drop([.partition], at: hosts.machine(host), during: body)
         case .oneWay(let from, let to, let closed):
             let rule = NetworkFault.drop(from: site.network.members[hosts.machine(from)].address, port: closed.map { port($0, to) })
@@ -230,6 +251,8 @@ extension Life {
 
     /// Stops the replication of a server and makes it writable, as a person does to change its schema.
     private func keepWritable(_ server: MySQLServer, during body: () async throws -> Void) async throws {
+        let excuse = site.excuses.begin(at: server)
+        defer { site.excuses.end([excuse]) }
         try await site.run("STOP REPLICA; SET GLOBAL read_only = OFF", on: server)
         try await body()
         try await eventually("\(server.name) to replicate again") {
@@ -242,6 +265,7 @@ extension Life {
     }
 
     private func promote(_ replica: MySQLServer, adopts: Bool) async throws {
+        site.excuseUntilHealthy(replica)
         try await site.run("STOP REPLICA; RESET REPLICA ALL; SET GLOBAL read_only = OFF", on: replica, within: .seconds(90))
         application.learn(of: replica)
         // Kingbus refuses a server that lacks transactions. The alerts then show what to do.

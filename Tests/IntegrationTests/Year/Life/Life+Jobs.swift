@@ -156,12 +156,14 @@ extension Life {
 
     private func bypass(_ person: Person) -> Work {
         Work { [site, application, onCall] isDisturbed in
+            let primary = try await site.roles()[0]
             let down = site.members.dropFirst().map { site.nodes[$0] }
             for node in down { await node.hold() }
             do {
                 defer { for node in down { node.release() } }
                 try await eventually("commits to wait") { application.pause > .seconds(2) }
                 let command = "kingbus-ctl bypass --reason 'two nodes are down' --yes"
+                site.excuseUntilHealthy(primary)
                 // The manual: a replica has transactions of its own, as after a FLUSH.
                 if try await site.shell(command, as: person).errors.contains("A FLUSH at a replica"), !isDisturbed {
                     try await site.succeed(command + " --force", as: person)

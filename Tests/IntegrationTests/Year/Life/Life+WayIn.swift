@@ -80,7 +80,6 @@ extension Life {
     }
 
     func comeIn() async throws {
-        await onCall.expect(loss: plan.settings.contains(where: \.setting.isHazard))
         if !plan.has(.olderRelease) { startCron() }
         for person in Person.allCases { try await onCall.insist(on: "apply shop/shop.yaml --yes", as: person) }
         try await onCall.makeOwedCopies()

@@ -1,3 +1,4 @@
+import Synchronization
 import Foundation
 import TestSupport
 
@@ -50,6 +51,7 @@ actor Life {
     private func live() async -> Outcome {
         for service in site.mysqld + site.nodes + [site.proxy] { meanwhile { await service.supervise() } }
         do {
+            site.state.withLock { $0.alertsOfPause = plan.alertsOfPause(in: nil) }
             try await makeSite()
             try await comeIn()
             meanwhile { [judge] in if let violation = await judge.watchPauses() { await self.record(violation) } }
@@ -80,11 +82,12 @@ actor Life {
 
     private func live(_ episode: LifePlan.Episode) async throws {
         site.journal.add("EPISODE \(episode)")
-        await onCall.expect(loss: episode.excusesLoss || plan.has(.playbook) && plan.has(.staleClients))
+        site.state.withLock { $0.alertsOfPause = plan.alertsOfPause(in: episode) }
         let (early, late) = (episode.changes.filter { !$0.isLate }, episode.changes.filter(\.isLate))
         if !early.isEmpty {
             try await make(early)
             try await onCall.reachHealth(notBefore: .now + Operator.noticeTime)
+            site.endExcuses()
         }
         let hosts = try await Hosts(of: site)
         if let leader = episode.leader { try await lead(from: hosts.node(leader)) }
@@ -106,6 +109,7 @@ actor Life {
         }
         if let failure { record(failure) }
         try await onCall.reachHealth(notBefore: settled)
+        site.endExcuses()
         if episode.events.contains(where: { $0.fault == .restart || $0.fault.isRequest }) {
             try await onCall.insist(on: "failover auto on")
         }
@@ -153,6 +157,7 @@ actor Life {
             try? await server.waitToApply(try await primary.executedGTIDSet(), within: .seconds(10))
         }
         defer { application.isPaused = false }
+        if setting.switchesWaitingOff { site.excuseUntilHealthy(server) }
         switch setting.action {
         case nil: break
         case .sql(let sql): try await site.run(sql, on: server)

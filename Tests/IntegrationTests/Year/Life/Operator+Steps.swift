@@ -71,16 +71,18 @@ extension Operator {
 
     /// Repeats on the primary the reported commits that only a held server has, as the manual says.
     ///
-    /// - Throws: `Violation` if there are some, and the manual has no excuse for that.
+    /// - Throws: `Violation` if one of them was reported without ``Excuses``.
     private func carryOver(from server: MySQLServer) async throws {
         guard let primary = try await primary() else { throw CommandFailed(description: "there is no primary for its commits") }
-        let reported = Set(judge.application.reported.keys)
+        let reported = judge.application.reported
         for ledger in YearShop.ledgers {
-            let kept = try await judge.numbers(in: ledger, at: server).intersection(reported)
+            let kept = try await judge.numbers(in: ledger, at: server).intersection(reported.keys)
             let numbers = kept.subtracting(try await judge.numbers(in: ledger, at: primary)).sorted()
             guard !numbers.isEmpty else { continue }
             let text = "\(numbers.count) rows of \(ledger) from \(server.name) to \(primary.name), first \(numbers.prefix(4))"
-            guard excusesLoss else { throw Violation(.lost, "a person has to carry \(text)") }
+            guard numbers.compactMap({ reported[$0] }).allSatisfy(site.excuses.cover) else {
+                throw Violation(.lost, "a person has to carry \(text)")
+            }
             site.journal.add("the operator carries \(text)")
             let shop = YearShop(habits: site.plan.habits)
             let statements = numbers.map { ledger == "shop.orders" ? shop.work($0) : "INSERT INTO \(ledger) VALUES (\($0))" }

@@ -19,8 +19,6 @@ actor Operator {
 
     let site: YearSite
     let judge: YearJudge
-    /// Whether the manual allows that only a held server has reported commits. The operator then repeats them on the primary.
-    var excusesLoss = false
     /// The copies that hints have asked for before `apply` has ended. Only a cluster with a primary can make them.
     var owedCopies: [MySQLServer]? = []
     /// Since when each hint of the present alerts stands.
@@ -35,8 +33,6 @@ actor Operator {
         site = judge.site
         self.judge = judge
     }
-
-    func expect(loss isExcused: Bool) { excusesLoss = isExcused }
 
     // MARK: - Commands
 
@@ -104,8 +100,6 @@ actor Operator {
         judge.application.isPaused = true
         guard let servers = try? await site.roles() else { return Violation(.writable, "no primary is named") }
         if let objection = await judge.objectionToRoles(of: servers) { return objection }
-        // The operator has repeated only the commits that were reported.
-        if excusesLoss { judge.application.forgetReads() }
         return await judge.objection(at: servers + [site.reports].compactMap(\.self))
     }
 

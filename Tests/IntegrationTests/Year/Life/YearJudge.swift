@@ -1,3 +1,4 @@
+import Synchronization
 import Foundation
 import TestSupport
 
@@ -71,17 +72,8 @@ struct YearJudge {
     }
 
     /// The codes of the alerts that explain a pause.
-    func causes(in status: NodeReport?) -> [String] { status?.alerts.map(\.code).filter(explainsPause) ?? [] }
-
-    /// Alerts during which commits go on do not count, and neither do causes that this site cannot have.
-    private func explainsPause(_ code: String) -> Bool {
-        switch code {
-        case "primary_purged", "primary_semi_sync", "upstream_semi_sync", "upstream_candidate_ahead", "upstream_candidate_waits": false
-        case "disk_space": site.plan.has(.smallDisks)
-        case "large_transaction": site.plan.has(.bulk) || site.plan.episodes.contains { $0.job == .bulkLoad }
-        case "no_leader", "no_primary", "server_login": true
-        default: code.hasPrefix("upstream_") || code.hasPrefix("primary_")
-        }
+    func causes(in status: NodeReport?) -> [String] {
+        status?.alerts.map(\.code).filter(site.state.withLock { $0.alertsOfPause }.contains) ?? []
     }
 
     /// What `kingbus-ctl status` prints.
@@ -110,7 +102,8 @@ struct YearJudge {
         do {
             let primary = servers[0]
             try await finishPrepared(at: primary)
-            let (reported, read) = (application.reported, application.read)
+            // The operator repeats only the commits that were reported.
+            let (reported, read) = (application.reported, application.read.filter { !site.excuses.cover($0.value) })
             let executed = try await primary.executedGTIDSet()
             let own = try await state(of: primary)
             for server in servers {
@@ -160,14 +153,14 @@ struct YearJudge {
         }
     }
 
-    private func missing(_ reported: [Int: Int], at server: MySQLServer) async throws -> Set<Int> {
+    private func missing(_ reported: [Int: Application.Answer], at server: MySQLServer) async throws -> Set<Int> {
         var missing: Set<Int> = []
         for ledger in YearShop.ledgers { missing.formUnion(Set(reported.keys).subtracting(try await numbers(in: ledger, at: server))) }
         return missing
     }
 
-    private func list(_ numbers: Set<Int>, _ ports: [Int: Int]) -> String {
-        let servers = site.servers.filter { server in numbers.contains { ports[$0] == server.port } }.map(\.name)
+    private func list(_ numbers: Set<Int>, _ answers: [Int: Application.Answer]) -> String {
+        let servers = site.servers.filter { server in numbers.contains { answers[$0]?.port == server.port } }.map(\.name)
         return "\(numbers.count) orders of \(servers.joined(separator: " and ")), first \(numbers.sorted().prefix(4))"
     }
 

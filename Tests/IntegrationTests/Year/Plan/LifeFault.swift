@@ -18,7 +18,10 @@ enum LifeFault: Equatable, Sendable {
     /// The folder of the archive is gone.
     case lostStore
 
+    /// Its server loses all that it has not synced.
     case powerLoss(Int)
+    /// Its node and its server are stopped together, without a handover.
+    case reboot(Int)
     /// The host and the other hosts do not reach each other. Clients reach all.
     case partition(Int)
     /// Packets from one host to another are dropped: all, or those for one port.
@@ -42,7 +45,8 @@ enum LifeFault: Equatable, Sendable {
     var failing: Set<Int> {
         switch self {
         case .kill(let host, _), .shutDown(let host), .pausedServer(let host), .cutOff(let host), .pausedNode(let host),
-            .stalledDisk(let host), .powerLoss(let host), .partition(let host), .closedPorts(let host, _), .flapping(let host, _, _):
+            .stalledDisk(let host), .powerLoss(let host), .reboot(let host), .partition(let host), .closedPorts(let host, _),
+            .flapping(let host, _, _):
             [host]
         case .oneWay(let from, let to, _): [from, to]
         case .killedLeader, .killedNodes: [0, 1, 2]
@@ -54,7 +58,7 @@ enum LifeFault: Equatable, Sendable {
     /// Whether a server may lose what it knows only in memory.
     var endsServer: Bool {
         switch self {
-        case .kill, .shutDown, .powerLoss, .restart, .promotion: true
+        case .kill, .shutDown, .powerLoss, .reboot, .restart, .promotion: true
         default: false
         }
     }

@@ -109,7 +109,8 @@ extension LifePlan {
         case 9: return .killedNodes
         case 10: return .pausedNode(host)
         case 11: return .stalledDisk(host)
-        case 12, 13, 14: return .powerLoss(host)
+        case 12, 13: return .powerLoss(host)
+        case 14: return .reboot(host)
         case 15: return .partition(host)
         case 16, 17:
             return .oneWay(from: (host + 1 + random.below(2)) % 3, to: host, [nil, nil, .server, .peer, .binlog][random.below(5)])

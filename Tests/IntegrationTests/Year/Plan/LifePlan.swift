@@ -16,6 +16,9 @@ struct LifePlan: Sendable {
 
     func has(_ habit: Habit) -> Bool { habits.contains(habit) }
 
+    /// Whether it needs loop devices.
+    var cutsPower: Bool { episodes.flatMap(\.events).contains { if case .powerLoss = $0.fault { true } else { false } } }
+
     /// A setting at one server.
     struct Change: Sendable {
         var setting: ServerSetting
@@ -91,7 +94,9 @@ extension LifePlan.Episode {
             // Until Kingbus has seen the writable replica, it accepts a change. It then opens no second primary beside that one.
             case .writable: failures.isEmpty && !hasSuddenChange
             case .maintenance: failures.isEmpty
+            // Kingbus waits for a primary if the leader has not read through its shutdown.
             case .shutDown: failures.count == 1
+            case .reboot(let host): host != 0 && events.count == 1 && job == nil
             default: true
             }
         }
@@ -101,16 +106,15 @@ extension LifePlan.Episode {
         events.contains { if case (.change, .after(..<1500)) = ($0.fault, $0.start) { true } else { false } }
     }
 
-    /// Whether the manual allows that only a held server has reported commits.
-    var excusesLoss: Bool {
-        let isUnansweredShutdown = faults.contains { if case .shutDown = $0 { true } else { false } } && (events.count > 1 || job != nil)
-        let opensReplica = faults.contains { fault in
+    /// Whether the shutdown of a host switches the waiting of its commits off where no node can see it, or a person accepts that with `--force`.
+    func excusesShutdown(of host: Int) -> Bool {
+        faults.contains { fault in
             switch fault {
-            case .writable, .promotion: true
+            case .cutOff(host), .partition(host), .pausedServer(host), .flapping(host, _, _), .change(_, _, isForced: true): true
+            case .closedPorts(host, let ports): ports.contains(.server)
             default: false
             }
         }
-        return isUnansweredShutdown || opensReplica || job == .bypass && !events.isEmpty || changes.contains { $0.setting.isHazard }
     }
 }
 

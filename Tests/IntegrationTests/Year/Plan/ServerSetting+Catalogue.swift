@@ -101,7 +101,8 @@ extension ServerSetting {
         compression, variable("binlog_row_metadata", "FULL"),
         variable("binlog_rows_query_log_events", "ON"), variable("binlog_row_value_options", "PARTIAL_JSON"),
         variable("max_binlog_size", "16384"), variable("binlog_order_commits", "OFF"), variable("binlog_group_commit_sync_delay", "20000"),
-        variable("sync_binlog", "0"), variable("innodb_flush_log_at_trx_commit", "2"), option("binlog_row_event_max_size=256"),
+        variable("sync_binlog", "0").weakeningCommits, variable("innodb_flush_log_at_trx_commit", "2").weakeningCommits,
+        option("binlog_row_event_max_size=256"),
         variable("source_verify_checksum", "ON"), variable("gtid_executed_compression_period", "5"),
     ]
 

@@ -34,8 +34,14 @@ struct ServerSetting: Sendable {
     var preparation: Preparation?
     var action: Action?
     var releases = LifePlan.releases
-    /// Whether the primary can report commits without Kingbus. If it also restarts before Kingbus has seen the setting, no trace is left.
+    /// Whether a server can lose commits with it. If the server also restarts before Kingbus has seen the setting, no trace is left.
     var weakensCommits = false
+
+    /// Whether a server confirms or shows commits without the cluster, at once or after its next start.
+    var switchesWaitingOff: Bool {
+        weakensCommits && name.contains("semi_sync") || name.contains("AFTER_COMMIT") || name == "RESET PERSIST"
+            || [Self.writableReplica, Self.savedWritable].contains { $0.name == name }
+    }
 
     var isHazard: Bool { Self.hazards.contains { $0.name == name } }
 

@@ -9,13 +9,19 @@ final class Application: Sendable {
         var port: Int
     }
 
+    /// Which server has answered a client, and when.
+    struct Answer {
+        var port: Int
+        var time = ContinuousClock.now
+    }
+
     private struct State {
         var writers: Address
         var readers: Address?
         var lastNumber = 0
-        /// The port of the server that has reported each commit, and that has first shown each order.
-        var reported: [Int: Int] = [:]
-        var read: [Int: Int] = [:]
+        /// The answer that has reported each commit, and the one that has first shown each order.
+        var reported: [Int: Answer] = [:]
+        var read: [Int: Answer] = [:]
         /// The ports of the servers that have been the primary.
         var known: Set<Int> = []
         var lastSent: ContinuousClock.Instant?
@@ -81,8 +87,8 @@ final class Application: Sendable {
 
     // MARK: - What it has seen
 
-    var reported: [Int: Int] { state.withLock { $0.reported } }
-    var read: [Int: Int] { state.withLock { $0.read } }
+    var reported: [Int: Answer] { state.withLock { $0.reported } }
+    var read: [Int: Answer] { state.withLock { $0.read } }
     /// The number of transactions without an answer.
     var waiting: Int { state.withLock { $0.waiting } }
     /// How long no commit has ended. Stale clients do not count.
@@ -90,8 +96,6 @@ final class Application: Sendable {
 
     /// Whether a commit was reported that began after this time. Stale clients do not count.
     func hasCommitted(after time: ContinuousClock.Instant) -> Bool { state.withLock { $0.lastSent.map { $0 > time } ?? false } }
-
-    func forgetReads() { state.withLock { $0.read = [:] } }
 
     // MARK: - Clients
 
@@ -144,7 +148,7 @@ final class Application: Sendable {
         let rows = try session.query("SELECT @@port; " + shop.transaction(number, with: statement(number)), within: deadline)
         state.withLock { state in
             let port = rows.first.flatMap { Int($0[0]) } ?? 0
-            state.reported[number] = port
+            state.reported[number] = Answer(port: port)
             state.known.insert(port)
             if !isStale { (state.lastCommit, state.lastSent) = (.now, max(sent, state.lastSent ?? sent)) }
         }
@@ -159,7 +163,7 @@ final class Application: Sendable {
         for address in state.withLock({ [$0.writers, $0.readers] }).compactMap(\.self) {
             let sql = "SELECT id, @@port FROM shop.orders ORDER BY id DESC LIMIT 30"
             let rows = try? SQLSession.run(sql, as: "app", host: address.host, port: address.port, in: space, within: .seconds(2))
-            let orders = (rows ?? []).map { (Int($0[0]) ?? 0, Int($0[1]) ?? 0) }
+            let orders = (rows ?? []).map { (Int($0[0]) ?? 0, Answer(port: Int($0[1]) ?? 0)) }
             state.withLock { $0.read.merge(orders) { first, _ in first } }
             Thread.sleep(forTimeInterval: Self.interval)
         }

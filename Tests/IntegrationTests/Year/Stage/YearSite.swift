@@ -43,6 +43,10 @@ final class YearSite: Sendable {
         /// The machines whose node or network has a fault, once for each fault.
         var disturbed: [Int] = []
         var lastLeader = 0
+        /// The codes that can explain a pause in the present episode.
+        var alertsOfPause: Set<String> = []
+        /// The ``Excuses`` that last until the site is healthy again.
+        var excusesUntilHealthy: [Int] = []
         var smallDisks: [Int: SmallDisk] = [:]
     }
 
@@ -54,6 +58,7 @@ final class YearSite: Sendable {
     let folder: TemporaryFolder
     let disk: StalledDisk
     let journal = Journal()
+    let excuses = Excuses()
     /// By machine.
     let mysqld: [Service]
     let nodes = (0...spareMachine).map { _ in Service() }
@@ -78,7 +83,10 @@ final class YearSite: Sendable {
                 let own = plan.settings(at: index).filter { $0.action == nil && !$0.comesAfterSchema }.compactMap(\.preparation)
                 let all = lines.filter { !own.flatMap(\.omitted).contains($0) } + ["server_id=\(index + 1)"] + own.flatMap(\.lines)
                 let space = network.members[index].space
-                group.addTask { try await .start("db\(index + 1)", release: plan.release, options: all.map { "--\($0)" }, in: space) }
+                group.addTask {
+                    try await .start(
+                        "db\(index + 1)", release: plan.release, options: all.map { "--\($0)" }, in: space, hasDisk: plan.cutsPower)
+                }
             }
             if plan.has(.unregisteredReplica) {
                 let options = lines.map { "--\($0)" } + ["--report-host=\(NamespaceNetwork.outsideAddress)"]
@@ -118,6 +126,11 @@ final class YearSite: Sendable {
         for server in servers + [reports].compactMap(\.self) { logs[server.name] = server.errorLog }
         for (name, text) in logs { try text.write(toFile: "\(path)/\(name).log", atomically: false, encoding: .utf8) }
     }
+
+    /// Notes that a person lets a server confirm commits without the cluster, until Kingbus or the operator has ended that.
+    func excuseUntilHealthy(_ server: MySQLServer) { state.withLock { $0.excusesUntilHealthy.append(excuses.begin(at: server)) } }
+
+    func endExcuses() { excuses.end(state.withLock { exchange(&$0.excusesUntilHealthy, with: []) }) }
 
     // MARK: - Servers
 
