@@ -16,7 +16,7 @@ extension IntegrationTests {
             let clients = WritingClients(of: site, Array(repeating: writer, count: isLongRun ? 8 : 3))
             var waits = 0
             let rounds = isLongRun ? 7 : 1
-            for round in 0..<rounds {
+            for _ in 0..<rounds {
                 let name = try await site.settleServers()
                 let (server, node) = (site[name], site.node(beside: name))
                 try await site.lead(from: node)
@@ -24,7 +24,6 @@ extension IntegrationTests {
                     try await clients.waitForCommits(20)
                     // Without the handover, systemd stops both within milliseconds.
                     async let ended = node.stop()
-                    try await Task.sleep(for: .milliseconds(round * 8))
                     try await server.stop()
                     _ = try await ended
                     try await eventually("a failover, or the reason for none") {
