@@ -45,6 +45,7 @@ extension CtlCommand {
             var error = error
             if connection.output == .table { error.hint = error.hint?.naming(cluster: connection.cluster) }
             error.report(as: connection.output)
+            LogLevel.debug.logLine("error code: \(error.jsonCode)", tool: "kingbus-ctl", threshold: connection.logLevel)
             throw ExitCode(error.code.exitCode)
         }
         if outcome != .success { throw ExitCode(outcome.rawValue) }
@@ -107,9 +108,12 @@ extension ToolError {
     /// `{"error":{"code":"timed_out","hint":"…","message":"…"}}`
     var json: String {
         let (message, hint) = (UsageText.ofProcess.withoutPasswords(self.message), UsageText.ofProcess.withoutPasswords(self.hint ?? ""))
-        let answer = ErrorAnswer(code: apiCode ?? code.name, message: message, hint: hint)
+        let answer = ErrorAnswer(code: jsonCode, message: message, hint: hint)
         return (try? JSON.encode(answer)).map { String(decoding: $0, as: UTF8.self) } ?? message
     }
+
+    /// The API's code, or else the name of the exit code.
+    fileprivate var jsonCode: String { apiCode ?? code.name }
 }
 
 extension ToolError.Code {
