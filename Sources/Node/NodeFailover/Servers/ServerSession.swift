@@ -222,16 +222,23 @@ struct ServerSession {
         let end = ContinuousClock.now + time
         let failure = "empty transactions cannot be committed"
         var batch = StatementBatch()
+        // Each commit waits for the cluster, which can be far away. So a batch has only as many as the last one has done in a quarter of a second.
+        var count = 0
+        var maxCount = 1
         for entry in gtids.entries {
             for range in entry.ranges {
                 for number in range {
                     guard let gtid = GTID(tsid: entry.tsid, number: number) else { continue }
                     // If the server has the GTID already, it skips the transaction.
                     for sql in ["SET SESSION gtid_next = '\(gtid)'", "BEGIN", "COMMIT"] { batch.append(Array(sql.utf8).span.bytes) }
-                    // Each commit waits for the cluster, so a full batch could take many seconds.
-                    guard batch.isFull || number.isMultiple(of: 100) else { continue }
+                    count += 1
+                    guard batch.isFull || count == maxCount else { continue }
+                    let begin = ContinuousClock.now
                     try run(&batch, failure: failure)
                     if ContinuousClock.now > end { return }
+                    let timeOfOne = max(begin.duration(to: .now) / count, .microseconds(1))
+                    maxCount = min(4 * count, max(1, Int(Duration.milliseconds(250) / timeOfOne)))
+                    count = 0
                 }
             }
         }
