@@ -124,7 +124,12 @@ package final class DiskGuard: @unchecked Sendable {  // Only `loop` uses the va
     private func check() {
         let stalled = log.stalledNanoseconds
         if stalled > Self.maxStallNanoseconds {
-            onStall("the disk of \(log.directory) has not finished a write for \(stalled / 1_000_000_000) s")
+            // The whole process may have been paused, as in a virtual machine. Then the write ends in a moment.
+            loop.scheduleTask(in: .nanoseconds(Int64(Self.alertNanoseconds))) { [log, onStall] in
+                let stalled = log.stalledNanoseconds
+                guard stalled > Self.maxStallNanoseconds else { return }
+                onStall("the disk of \(log.directory) has not finished a write for \(stalled / 1_000_000_000) s")
+            }
         }
         note(stalled: stalled)
         guard let capacity = try? log.capacity() else { return }
