@@ -12,7 +12,10 @@ from pymysqlreplication.row_event import WriteRowsEvent
 host, port, user, server_id, database, table = sys.argv[1:]
 reader = BinLogStreamReader(
     connection_settings={"host": host, "port": int(port), "user": user, "passwd": os.environ["MYSQL_PWD"]}, server_id=int(server_id),
-    blocking=True, resume_stream=True, use_column_name_cache=True, only_events=[WriteRowsEvent], only_schemas=[database], only_tables=[table])
+    blocking=True, resume_stream=True, use_column_name_cache=True, only_events=[WriteRowsEvent])
 for event in reader:
+    # The library's own filters would keep the table ids of a primary that has crashed.
+    if (event.schema, event.table) != (database, table):
+        continue
     for row in event.rows:
         print(row["values"]["id"], flush=True)
