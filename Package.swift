@@ -378,6 +378,9 @@ if let optimised = Context.environment["KINGBUS_OPTIMISED"] {
     }
 }
 
+// scripts/test --quick does not compile the tests that it would skip.
+if Context.environment["KINGBUS_QUICK"] == "1" { package.targets.removeAll { $0.name == "IntegrationTests" } }
+
 // scripts/demo builds only the programs that it runs.
 if let programs = Context.environment["KINGBUS_PROGRAMS"] {
     var needed = Set(programs.split(separator: " ").map(String.init))

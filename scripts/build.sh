@@ -5,6 +5,8 @@
 # shellcheck shell=bash
 
 cache=${KINGBUS_SERVERS:-$HOME/.cache/kingbus}
+# What the build and the tests read of the checkout.
+source_parts=(Package.swift README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md Sources Tests docs packaging scripts)
 
 # fingerprints PART…: prints the hash of each file, and the mode of each script, with the path from column 67 on.
 # A process for each file would take seconds.
@@ -12,7 +14,7 @@ fingerprints() { find "$@" -type f -exec sha256sum --zero {} + -perm -u+x -print
 
 # copy_sources FOLDER: equal files are not written again, because SwiftPM builds a file again if its path or its time has changed.
 copy_sources() {
-    local file parts=(Package.swift README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md Sources Tests docs packaging scripts)
+    local file parts=("${source_parts[@]}")
     mkdir -p "$1"
     while IFS= read -r -d '' file; do
         [ -e "$file" ] || rm -- "$1/$file"

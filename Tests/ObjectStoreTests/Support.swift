@@ -17,6 +17,8 @@ enum StoreKind: CaseIterable, Sendable {
     func server() async throws -> S3Server {
         guard runsAllTests else { try Test.cancel("scripts/test runs the tests with servers") }
         guard let server = try await S3Server.shared(self == .moto ? .moto : self == .minio ? .minio : .seaweed) else {
+            // Swift Testing prints nothing about a case that is cancelled.
+            FileHandle.standardOutput.write(Data("skipped: \(Test.current?.name ?? "a test"): needs the server \(self)\n".utf8))
             try Test.cancel("needs the server \(self), which this machine cannot install")
         }
         return server

@@ -32,7 +32,7 @@ import Testing
         print(totals)
     }
 
-    @Test(.enabled(if: runsMutants, "scripts/mutants and the long run do"), arguments: Sabotage.allCases)
+    @Test(.enabled(if: runsMutants, "scripts/mutants and scripts/test --all do"), arguments: Sabotage.allCases)
     func `what is broken on purpose is seen`(sabotage: Sabotage) throws {
         for seed in 1...Self.mutantSeeds {
             let simulation = try Simulation(seed: seed, sabotage: sabotage, adjust: sabotage.adjust)

@@ -7,11 +7,17 @@ package struct TimedOut: Error, CustomStringConvertible {
     }
 }
 
+/// An error that ``eventually(_:within:pausingUpTo:file:line:isolation:_:)`` may not take for "not yet".
+package protocol PossiblyFinal: Error {
+    /// Whether it ends the wait.
+    var isFinal: Bool { get }
+}
+
 /// Waits until a condition holds, and not longer.
 ///
 ///     try await eventually("the row to arrive") { try await replica.query("SELECT id FROM shop.orders") == [["1"]] }
 ///
-/// An error that the condition throws counts as "not yet".
+/// An error that the condition throws counts as "not yet", unless it is final.
 ///
 /// - Parameters:
 ///   - what: completes "waited in vain for …"; nil names the place of the call.
@@ -31,6 +37,7 @@ package func eventually(
         do {
             if try await condition() { return }
         } catch {
+            if (error as? any PossiblyFinal)?.isFinal == true { throw error }
             lastError = error
         }
         guard clock.now < end else { throw TimedOut(what ?? "the condition at \(file):\(line)", deadline, lastError: lastError) }

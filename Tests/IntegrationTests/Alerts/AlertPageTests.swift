@@ -65,7 +65,7 @@ private struct Browser: Sendable {
 }
 
 extension IntegrationTests.AlertRules {
-    @Test("the live page shows a killed node, a disk that stands still and a replica that falls behind", .enabled(if: isLongRun))
+    @Test("the live page shows a killed node, a disk that stands still and a replica that falls behind")
     func page() async throws {
         let servers = try Site.current
         try await servers.settleAlerts()
@@ -95,7 +95,7 @@ extension IntegrationTests.AlertRules {
 }
 
 extension IntegrationTests.NetworkFaults {
-    @Test("the live page shows a node that is cut off from the others", .enabled(if: isLongRun))
+    @Test("the live page shows a node that is cut off from the others")
     func page() async throws {
         let site = try await Site.repaired()
         let leader = try await site.leaderIndex()

@@ -155,10 +155,8 @@ extension IntegrationTests {
             for _ in 1...20 where changes < 5 {
                 let former = try await cluster.waitForLeader().name
                 let next = cluster.others(than: former)[0]
-                try await eventually("\(next.name) to lead") {
-                    try await cluster.control("leader", "transfer", next.name)
-                    return try await next.report().leader == next.name
-                }
+                try await cluster.transferLeadership(to: next.name)
+                try await next.waitToReport("that it leads") { $0.leader == next.name }
                 let now = await Scrape(of: cluster.nodes)
                 hour.append(.held(now, minutes: 5))
                 changes = cluster.nodes.map { now.leaderChanges(at: $0.name) - healthy.leaderChanges(at: $0.name) }.max() ?? 0
@@ -176,7 +174,7 @@ extension IntegrationTests {
             #expect(try await Promtool.alerts(after: [.held(mixed, minutes: 1500)]).keys.sorted() == ["KingbusMixedReleases"])
         }
 
-        @Test("a member that the leader hears, but cannot connect to, is reported", .enabled(if: isLongRun))
+        @Test("a member that the leader hears, but cannot connect to, is reported")
         func memberIsOneWay() async throws {
             let servers = try Site.current
             let cluster = servers.cluster

@@ -60,7 +60,7 @@ extension IntegrationTests {
             #expect(Set(objects).isSubset(of: archived.place.files(containing: "/segments/")))
         }
 
-        @Test("a consumer loses its events only by the archive's retention", .enabled(if: isLongRun))
+        @Test("a consumer loses its events only by the archive's retention")
         func consumers() async throws {
             let archived = try await Site.withArchive(nodes: 3)
             let cluster = archived.cluster
@@ -82,7 +82,7 @@ extension IntegrationTests {
             #expect(try await archived.waitForAlert("consumer_purged").message.hasSuffix("or a purge was forced"))
         }
 
-        @Test("the keys outlast a change of the secret, and a new key does not replace the old one", .enabled(if: isLongRun))
+        @Test("the keys outlast a change of the secret, and a new key does not replace the old one")
         func secretAndKeyChange() async throws {
             let archived = try await Site.withArchive(place: try await ArchivePlace().encrypted())
             let (cluster, node) = (archived.cluster, archived.cluster["n1"])
@@ -107,7 +107,7 @@ extension IntegrationTests {
 
         @Test(
             "a cluster of release 0.4.0 gets an archive once its last node is upgraded, and it has the old segments",
-            .enabled(if: isLongRun && oldBuild != nil, "needs the long run, and release 0.4.0 in KINGBUS_OLD_BUILD"))
+            .enabled(if: oldBuild != nil, "needs release 0.4.0 in KINGBUS_OLD_BUILD"))
         func rollingUpgrade() async throws {
             let archived = try await Site.forArchive(nodes: 3)
             let (cluster, old) = (archived.cluster, try #require(Self.oldBuild))
@@ -116,10 +116,7 @@ extension IntegrationTests {
             for node in cluster.nodes {
                 try await archived.write(megabytes: 1)
                 if node.name == "n3" {
-                    try await eventually("n1 to lead") {
-                        try await cluster.control("leader", "transfer", "n1")
-                        return true
-                    }
+                    try await cluster.transferLeadership(to: "n1")
                     try await archived.expectRefusal(["archive", "set", archived.place.url], naming: "n3 runs 0.4.0")
                     #expect(try FileManager.default.contentsOfDirectory(atPath: archived.place.path ?? "") == [])
                 }

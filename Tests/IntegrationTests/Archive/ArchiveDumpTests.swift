@@ -126,9 +126,10 @@ extension IntegrationTests {
             #expect(try await replica.replicationProblems().isEmpty)
         }
 
-        @Test("a transaction of 1 GB comes from the archive with little memory", .enabled(if: isLongRun))
+        @Test("a large transaction comes from the archive with little memory")
         func largeTransaction() async throws {
-            let rows = String(repeating: "INSERT INTO shop.t (note) VALUES (REPEAT(HEX(RANDOM_BYTES(1000)), 500));\n", count: 1000)
+            let megabytes = isLongRun ? 1000 : 60
+            let rows = String(repeating: "INSERT INTO shop.t (note) VALUES (REPEAT(HEX(RANDOM_BYTES(1000)), 500));\n", count: megabytes)
             try await primary.execute("BEGIN; \(rows) COMMIT; FLUSH BINARY LOGS", within: .seconds(900))
             try await archived.write(megabytes: 2)
             try await archived.waitUntilArchived()
@@ -140,19 +141,16 @@ extension IntegrationTests {
             let before = try peakBytes()
             try await Mysqlbinlog.copy(fromPort: node.mysqlPort, startingAt: "binlog.000001", to: remote.path)
             let grown = try peakBytes() - before
-            print("a dump of 1 GB from the archive has raised the node's peak memory by \(grown) bytes")
+            print("a dump of \(megabytes) MB from the archive has raised the node's peak memory by \(grown) bytes")
             #expect(grown < 16 << 20)
-            #expect(try FileHandle(forReadingFrom: URL(filePath: remote.path("binlog.000001"))).seekToEnd() > 1_000_000_000)
+            #expect(try FileHandle(forReadingFrom: URL(filePath: remote.path("binlog.000001"))).seekToEnd() > megabytes * 1_000_000)
             try await Command.succeed("/usr/bin/diff", ["-r", local.path, remote.path])
         }
 
-        private func peakBytes() throws -> Int {
-            let status = try String(contentsOfFile: "/proc/\(try #require(node.pid))/status", encoding: .utf8)
-            return try #require(status.firstMatch(of: /VmHWM:\s*(\d+) kB/).flatMap { Int($0.1) }) << 10
-        }
+        private func peakBytes() throws -> Int { ProcessCounts(pid: try #require(node.pid)).peakBytes }
     }
 
-    @Suite("Dumps from a store that hangs", .enabled { isLongRun ? try await S3Server.shared() != nil : false }) struct HangingDumps {
+    @Suite("Dumps from a store that hangs", .needsS3) struct HangingDumps {
         @Test("they delay no other reader, end with an error, and work again when the store does")
         func othersAreServed() async throws {
             let store = try #require(try await TestStore.proxied())

@@ -4,7 +4,7 @@ import Testing
 
 extension IntegrationTests {
     /// An archive in a folder that goes away, is damaged, or is shared with a second cluster.
-    @Suite("Archive failures", .serialized, .enabled(if: isLongRun)) struct ArchiveFailures {
+    @Suite("Archive failures", .serialized) struct ArchiveFailures {
         /// Leaves an empty folder in the archive's place, as if it were not mounted.
         private func unmount(_ place: ArchivePlace) throws {
             let path = try #require(place.path)

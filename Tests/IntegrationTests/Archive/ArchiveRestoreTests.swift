@@ -14,9 +14,11 @@ extension IntegrationTests {
             let admin = node.map { ["--admin", $0.adminURL] } ?? []
             let environment = ["KINGBUS_REPLICA_PASSWORD": account.password, "MYSQL_PWD": nil]
             do {
-                return try await Command.succeed(try Repository.program("kingbus-ctl"), arguments + admin, environment: environment).text
-            } catch {
-                throw CommandFailed(description: "\(arguments): \(error)\n\(node?.errors.suffix(3000) ?? "")")
+                return try await Control.succeed(arguments + admin) {
+                    try await Command.run(try Repository.program("kingbus-ctl"), $0, environment: environment)
+                }.text
+            } catch let error as CommandFailed {
+                throw CommandFailed(description: "\(error)\n\(node?.errors.suffix(3000) ?? "")", code: error.code)
             }
         }
 
@@ -67,9 +69,9 @@ extension IntegrationTests {
             let executed = try GTIDSet(parsing: try await primary.executedGTIDSet())
             #expect(confirmed.isSubset(of: restored) && restored.isSubset(of: executed) && restored != executed)
             try node.launch()
-            try await eventually("the new secret to be in use") {
+            // The node is starting, and must first put the new secret to use.
+            try await Repetition.run("users passwd", after: ["unreachable", "secret"]) {
                 try await control(["users", "passwd", account.name, "--password-file", password], on: node)
-                return true
             }
             try await control(
                 ["upstream", "set", "mysql://\(account.name)@127.0.0.1:\(primary.port)", "--password-file", password, "--yes"], on: node)

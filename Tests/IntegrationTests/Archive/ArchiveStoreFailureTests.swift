@@ -6,7 +6,7 @@ extension IntegrationTests {
     /// An archive in S3, with a proxy that spoils requests.
     @Suite(
         "Archive store failures", .serialized,
-        .enabled("needs the long run, and an S3 server") { isLongRun ? try await S3Server.shared() != nil : false })
+        .needsS3)
     struct ArchiveStoreFailures {
         private let store: TestStore
         private let proxy: FaultProxy
@@ -98,11 +98,11 @@ extension IntegrationTests {
                     proxy.add(fault) { $0.method == method && $0.target.contains(target) }
                     if target == "timeline.json" {
                         // The command fails, but only after the archive is in the settings.
-                        try await eventually("the archive to be set") {
-                            let place = archived.place
-                            _ = try await archived.cluster.tryControl(
-                                ["archive", "set", place.url, "--interval", "1s", "--credentials-file", place.credentialsFile ?? ""])
-                            return try await archived.archiveStatus().state != "off"
+                        let set = ["archive", "set", archived.place.url, "--interval", "1s", "--credentials-file"]
+                        try await Repetition.run("archive set", after: ["members_too_old"]) {
+                            do { try await archived.cluster.control(set + [archived.place.credentialsFile ?? ""]) } catch {
+                                if try await archived.archiveStatus().state == "off" { throw error }
+                            }
                         }
                     }
                     try await eventually("the leader to send \(method) \(target)", pausingUpTo: .seconds(2)) {

@@ -27,7 +27,7 @@ extension Site {
     /// Runs `archive set` for the place, with an interval of 1 s. A new cluster may refuse that at first, until it has the feature level.
     func setArchive(_ options: [String] = []) async throws {
         let arguments = ["archive", "set", place.url, "--interval", "1s"] + place.options + options
-        try await waitFor("the archive to be set", { try await cluster.control(arguments) }, until: { _ in true })
+        try await cluster.insist(arguments, after: ["members_too_old"])
     }
 
     /// Inserts rows of 250 000 bytes, one in each transaction.
@@ -51,7 +51,7 @@ extension Site {
     func purgeLocalLog() async throws {
         try await waitUntilArchived()
         try await waitFor("the nodes to have only their last segment") {
-            try await cluster.control("purge", "--keep-bytes", "1", "--yes")
+            try await insist("purge", "--keep-bytes", "1", "--yes", after: ["needs_unknown"])
             return try cluster.running.map { try $0.segmentFiles.count }
         } until: {
             $0.allSatisfy { $0 == 1 }

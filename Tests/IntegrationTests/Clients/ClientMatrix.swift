@@ -90,8 +90,8 @@ struct ClientMatrix {
         case .rotation:
             try await primary.execute("FLUSH BINARY LOGS")
         case .leaderKill:
-            try await eventually("\(home.name) to lead") {
-                try await home.request("POST", "/v1/leader/transfer", #"{"to": "\#(home.name)"}"#).status == 200
+            try await Repetition.run("POST /v1/leader/transfer", after: ["member_unreachable", "not_caught_up"]) {
+                try await home.change("POST", "/v1/leader/transfer", #"{"to": "\#(home.name)"}"#)
             }
             await home.kill()
             try await receiveElsewhere(event)

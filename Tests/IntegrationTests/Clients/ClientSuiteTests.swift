@@ -2,12 +2,11 @@ import Testing
 
 extension IntegrationTests {
     /// The tests that the authors of a client have written for it. Here they read from a node instead of a MySQL server.
-    @Suite("Clients' own tests", .serialized, .enabled(if: isLongRun)) struct ClientSuites {
+    @Suite("Clients' own tests", .serialized) struct ClientSuites {
         @Test("each of python-mysql-replication's own tests that passes at MySQL passes at a node")
         func pythonMySQLReplication() async throws {
             guard let python = try await InstalledClients.python(with: "pymysqlreplication, pytest") else {
-                print("python-mysql-replication is not installed: its tests were not run")
-                return
+                try skip("needs python-mysql-replication, which scripts/clients cannot install")
             }
             let primary = try await MySQLServer.start("primary", options: MySQLServer.quickOptions + ["--binlog-row-metadata=FULL"])
             try await primary.create()

@@ -11,7 +11,7 @@ extension IntegrationTests {
             "change-data tools get the primary's answers at a follower, and nothing else reaches the primary",
             arguments: isLongRun ? MySQLRelease.allCases : [.default])
         func conversations(with release: MySQLRelease) async throws {
-            guard try await release.isAvailable else { return }
+            try await release.require()
             let scene = try await DefinitionScene(release)
             try await scene.expectRefusalsWithoutGrants()
             try await scene.grant("REFERENCES")
@@ -65,7 +65,11 @@ private struct DefinitionScene {
 
     /// What the command prints, with its warnings.
     func control(_ arguments: String...) async throws -> String {
-        let result = try await Command.succeed(try Repository.program("kingbus-ctl"), arguments + ["--admin", follower.adminURL])
+        let result = try await Repetition.run(Control.name(arguments)) {
+            try await Control.succeed(arguments + ["--admin", follower.adminURL]) {
+                try await Command.run(Repository.program("kingbus-ctl"), $0)
+            }
+        }
         return result.text + result.errors
     }
 

@@ -72,6 +72,11 @@ struct AbsentClient: MatrixClient {
     let name: String
     let takesOtherNodes = false
 
+    init(name: String) {
+        self.name = name
+        leaveOut(name, because: "it cannot be installed")
+    }
+
     func start(at node: NodeProcess) async throws {}
 
     func receive(_ rows: MatrixRows, from node: NodeProcess, within deadline: Duration) async throws -> Bool { false }

@@ -46,7 +46,7 @@ extension IntegrationTests {
             // The cluster keeps what a member needs until the member's last report is some seconds old. So this repeats the command until the log is
             // purged.
             try await eventually("the log to be purged") {
-                try await cluster.control("purge", "--keep-bytes", "2MiB", "--yes")
+                try await cluster.insist(["purge", "--keep-bytes", "2MiB", "--yes"], after: ["needs_unknown"])
                 return try await leader.segments().bytes < 4 << 20
             }
 

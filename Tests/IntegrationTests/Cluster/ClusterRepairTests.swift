@@ -110,10 +110,8 @@ extension IntegrationTests {
             try cluster.wipe(node.name)
             let process = try node.launch()
             try await cluster.control("members", "remove", node.name, "--yes")
-            try await eventually("\(node.name) to be added") {
-                try await cluster.control("members", "add", node.name, "127.0.0.1:\(node.peerPort)")
-                return true
-            }
+            // The node is starting.
+            try await cluster.insist(["members", "add", node.name, "127.0.0.1:\(node.peerPort)"], after: ["node_unreachable"])
             try await node.waitUntilReady(process)
             try await servers.expectAgreement()
         }

@@ -6,7 +6,6 @@ extension IntegrationTests {
     @Suite("Busy replicas", .serialized) struct BusyReplicas {
         @Test(
             "a FLUSH and a lock at the only candidate, and a writable replica for reports, do not prevent a failover",
-            .enabled(if: isLongRun),
             arguments: ["LOCK TABLES safe.t READ", "BEGIN; SELECT * FROM safe.t FOR SHARE"])
         func failover(lock: String) async throws {
             let site = try await Site.forFailover(count: 3)

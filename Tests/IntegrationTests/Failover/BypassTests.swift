@@ -48,12 +48,12 @@ extension IntegrationTests {
                 try await judge.expectCommit()
 
                 try await expectEnd(at: site, judge, former: ["db2": "SET @a = 'one'"])
-                let history = try await site.insist("history")
+                let history = try await site.waitToPrint("history")
                 #expect(history.contains("it's */ dark") && history.contains("may not have waited: "), "\(history)")
             }
         }
 
-        @Test("one living node lets commits go on while a GRANT blocks all logins", .enabled(if: isLongRun), arguments: [true, false])
+        @Test("one living node lets commits go on while a GRANT blocks all logins", arguments: [true, false])
         func behindGrant(hasRole: Bool) async throws {
             let site = try await Site.forFailover().named()
             if !hasRole {
@@ -75,7 +75,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test("nodes that start while a GRANT blocks all logins name that cause, and a way out that loses nothing", .enabled(if: isLongRun))
+        @Test("nodes that start while a GRANT blocks all logins name that cause, and a way out that loses nothing")
         func lockedOut() async throws {
             let site = try await Site.forFailover()
             try await site.live(with: []) { judge in
@@ -117,7 +117,7 @@ extension IntegrationTests {
             try await site.primary.start()
             try await site.waitToHold("db1", because: "a bypass has let its commits go on")
             #expect(try await site.primary.query("SELECT id FROM safe.t") == [["0"], ["1"]])
-            #expect(try await site.insist("history").contains("the bypass of db1 is overruled"))
+            #expect(try await site.waitToPrint("history").contains("the bypass of db1 is overruled"))
             #expect(try await bypass(site, "--dry-run").text.contains("db2: mark it, and let its commits go on"))
 
             let old = "mysql://root@127.0.0.1:\(site.primary.port)"

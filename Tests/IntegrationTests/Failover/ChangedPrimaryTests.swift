@@ -22,7 +22,7 @@ extension IntegrationTests {
                 try await primary.execute(reset)
                 try await clients.nextCommit(after: .now, notAt: "db1")
             }
-            #expect(try await clients.missing(in: "safe.t", at: site["db2"]) == [])
+            #expect(try await clients.missing(at: site["db2"]) == [])
             try await site.waitToHold("db1", because: "its GTIDs were reset")
         }
 
@@ -42,7 +42,8 @@ extension IntegrationTests {
             await site.cluster.kill(site.cluster.nodes.map(\.name))
             try await site.cluster.startAll()
             let reason = "after its last answer"
-            try await site.insist("servers", "trim", former.folder.path("data"), "--output", "json") { $0.contains(reason) }
+            let trim = ["servers", "trim", former.folder.path("data"), "--output", "json"]
+            try await site.waitFor("the reason not to trim", { try await site.cluster.insist(trim) }) { $0.contains(reason) }
             try await former.start()
             try await site.waitToHold("db1", because: reason)
             #expect(try await former.value("SELECT COUNT(*) FROM safe.t") == "1")

@@ -38,7 +38,7 @@ extension IntegrationTests {
             #expect(try await cluster.control("servers", "list").contains("but paused: a primary was replaced within the last hour"))
         }
 
-        @Test("a primary that is back before --detect-after stays, also with a new leader", .enabled(if: isLongRun))
+        @Test("a primary that is back before --detect-after stays, also with a new leader")
         func detection() async throws {
             let servers = try await Site.forFailover()
             try await servers.insist("failover", "settings", "--detect-after", "20s")
@@ -64,7 +64,7 @@ extension IntegrationTests {
             #expect(begin.duration(to: .now) > .seconds(18))
         }
 
-        @Test("in maintenance a primary is neither replaced nor opened, until the time is over", .enabled(if: isLongRun))
+        @Test("in maintenance a primary is neither replaced nor opened, until the time is over")
         func maintenance() async throws {
             let servers = try await Site.forFailover()
             let clients = servers.failoverClients()
@@ -87,7 +87,7 @@ extension IntegrationTests {
         }
 
         @Test(
-            "a person's failover in maintenance is finished and recorded once, if the leader dies after a step", .enabled(if: isLongRun),
+            "a person's failover in maintenance is finished and recorded once, if the leader dies after a step",
             arguments: ["closed", "chosen", "open"])
         func changeInMaintenance(step: String) async throws {
             let servers = try await Site.forFailover(lastStep: step)
@@ -95,13 +95,9 @@ extension IntegrationTests {
             try await servers.insist("maintenance", "on", "--for", "1h", "--reason", "upgrade")
             try await clients.write {
                 try await clients.nextCommit(after: .now)
-                // The next leader would end, too, after it has given up a change. So ask only until the primary is closed.
-                try await eventually("db1 to be closed") {
-                    if try await servers.report().primary.epoch > 1 { return true }
-                    try await servers.restartNodes()
-                    _ = try? await servers.cluster.control("failover", "--to", "db2", "--timeout", "10s")
-                    return false
-                }
+                try await servers["db2"].waitToKeepUp(with: servers["db1"])
+                // The command may lose its answer with the leader.
+                _ = try await servers.cluster.tryControl(["failover", "--to", "db2", "--timeout", "10s"])
                 try await clients.nextCommit(after: .now, notAt: "db1")
                 try await servers.restartNodes()
             }
@@ -111,10 +107,10 @@ extension IntegrationTests {
         }
 
         @Test(
-            "a dry run lists the statements and locks that would delay a change", .enabled(if: isLongRun),
+            "a dry run lists the statements and locks that would delay a change",
             arguments: [MySQLRelease.v80, .v84, .newest])
         func writes(release: MySQLRelease) async throws {
-            guard try await release.isAvailable else { return }
+            try await release.require()
             let servers = try await Site.forFailover(
                 release: release, options: ["--performance-schema=ON", "--default-time-zone=+09:00"])
             try await servers["db1"].execute("CREATE TABLE safe.u (id INT PRIMARY KEY)")
@@ -131,7 +127,7 @@ extension IntegrationTests {
             for session in sessions { _ = try? await session.value }
         }
 
-        @Test("changes of the members and of the upstream are in the history", .enabled(if: isLongRun))
+        @Test("changes of the members and of the upstream are in the history")
         func members() async throws {
             let servers = try await Site.forFailover(count: 1, isRegistered: false)
             let cluster = servers.cluster
@@ -164,7 +160,7 @@ extension Site {
 
     @discardableResult
     fileprivate func expectPlan(toContain parts: String...) async throws -> String {
-        try await insist("failover", "--dry-run") { plan in parts.allSatisfy { plan.contains($0) } }
+        try await waitToPrint("failover", "--dry-run") { plan in parts.allSatisfy { plan.contains($0) } }
     }
 
     fileprivate func waitForAlert(saying text: String) async throws {

@@ -6,8 +6,7 @@ extension IntegrationTests {
     /// Three nodes choose the primary among real MySQL servers, while clients write.
     @Suite("Failover", .serialized) struct Failover {
         @Test(
-            "no commit that a client was told about is lost when the primary is killed, changed on request, and cut off from the cluster",
-            .enabled(if: isLongRun))
+            "no commit that a client was told about is lost when the primary is killed, changed on request, and cut off from the cluster")
         func ordinary() async throws {
             let servers = try await Site.forFailover()
             let clients = servers.failoverClients()
@@ -29,7 +28,7 @@ extension IntegrationTests {
             try await servers.expectAll(clients)
         }
 
-        @Test("the next leader goes on if one dies in the middle of a change", .enabled(if: isLongRun), arguments: LastStep.all)
+        @Test("the next leader goes on if one dies in the middle of a change", arguments: LastStep.all)
         func leaderDies(after last: LastStep) async throws {
             let servers = try await Site.forFailover(lastStep: last.step)
             let clients = servers.failoverClients()

@@ -132,12 +132,11 @@ extension IntegrationTests {
                     try await site.waitFor("the undoing to end", site.report) { ["held", "member"].contains($0[former]?.standing) }
                 }
             }
-            #expect(try await clients.missing(in: "safe.t", at: site[site.waitForPrimary(otherThan: former)]) == [])
+            #expect(try await clients.missing(at: site[site.waitForPrimary(otherThan: former)]) == [])
         }
 
         @Test(
-            "a former primary is fenced although a CREATE USER waits there, and nobody can log in", .needsNamespaces,
-            .enabled(if: isLongRun))
+            "a former primary is fenced although a CREATE USER waits there, and nobody can log in", .needsNamespaces)
         func lockedOut() async throws {
             let site = try await Site.onHosts()
             let former = site["db1"]
@@ -168,13 +167,12 @@ extension IntegrationTests {
         }
 
         @Test(
-            "a user without a role gets advice, and a former primary is fenced although waiting commits have all its connections",
-            .enabled(if: isLongRun))
+            "a user without a role gets advice, and a former primary is fenced although waiting commits have all its connections")
         func full() async throws {
             let site = try await Site.forFailover(layout: .loopback, options: ["--max-connections=30"])
             try await site.primary.execute("GRANT ALL ON *.* TO app; DROP ROLE kingbus_role")
-            try await site.insist("servers", "list") { $0.contains("SET DEFAULT ROLE kingbus_role TO `kingbus`@`%`") }
-            try await site.insist("status")
+            try await site.waitToPrint("servers", "list") { $0.contains("SET DEFAULT ROLE kingbus_role TO `kingbus`@`%`") }
+            try await site.waitToPrint("status")
             try await site.waitForConnections(to: "db1", reserve: 1)
             try await site.cluster.control("upstream", "stop", "--yes")
             let clients = WritingClients(of: site, (0..<3).flatMap { _ in Self.pool(at: "db1") })

@@ -53,7 +53,7 @@ extension IntegrationTests {
             await follower.kill()
         }
 
-        @Test("the manual's script brings ProxySQL back to the primary, and keeps the server's settings", .enabled(if: isLongRun))
+        @Test("the manual's script brings ProxySQL back to the primary, and keeps the server's settings")
         func proxySQL() async throws {
             let site = try await Site.forFailover(layout: .loopback)
             try await site.insist("failover", "auto", "off")

@@ -11,7 +11,7 @@ extension IntegrationTests.LongFailover {
         let servers = try await Site.forFailover()
         let clients = servers.failoverClients()
         let rows = 5000
-        for _ in 0..<3 {
+        for _ in 0..<(isLongRun ? 3 : 1) {
             let former = try await servers.settleServers()
             try await clients.write {
                 try await clients.nextCommit(after: .now)

@@ -89,7 +89,7 @@ extension IntegrationTests {
             let before = [try await site["db1"].settings(), try await site["db2"].settings()]
             try await site.cluster.startAll()
             try await site.waitUntilCommitted()
-            try await site.insist("status") { $0.contains("only listens") }
+            try await site.waitToPrint("status") { $0.contains("only listens") }
             #expect(try await site.primary.value(clients) == "1")
 
             let file = try await apply(site)
@@ -142,7 +142,11 @@ extension IntegrationTests {
                 try await site.waitFor("a plan with \(port)", { try await control("--dry-run") }) { $0.text.contains(port) }
             }
             try await waitForPlan(first: 0)
-            try await site.waitFor("db2 to be attached", { try await control("--yes") }) { $0.status == .code(0) }
+            try await Repetition.run("attach") {
+                try await Control.succeed(attach + ["--run", "--yes"]) {
+                    try await site.cluster.tryControl($0, environment: ["MYSQL_PWD": ""])
+                }
+            }
             try await waitForPlan(first: 1)
             let result = try await Dialogue.agree(to: try site.cluster.controlCommand(attach + ["--run"])) {
                 try await site["db2"].execute("STOP REPLICA")
@@ -151,7 +155,7 @@ extension IntegrationTests {
             #expect(result.status == .code(0), "\(result)")
         }
 
-        @Test("the successor of a dead primary is refused with old data, and takes its place with a copy", .enabled(if: isLongRun))
+        @Test("the successor of a dead primary is refused with old data, and takes its place with a copy")
         func successor() async throws {
             let site = try await Site.plain(nodes: 1)
             try await site.cluster.startAll()
@@ -202,10 +206,10 @@ extension IntegrationTests {
             let remedy = "STOP REPLICA; SET PERSIST sql_mode = ''; START REPLICA"
             try await eventually("the alert") { try await site.cluster.tryControl(["status"]).text.contains("Run on db1: \(remedy)") }
             try await new.execute(remedy)
-            try await site.insist("status") { $0.hasSuffix("healthy\n") }
+            try await site.waitToPrint("status") { $0.hasSuffix("healthy\n") }
         }
 
-        @Test("apply, a copy to a registered replica, and leave can be killed and repeated", .enabled(if: isLongRun))
+        @Test("apply, a copy to a registered replica, and leave can be killed and repeated")
         func killed() async throws {
             let site = try await Site.plain(nodes: 1)
             let (before, replica) = ([try await site["db1"].settings(), try await site["db2"].settings()], site["db2"])

@@ -23,11 +23,11 @@ extension IntegrationTests.LongFailover {
                 try await fault.strike(servers, clients)
                 let wait = try await clients.nextCommit(after: promotion, notAt: former)
                 print("\(fault.rawValue): the load balancer's clients wrote \(wait) after the promotion")
-                #expect(wait < .seconds(1), "\(balancer.log)")
+                #expect(wait < Duration.seconds(1).ifQuiet, "\(balancer.log)")
                 // Two failed checks after a good one take 400 ms. HAProxy would then close the connections to the new primary.
                 let time = try await disagreement
                 print("\(fault.rawValue): the nodes disagreed for \(time)")
-                #expect(time < .milliseconds(400))
+                #expect(time < Duration.milliseconds(400).ifQuiet)
                 try await eventually("readers to be at the replica") {
                     try await MySQLServer.run("SELECT @@port", at: balancer.replicasPort) == [["\(servers[former].port)"]]
                 }
@@ -44,7 +44,7 @@ extension IntegrationTests.LongFailover {
         let older = Task { try await MySQLServer.run("SELECT SLEEP(900)", at: balancer.primaryPort, within: .seconds(900)) }
         try await eventually("the older connection") { try await !site.primary.sessions(running: "SELECT SLEEP(900)").isEmpty }
 
-        for count in 1...5 {
+        for count in 1...(isLongRun ? 5 : 2) {
             try balancer.reload()
             var answered: Set<String> = []
             // The new process logs this after its first check of db2. Clients connect all the time until then.
@@ -60,7 +60,7 @@ extension IntegrationTests.LongFailover {
         #expect(failure?.description.contains("closed the connection") == true)
 
         for (reader, maintenance) in [("db2", nil), ("db1", ["on", "db2", "--for", "1h", "--reason", "disk"]), ("db2", ["off", "db2"])] {
-            if let maintenance { try await eventually { (try? await site.cluster.control(["maintenance"] + maintenance)) != nil } }
+            if let maintenance { try await site.cluster.insist(["maintenance"] + maintenance) }
             try await eventually("readers to be at \(reader)") {
                 try await site.query("DO 1", through: balancer.replicasPort, as: "app", within: .seconds(60)).server == reader
             }

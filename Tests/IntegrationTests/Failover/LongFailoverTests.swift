@@ -4,38 +4,8 @@ import TestSupport
 import Testing
 
 extension IntegrationTests {
-    /// Repeats the faults many times, and tests what else can go wrong with the primary or with a change to another one.
-    @Suite("Long failover", .serialized, .enabled(if: isLongRun)) struct LongFailover {
-        /// After this many automatic changes within an hour, the next one needs a person.
-        private static let automaticChanges = 3
-
-        @Test("no commit that a client was told about is lost when the primary is killed 50 times")
-        func killed() async throws { try await strike(.killed, count: 50) }
-
-        @Test("no commit that a client was told about is lost when the primary and the leader are killed 20 times")
-        func killedWithLeader() async throws { try await strike(.killedWithLeader, count: 20) }
-
-        @Test("no commit that a client was told about is lost when the primary is cut off 20 times")
-        func cutOff() async throws { try await strike(.cutOff, count: 20) }
-
-        @Test(
-            "no commit that a client was told about is lost when the primary is stopped for a while, or refuses the nodes, 10 times",
-            arguments: [PrimaryFault.standingStill, .refusing])
-        func others(fault: PrimaryFault) async throws { try await strike(fault, count: 10) }
-
-        private func strike(_ fault: PrimaryFault, count: Int) async throws {
-            let servers = try await Site.forFailover()
-            let clients = servers.failoverClients()
-            var waits: [Duration] = []
-            for round in 0..<count {
-                if round > 0, round.isMultiple(of: Self.automaticChanges) { try await servers.register() }
-                try await clients.write { waits.append(try await fault.strike(servers, clients)) }
-                try await servers.expectAll(clients)
-            }
-            waits.sort()
-            print("\(fault.rawValue): \(count) times, the next commit after \(waits[count / 2]) (median), \(waits[count - 1]) (worst)")
-        }
-
+    /// What can go wrong with the primary or with a change to another one.
+    @Suite("Long failover", .serialized) struct LongFailover {
         @Test("a primary that restarts and is not replaced accepts writes again")
         func restarts() async throws {
             let servers = try await Site.forFailover()
@@ -54,27 +24,6 @@ extension IntegrationTests {
         }
 
         // MARK: - The nodes
-
-        @Test("the primary stays as long as one node reaches it, whichever nodes do not")
-        func someReachIt() async throws {
-            let servers = try await Site.forFailover()
-            let clients = servers.failoverClients()
-            let cluster = servers.cluster
-            try await clients.write {
-                for fault in [Link.Fault.refusal, .silence] {
-                    for (losesLeader, followers) in [(true, 0), (false, 1), (false, 2), (true, 1)] {
-                        let leader = try await cluster.waitForLeader()
-                        let nodes = (losesLeader ? [leader] : []) + cluster.others(than: leader.name).prefix(followers)
-                        let wait = try await servers.expectPrimaryToStay(despite: fault, for: nodes, clients)
-                        #expect(wait < .seconds(10))
-                        print(
-                            "\(fault) for \(nodes.count) nodes\(losesLeader ? ", the leader among them" : ""): clients went on within \(wait)"
-                        )
-                    }
-                }
-            }
-            try await servers.expectAll(clients)
-        }
 
         @Test("without a majority of the nodes the primary is not replaced, and as soon as there is one again it is")
         func noMajority() async throws {
@@ -105,7 +54,7 @@ extension IntegrationTests {
             let clients = servers.failoverClients()
             let epoch = try await servers.report().primary.epoch
             try await clients.write {
-                for number in 0..<10 {
+                for number in 0..<(isLongRun ? 10 : 2) {
                     try await clients.nextCommit(after: .now)
                     // Nobody can log in while the change waits, and a node that has just started has not logged in yet.
                     try await eventually("the dump and a standby of each node") { try await servers["db1"].value(dumpers) == "4" }
@@ -179,7 +128,7 @@ extension IntegrationTests {
             try await servers["db3"].execute("SET GLOBAL super_read_only = OFF; INSERT INTO safe.t VALUES (-2, 0)")
             try await servers["db4"].execute("STOP REPLICA SQL_THREAD")
             try await primary.execute("INSERT INTO safe.t VALUES (-1, 0)")
-            let (writers, transactions) = (20, 5000)
+            let (writers, transactions) = (20, isLongRun ? 5000 : 150)
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for writer in 0..<writers {
                     group.addTask {

@@ -115,24 +115,20 @@ extension IntegrationTests {
             try await db1.execute("KILL \(waiting)")
             try await servers.waitForAlert("primary_stuck", "a commit has not ended", forSeconds: 9)
             try await servers.cluster.control("upstream", "start")
-            if isLongRun {
-                async let lock: Void = db1.execute("FLUSH TABLES WITH READ LOCK; DO SLEEP(14)")
-                try await servers.waitForAlert("primary_stuck", "a global read lock")
-                async let write: Void = db1.execute("INSERT INTO safe.t VALUES (-3, 0)")
-                _ = try await (lock, write)
-            }
+            async let lock: Void = db1.execute("FLUSH TABLES WITH READ LOCK; DO SLEEP(14)")
+            try await servers.waitForAlert("primary_stuck", "a global read lock")
+            async let write: Void = db1.execute("INSERT INTO safe.t VALUES (-3, 0)")
+            _ = try await (lock, write)
             #expect(try await servers.report().primary.epoch == 1)
 
             let clients = servers.failoverClients()
             try await clients.write {
                 try await clients.nextCommit(after: .now)
                 _ = try await Command.run("/bin/dd", ["if=/dev/zero", "of=\(disk.path)/filler", "bs=4096"])
-                if isLongRun {
-                    try await servers.cluster.control("failover", "auto", "off")
-                    try await servers.waitForAlert("primary_stuck", "none waits for the cluster")
-                    try await servers.replaceLeader()
-                    try await servers.cluster.control("failover", "auto", "on")
-                }
+                try await servers.insist("failover", "auto", "off")
+                try await servers.waitForAlert("primary_stuck", "none waits for the cluster")
+                try await servers.replaceLeader()
+                try await servers.insist("failover", "auto", "on")
                 try await servers.waitForPrimary(otherThan: "db1")
                 try await clients.nextCommit(after: .now, notAt: "db1")
             }
@@ -145,7 +141,7 @@ extension IntegrationTests {
         }
 
         @Test(
-            "a hook delays an automatic failover by at most its time limit", .enabled(if: isLongRun),
+            "a hook delays an automatic failover by at most its time limit",
             arguments: [("sleep 600", true), ("yes", true), ("exit 1", false), ("sleep 20 &", false)])
         func badHook(_ commands: String, usesItsTime: Bool) async throws {
             let hook = try RecordingHook()
@@ -162,7 +158,7 @@ extension IntegrationTests {
             try await servers.expectAll(clients)
         }
 
-        @Test("the next leader repeats a hook that has not ended, and gives up a change that had only begun", .enabled(if: isLongRun))
+        @Test("the next leader repeats a hook that has not ended, and gives up a change that had only begun")
         func leaderDiesInEachHook() async throws {
             let hook = try RecordingHook()
             let servers = try await Site.forFailover(nodeFlags: hook.flags)
@@ -186,7 +182,7 @@ extension IntegrationTests {
         }
 
         @Test(
-            "an adoption needs the whole log, and goes on if the leader dies", .enabled(if: isLongRun),
+            "an adoption needs the whole log, and goes on if the leader dies",
             arguments: ["closed", "chosen", "open"])
         func adoption(lastStep: String) async throws {
             let servers = try await Site.forFailover(lastStep: lastStep)
@@ -207,21 +203,29 @@ extension IntegrationTests {
             #expect(try await db1.query("SELECT id FROM safe.t ORDER BY id") == [["1"], ["2"]])
         }
 
-        @Test("many GTIDs are covered although the leader dies, and purged ones need --force", .enabled(if: isLongRun))
+        @Test("GTIDs are covered although each commit waits long for the cluster")
+        func slowCover() async throws {
+            let servers = try await Site.forFailover()
+            try await servers.insist("maintenance", "on", "db2", "--for", "1h", "--reason", "test")
+            try await servers["db2"].execute(String(repeating: "FLUSH PRIVILEGES;", count: 50))
+            servers.link(to: "db1").setDelay(.milliseconds(70))
+            try await servers.insist("servers", "errant", "db2", "--cover")
+            #expect(try await servers["db1"].executedGTIDSet() == servers["db2"].executedGTIDSet())
+        }
+
+        @Test("many GTIDs are covered although the leader dies, and purged ones need --force")
         func manyErrant() async throws {
             let servers = try await Site.forFailover()
             let (db1, db2) = (servers["db1"], servers["db2"])
             // Otherwise Kingbus would cover them by itself.
             try await servers.cluster.control("maintenance", "on", "db2", "--for", "1h", "--reason", "test")
-            try await db2.execute(String(repeating: "FLUSH PRIVILEGES;", count: 3000))
+            try await db2.execute(String(repeating: "FLUSH PRIVILEGES;", count: isLongRun ? 3000 : 1500))
             let before = try await db1.executedGTIDSet()
             async let first = try? servers.cluster.control("servers", "errant", "db2", "--cover")
             try await eventually("the first GTIDs to be covered") { try await db1.executedGTIDSet() != before }
             try await servers.replaceLeader()
             _ = await first
-            try await eventually("the others to be covered") {
-                (try? await servers.cluster.control("servers", "errant", "db2", "--cover")) != nil
-            }
+            try await servers.insist("servers", "errant", "db2", "--cover")
             #expect(try await db1.executedGTIDSet() == db2.executedGTIDSet())
 
             try await db2.execute("FLUSH PRIVILEGES; FLUSH BINARY LOGS")
@@ -258,13 +262,13 @@ extension Site {
         return try #require(alerts.first(where: isWanted))
     }
 
-    /// Runs kingbus-ctl until it fails with this text. On a busy machine, another refusal may come first.
-    fileprivate func expectRefusal(_ arguments: String..., because text: String) async throws {
-        let result = try await waitFor("a refusal with '\(text)'") {
-            try await cluster.tryControl(arguments)
-        } until: {
-            $0.status == .code(0) || $0.errors.contains(text)
+    /// Expects that kingbus-ctl fails with this text.
+    ///
+    /// - Parameter codes: those of refusals that can come first, while the nodes still have a server's former answer.
+    fileprivate func expectRefusal(_ arguments: String..., because text: String, after codes: Set<String> = []) async throws {
+        try await Repetition.run(Control.name(arguments), after: codes) {
+            do { try await cluster.control(arguments) } catch  where "\(error)".contains(text) { return }
+            Issue.record("\(arguments) has succeeded")
         }
-        #expect(result.status != .code(0), "\(arguments) has succeeded")
     }
 }

@@ -8,8 +8,7 @@ extension IntegrationTests {
         private static let fileBytes = 60 << 20
 
         @Test(
-            "no change of the leader or the primary scans a full binlog file, and a crash does not wait for silence",
-            .enabled(if: isLongRun))
+            "no change of the leader or the primary scans a full binlog file, and a crash does not wait for silence")
         func fullFiles() async throws {
             let site = try await Site.forFailover(count: 3, layout: .loopback)
             try await site.primary.execute("GRANT RELOAD ON *.* TO kingbus; CREATE TABLE safe.fill (v LONGTEXT) ENGINE = BLACKHOLE")
@@ -19,7 +18,7 @@ extension IntegrationTests {
                     let former = try await site.cluster.waitForLeader().name
                     try await site.insist("leader", "transfer")
                     // Without the second dump, MySQL would notice the next leader after a second.
-                    #expect(try await judge.clients.nextCommit(after: .now) < .seconds(0.7))
+                    #expect(try await judge.clients.nextCommit(after: .now) < Duration.seconds(0.7).ifQuiet)
                     try await site.cluster.waitForLeader(otherThan: former)
                 }
                 try await expectNoScan(at: site["db1"], judge) { try await site.replaceLeader() }
@@ -34,13 +33,13 @@ extension IntegrationTests {
             }
         }
 
-        @Test("clean shutdowns under writes lose no reported commit", .enabled(if: isLongRun))
+        @Test("clean shutdowns under writes lose no reported commit")
         func shutdowns() async throws {
             let site = try await Site.forFailover(count: 3, layout: .loopback)
             try await site.insist("failover", "settings", "--max-per-hour", "60")
             let clients = site.failoverClients()
             try await clients.write {
-                for _ in 1...20 {
+                for _ in 1...(isLongRun ? 20 : 3) {
                     let primary = site[try await site.settleServers()]
                     try await clients.nextCommit(after: .now)
                     try await primary.stop()

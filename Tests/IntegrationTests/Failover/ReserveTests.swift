@@ -28,7 +28,7 @@ extension IntegrationTests.Fencing {
         #expect(roles.count { $0 == "NONE" } == 2 && reserve.take() == nil)
     }
 
-    @Test("the late answer to a ping does not count, and the connection stays in reserve", .enabled(if: isLongRun))
+    @Test("the late answer to a ping does not count, and the connection stays in reserve")
     func lateAnswer() async throws {
         let (server, reserve) = (try await Self.formerPrimary().primary, ConnectionReserve())
         let link = try Link(to: server.port)

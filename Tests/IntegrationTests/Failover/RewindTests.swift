@@ -4,7 +4,7 @@ import Testing
 
 extension IntegrationTests {
     /// `flashback --rewind`, as a node runs it for a former primary. These tests need no cluster, so they can try many kinds of changes.
-    @Suite("Rewind", .serialized, .enabled(if: isLongRun)) struct Rewind {
+    @Suite("Rewind", .serialized) struct Rewind {
         private static let user = """
             CREATE ROLE undoing; GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, DROP, TRIGGER, PROCESS, SYSTEM_VARIABLES_ADMIN ON *.* TO undoing;
             CREATE USER kingbus DEFAULT ROLE undoing;

@@ -57,6 +57,7 @@ extension Site {
         // the balancer closes the connection.
         let writer = Writer(
             target: balancer.map { .balancer($0) } ?? .primary, user: "app", timeout: .seconds(balancer == nil ? 1 : 60),
+            pause: Writer.usualPause,
             expects: { _ in true }, transaction: { "INSERT INTO safe.t VALUES (\($0), 0)" })
         return WritingClients(of: self, Array(repeating: writer, count: 4))
     }
@@ -68,7 +69,6 @@ extension Site {
         let password = try folder.writePrivate(account.password, to: "password")
         let order = [registered ?? "db1"] + names.filter { $0 != registered ?? "db1" }
         if registered != nil { for name in order.reversed() { try await cluster.control("servers", "remove", name) } }
-        // A node gives the server only a short time to answer, so this tries again.
         for name in order { try await insist("servers", "add", name, url(of: name, user: account.name), "--password-file", password) }
         try await cluster.control("failover", "auto", "on")
         try await cluster.waitForLeader().waitToReport("the promise") { $0.upstream.semiSync }
@@ -77,7 +77,7 @@ extension Site {
 
     /// Gives the cluster the name that ``clusterFile()`` has.
     func named() async throws -> Site {
-        try await eventually("the cluster to get its name") { (try? await node.change("PUT", "/v1/cluster", #"{"name":"shop"}"#)) != nil }
+        try await Repetition.run("PUT /v1/cluster") { try await node.change("PUT", "/v1/cluster", #"{"name":"shop"}"#) }
         return self
     }
 
@@ -94,9 +94,15 @@ extension Site {
         return try folder.writePrivate(text, to: "shop.yaml")
     }
 
-    /// Runs kingbus-ctl until it succeeds. On a busy machine, leadership can move at any time.
+    /// See ``NodeCluster/insist(_:after:)``.
     @discardableResult
-    func insist(_ arguments: String..., until isWanted: (String) -> Bool = { _ in true }) async throws -> String {
+    func insist(_ arguments: String..., after codes: Set<String> = []) async throws -> String {
+        try await cluster.insist(arguments, after: codes)
+    }
+
+    /// Runs a command that only shows something, until it succeeds and prints what is wanted.
+    @discardableResult
+    func waitToPrint(_ arguments: String..., until isWanted: (String) -> Bool = { _ in true }) async throws -> String {
         try await waitFor("kingbus-ctl \(arguments.joined(separator: " "))", { try await cluster.control(arguments) }, until: isWanted)
     }
 
@@ -110,14 +116,13 @@ extension Site {
 
     // MARK: - What can happen
 
-    /// Requests that this server becomes the primary, and waits until it is.
+    /// Makes this server the primary, as soon as a dry run allows that. A switchover that is refused or given up is an error.
     func change(to name: String) async throws {
-        try await eventually("\(name) to be the primary") {
-            if try await currentPrimary() == name { return true }
-            // On a busy machine, a server may lag. Then the cluster refuses the change or gives it up, so this tries again.
-            _ = try? await cluster.control("failover", "--to", name)
-            return false
-        }
+        guard let primary = try await waitFor("a primary", currentPrimary, until: { $0 != nil }), primary != name else { return }
+        try await waitToPrint("failover", "--to", name, "--dry-run")
+        if self[primary].isRunning { try await self[name].waitToKeepUp(with: self[primary]) }
+        try await insist("failover", "--to", name)
+        try await waitFor("\(name) to be the primary", currentPrimary) { $0 == name }
     }
 
     /// Replaces the data of a server that waits for a person with a copy of another server's data, as the manual advises. The plugin `clone` must be
@@ -175,7 +180,7 @@ extension Site {
             try await clients.nextCommit(after: .now)
         } catch { throw CommandFailed(description: "\(error); \(cluster.logs)") }
         let wait = begin.duration(to: .now)
-        #expect(try await report().primary.epoch == epoch)
+        #expect(try await report().primary.epoch == epoch, "\(cluster.logs)")
         link(to: primary).repair()
         try await eventually("all nodes to reach the primary") { try await report()[primary]?.reachedBy.count == cluster.nodes.count }
         return wait
@@ -183,29 +188,24 @@ extension Site {
 
     /// Expects that every server has each commit that was reported to a client, and that all servers have the same data.
     func expectAll(_ clients: WritingClients) async throws {
-        try await expectEqualServers()
         #expect(clients.reported.count > 0)
-        for server in servers {
-            #expect(try await clients.missing(in: "safe.t", at: server) == [], "\(server.name) lacks commits that a client was told about")
-        }
+        try await CommitJudge(site: self, clients: clients).expectNothingLost(from: self[try await settleServers()])
     }
 
     /// Expects that all servers replicate, and have the same rows and the same prepared transactions.
     func expectEqualServers() async throws {
-        let primary = self[try await settleServers()]
-        let executed = try await primary.executedGTIDSet()
-        let checksums = try await primary.tableChecksums("safe")
-        for server in servers {
-            try await server.waitToApply(executed)
-            #expect(try await server.executedGTIDSet() == executed, "\(server.name)")
-            #expect(try await server.tableChecksums("safe") == checksums, "\(server.name)")
-            #expect(try await server.preparedXA() == primary.preparedXA(), "\(server.name)")
-            #expect(try await server.query("SHOW DATABASES LIKE 'kingbus%'").isEmpty, "\(server.name)")
-        }
+        try await CommitJudge(site: self, clients: WritingClients(of: self, [])).expectNothingLost(from: self[try await settleServers()])
     }
 }
 
 extension MySQLServer {
+    /// Waits until it lags by less than a second. A switchover gives a replica only five.
+    func waitToKeepUp(with primary: MySQLServer) async throws {
+        try await eventually("\(name) to keep up with \(primary.name)") {
+            try await value("SELECT WAIT_FOR_EXECUTED_GTID_SET('\(try await primary.executedGTIDSet())', 1)") == "0"
+        }
+    }
+
     /// The names of the prepared XA transactions, sorted.
     func preparedXA() async throws -> [String] { try await query("XA RECOVER").compactMap(\.last).sorted() }
 }

@@ -13,7 +13,7 @@ extension IntegrationTests {
             }
             try await site.primary.execute("GRANT ALL ON *.* TO app")
             try await site.cluster.startAll()
-            for name in site.names { try await eventually { try await site.cluster.tryControl(addition(name)).status == .code(0) } }
+            for name in site.names { try await site.cluster.insist(addition(name)) }
             try await site.settleServers()
 
             // An applier that fails can write such an anonymous transaction in spite of gtid_mode = ON.
@@ -55,7 +55,7 @@ extension IntegrationTests {
             #expect(clients.reported.isEmpty && wasKeptOut.isSet)
             try await eventually("equal GTIDs") { try await site.primary.executedGTIDSet() == replica.executedGTIDSet() }
             try await site.expectEqualServers()
-            try await site.insist("status") { $0.hasSuffix("healthy\n") }
+            try await site.waitToPrint("status") { $0.hasSuffix("healthy\n") }
         }
     }
 }

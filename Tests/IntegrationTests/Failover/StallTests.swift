@@ -5,8 +5,7 @@ extension IntegrationTests {
     /// With a majority of the nodes and a sound primary, the application commits, or an alert says why not.
     @Suite("Stalls", .serialized) struct Stalls {
         @Test(
-            "beside a job that creates accounts, a stopped upstream, a new password and a rolling restart lock nobody out",
-            .enabled(if: isLongRun))
+            "beside a job that creates accounts, a stopped upstream, a new password and a rolling restart lock nobody out")
         func accountJob() async throws {
             let site = try await Site.forFailover()
             try await site.live(with: [.accountJob, .privilegedApplication]) { judge in
@@ -51,17 +50,17 @@ extension IntegrationTests {
             #expect(try await site.report().primary.epoch == 1)
         }
 
-        @Test("a privilege that only a role gives gets advice, until the user has it, too", .enabled(if: isLongRun))
+        @Test("a privilege that only a role gives gets advice, until the user has it, too")
         func privilegedRole() async throws {
             let site = try await Site.forFailover(count: 1)
             try await site.primary.execute("SET GLOBAL partial_revokes = ON; GRANT ALTER ON `app%`.* TO kingbus")
             try await site.primary.execute("GRANT PROCESS ON *.* TO kingbus_role; REVOKE PROCESS ON *.* FROM kingbus")
-            try await site.insist("servers", "list") { $0.contains("only through a role") }
+            try await site.waitToPrint("servers", "list") { $0.contains("only through a role") }
             try await site.primary.execute("GRANT PROCESS ON *.* TO kingbus")
-            try await site.insist("servers", "list") { !$0.contains("only through a role") }
+            try await site.waitToPrint("servers", "list") { !$0.contains("only through a role") }
         }
 
-        @Test("a primary that has stopped in the middle of its RESET REPLICA comes back by itself", .enabled(if: isLongRun))
+        @Test("a primary that has stopped in the middle of its RESET REPLICA comes back by itself")
         func lostRelayLog() async throws {
             let site = try await Site.forFailover()
             try await site.change(to: "db2")
@@ -118,7 +117,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test("an imported dump is reported at once, and commits go on after a change of the leader", .enabled(if: isLongRun))
+        @Test("an imported dump is reported at once, and commits go on after a change of the leader")
         func importedDump() async throws {
             let site = try await Site.forFailover()
             let stranger = "SET GLOBAL gtid_purged = '+11111111-1111-1111-1111-111111111111:1-50'"
@@ -138,7 +137,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test("a replica that is not registered is named, and a playbook cannot keep a replica writable", .enabled(if: isLongRun))
+        @Test("a replica that is not registered is named, and a playbook cannot keep a replica writable")
         func neighbours() async throws {
             let site = try await Site.forFailover()
             let reports = try await MySQLServer.start("reports")

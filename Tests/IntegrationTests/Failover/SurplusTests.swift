@@ -6,7 +6,7 @@ import Testing
 private let whileFenced = "FROM DUAL WHERE @@offline_mode"
 
 extension IntegrationTests.Failover {
-    @Test("a surplus with triggers and XA statements is undone, while an event is due", .enabled(if: isLongRun))
+    @Test("a surplus with triggers and XA statements is undone, while an event is due")
     func surplusOfEveryKind() async throws {
         let servers = try await Site.forFailover()
         let (former, next) = (servers["db1"], servers["db2"])

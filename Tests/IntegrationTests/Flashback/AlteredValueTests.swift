@@ -71,7 +71,7 @@ extension IntegrationTests {
             "a restored value is what the ALTERs would have made of it, or it is refused",
             arguments: isLongRun ? TestedServer.allCases : [.mariadb])
         func values(on tested: TestedServer) async throws {
-            guard try await tested.isAvailable() else { return }
+            try await tested.require()
             let server = try await tested.start()
             for way in Way.allCases { try await Self.check(way, on: server) }
             try await Self.checkLocalTime(on: server)

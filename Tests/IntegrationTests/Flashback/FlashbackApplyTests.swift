@@ -313,7 +313,7 @@ extension IntegrationTests {
             return statuses
         }
 
-        @Test("after it was killed, the same command continues, and undoes each transaction exactly once", .enabled(if: isLongRun))
+        @Test("after it was killed, the same command continues, and undoes each transaction exactly once")
         func killedTool() async throws {
             let server = try await MySQLServer.start("flashback")
             try await server.execute(Self.manySetUp)
@@ -330,7 +330,7 @@ extension IntegrationTests {
         }
 
         @Test(
-            "if the binlog also has the command's own changes, the same command continues, and then does nothing", .enabled(if: isLongRun))
+            "if the binlog also has the command's own changes, the same command continues, and then does nothing")
         func growingBinlog() async throws {
             let server = try await MySQLServer.start("flashback")
             try await server.execute(Self.manySetUp)
@@ -367,8 +367,7 @@ extension IntegrationTests {
         }
 
         @Test(
-            "after the server was killed and restarted, the same command continues, and undoes each transaction exactly once",
-            .enabled(if: isLongRun))
+            "after the server was killed and restarted, the same command continues, and undoes each transaction exactly once")
         func killedServer() async throws {
             let server = try await MySQLServer.start("flashback")
             try await server.execute(Self.manySetUp)

@@ -6,7 +6,7 @@ extension IntegrationTests {
     @Suite("Flashback asks its target") struct FlashbackGuards {
         @Test("nothing is changed before the target's binlog is known", arguments: isLongRun ? TestedServer.allCases : [.mariadb])
         func guards(on tested: TestedServer) async throws {
-            guard try await tested.isAvailable() else { return }
+            try await tested.require()
             let bench = GuardBench(server: try await tested.start(), folder: try TemporaryFolder("guards"))
             try await bench.readsWhatTheCopyLacks()
             try await bench.refusesWhatIsNotFound()

@@ -6,7 +6,7 @@ extension IntegrationTests {
     @Suite("Flashback after later changes of tables") struct FlashbackLaterChanges {
         @Test("exit code 0 means that rows are as they were", arguments: isLongRun ? TestedServer.allCases : [.mariadb])
         func laterChanges(on tested: TestedServer) async throws {
-            guard try await tested.isAvailable() else { return }
+            try await tested.require()
             let bench = LaterBench(server: try await tested.start(), folder: try TemporaryFolder("later"))
             try await bench.copiesOnce()
             try await bench.refusesCopyingInserts()

@@ -7,7 +7,7 @@ extension IntegrationTests {
             "the repeated hour, generated keys, generated text and damaged labels never make an undo wrong",
             arguments: isLongRun ? TestedServer.allCases : [.mysql(.v57), .mysql(.newest)])
         func tables(on tested: TestedServer) async throws {
-            guard try await tested.isAvailable() else { return }
+            try await tested.require()
             let bench = RareTableBench(server: try await tested.start(), folder: try TemporaryFolder("rare"))
             try await bench.server.run(RandomZone.installation + "SET GLOBAL time_zone='\(RandomZone.seasonal)';")
             try await bench.keepsIndexOfTwoOffsets()

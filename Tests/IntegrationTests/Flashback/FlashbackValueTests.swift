@@ -10,7 +10,7 @@ extension IntegrationTests {
 
         @Test("values come back exactly by SQL and by --apply, and a wrong result is noticed", arguments: releases)
         func values(release: MySQLRelease?) async throws {
-            if let release, try await !release.isAvailable { return print("MySQL \(release) is left out: it needs micromamba") }
+            try await release?.require()
             let server = try await ScriptedServer.start(
                 release == nil ? .mariadb : .mysql, release: release ?? .default, options: ["--binlog-format=ROW"])
             let bench = ValueBench(server: server, release: release, folder: try TemporaryFolder("values"))

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// `binlog-inspect --format sql` of a real server's binlog, piped into an empty server whose session settings are as different as possible.
-@Suite(.serialized, .fewAtATime)
+@Suite(.serialized, .needsServers)
 struct InspectSQLTests {
     private static let databases = ["sh`op-1", "st-1"]
 

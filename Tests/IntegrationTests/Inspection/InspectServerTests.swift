@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// `binlog-inspect mysql://…` and `--follow`, on servers as they run.
-@Suite(.serialized, .fewAtATime)
+@Suite(.serialized, .needsServers)
 struct InspectServerTests {
     private static let passwordless: [String: String?] = ["MYSQL_PWD": ""]
 

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 /// Compares `--where` with the WHERE of the server that wrote the rows, and tests columns that can only be read with a schema.
-@Suite(.serialized, .fewAtATime)
+@Suite(.serialized, .needsServers)
 struct InspectWhereTests {
     private static func inspect(_ arguments: [String]) async throws -> CommandResult {
         try await Command.run(try Repository.program("binlog-inspect"), arguments, environment: ["MYSQL_PWD": ""])

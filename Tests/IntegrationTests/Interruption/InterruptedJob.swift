@@ -2,11 +2,12 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Kills a job before each of its changes, and repeats it. `JobTests` replays what the servers have answered.
+/// Kills a job before some of its changes, in the long run before each, and repeats it. `JobTests` replays what the servers have answered.
 struct InterruptedJob {
     /// The folder for new recordings; nil if they are not kept.
     private static let recordings = ProcessInfo.processInfo.environment["KINGBUS_RECORD"]
-    static let isEnabled = isLongRun || recordings != nil
+    /// The numbers of changes after which it is killed, until it ends before that.
+    private static var killPoints: some Sequence<Int> { sequence(first: 0) { isLongRun || recordings != nil ? $0 + 1 : $0 * 4 + 3 } }
     /// All accounts of the job have it.
     static let password = MySQLServer.Account().password
 
@@ -28,7 +29,7 @@ struct InterruptedJob {
     func run(prepare: () async throws -> [String], judge: (Comment) async throws -> Void) async throws {
         let folder = try TemporaryFolder("recording")
         let file = try folder.write("", to: "runs")
-        for changes in 0... {
+        for changes in Self.killPoints {
             let arguments = try await prepare()
             let hasEnded = try await run(arguments, maxChanges: changes, recordingIn: file)
             _ = try await run(arguments, maxChanges: .max, recordingIn: file)

@@ -2,7 +2,7 @@ import TestSupport
 import Testing
 
 extension IntegrationTests {
-    @Suite("pitr and restore, killed before each change", .serialized, .enabled(if: InterruptedJob.isEnabled)) struct InterruptedRecovery {
+    @Suite("pitr and restore, killed before each change", .serialized) struct InterruptedRecovery {
         @Test func pitr() async throws {
             let site = try await Site.forRecovery()
             let url = try await InterruptedJob.administrator(of: site.spare)

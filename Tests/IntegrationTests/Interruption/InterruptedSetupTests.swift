@@ -2,7 +2,7 @@ import TestSupport
 import Testing
 
 extension IntegrationTests {
-    @Suite("Joining and leaving, killed before each change", .serialized, .enabled(if: InterruptedJob.isEnabled)) struct InterruptedSetup {
+    @Suite("Joining and leaving, killed before each change", .serialized) struct InterruptedSetup {
         /// Each of them ends with `leave`, which shows that the first settings of the servers were kept through the interruption.
         @Test(arguments: ["apply", "servers-add", "leave"])
         func joinAndLeave(job: String) async throws {
@@ -19,7 +19,7 @@ extension IntegrationTests {
                 return job == "apply" ? urls : [urls[1]]
             } judge: { place async throws in
                 if job != "leave" {
-                    try await site.insist("status") { $0.hasSuffix("healthy\n") }
+                    try await site.waitToPrint("status") { $0.hasSuffix("healthy\n") }
                     #expect(try await site["db2"].sourcePort() == site.node.mysqlPort, place)
                     try await site.insist("leave", "--yes", "--replica-password-file", password)
                 }
@@ -33,7 +33,7 @@ extension IntegrationTests {
         }
     }
 
-    @Suite("attach and --clone, killed before each change", .serialized, .enabled(if: InterruptedJob.isEnabled)) struct InterruptedReplica {
+    @Suite("attach and --clone, killed before each change", .serialized) struct InterruptedReplica {
         @Test func attach() async throws {
             let site = try await Site.plain(nodes: 1)
             let (replica, url) = (site["db2"], try await InterruptedJob.administrator(of: site["db2"]))
@@ -72,7 +72,7 @@ extension IntegrationTests {
             } judge: { place async throws in
                 try await site.expectRowToReplicate()
                 try await site.expectEqualServers()
-                let status = try await site.insist("status") { $0.hasSuffix("healthy\n") }
+                let status = try await site.waitToPrint("status") { $0.hasSuffix("healthy\n") }
                 #expect(!status.contains("maintenance"), place)
                 #expect(try await replica.value("SELECT @@super_read_only") == "1", place)
             }

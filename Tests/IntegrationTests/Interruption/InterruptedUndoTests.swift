@@ -2,7 +2,7 @@ import TestSupport
 import Testing
 
 extension IntegrationTests {
-    @Suite("flashback, killed before each change", .serialized, .enabled(if: InterruptedJob.isEnabled)) struct InterruptedUndo {
+    @Suite("flashback, killed before each change", .serialized) struct InterruptedUndo {
         /// The table without a key has equal rows, so a change that is undone twice does not fail there.
         private static let tables = """
             DROP DATABASE IF EXISTS fb; DROP DATABASE IF EXISTS kingbus_flashback; DROP DATABASE IF EXISTS kingbus_flashback_local;

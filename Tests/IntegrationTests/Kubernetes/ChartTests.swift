@@ -124,7 +124,7 @@ extension IntegrationTests {
 
         @Test(
             "restarts remove no member, pods with lost and old volumes return, and there is never a second cluster",
-            .enabled("needs root and namespaces, and takes minutes") { isLongRun ? await NamespaceNetwork.isPermitted() : false })
+            .needsNamespaces)
         func mishaps() async throws {
             let installation = try await ChartInstallation()
             let kubernetes = installation.kubernetes

@@ -44,13 +44,13 @@ extension IntegrationTests {
 
             /// Lets a node lead, and returns how long the next commit takes.
             func commit(under leader: String) async throws -> Duration {
-                try await eventually("\(leader) to lead") {
-                    // kingbus-ctl must get past the name of n3, whether its lookup hangs or nothing listens there.
-                    let admin = "http://n3.test:\(unusedPort),http://n1.test:\(adminPort)"
-                    return try await Command.run(
-                        try Repository.program("kingbus-ctl"), ["leader", "transfer", leader, "--admin", admin],
-                        environment: names.environment
-                    ).status == .code(0)
+                // kingbus-ctl must get past the name of n3, whether its lookup hangs or nothing listens there.
+                let admin = "http://n3.test:\(unusedPort),http://n1.test:\(adminPort)"
+                // The nodes may still be starting.
+                try await Repetition.run("leader transfer", after: ["unreachable", "member_unreachable", "not_caught_up"]) {
+                    try await Control.succeed(["leader", "transfer", leader, "--admin", admin]) {
+                        try await Command.run(try Repository.program("kingbus-ctl"), $0, environment: names.environment)
+                    }
                 }
                 return try await ContinuousClock().measure { try await primary.execute("INSERT INTO shop.t VALUES ()") }
             }
@@ -83,12 +83,12 @@ extension IntegrationTests {
 
         @Test(
             "with IPv6 addresses and --mysql-require-tls, an attached replica and a former primary replicate",
-            .enabled(if: MySQLRelease.default >= .v80 && ScriptedNames.hasIPv6))
+            .enabled(if: MySQLRelease.default >= .v80 && ScriptedNames.hasIPv6, "needs IPv6"))
         func failoverWithIPv6() async throws { try await failoverWithTLS(at: "::1") }
 
         @Test(
             "on a machine without IPv6, an attached replica and a former primary replicate with --mysql-require-tls",
-            .enabled(if: MySQLRelease.default >= .v80 && !ScriptedNames.hasIPv6))
+            .enabled(if: MySQLRelease.default >= .v80 && !ScriptedNames.hasIPv6, "the test with IPv6 takes its place"))
         func failoverWithIPv4() async throws { try await failoverWithTLS(at: "127.0.0.1") }
 
         private func failoverWithTLS(at host: String) async throws {
@@ -118,23 +118,12 @@ extension IntegrationTests {
                 ])
             try node.launch()
 
-            /// Tries until it succeeds, because a busy server may miss the node's short deadlines.
             @discardableResult
             func control(_ arguments: String...) async throws -> String {
-                var text = ""
-                var failure: (any Error)?
-                do {
-                    try await eventually {
-                        do {
-                            text = try await Command.succeed(
-                                try Repository.program("kingbus-ctl"), arguments + ["--admin", "http://\(address(adminPort))"],
-                                environment: ["MYSQL_PWD": account.password, "HOME": folder.path]
-                            ).text
-                        } catch { failure = error }
-                        return !text.isEmpty
-                    }
-                } catch { throw CommandFailed(description: "\(failure ?? error); the node's log:\n\(node.errors.suffix(3000))") }
-                return text
+                try await Control.succeed(arguments + ["--admin", "http://\(address(adminPort))"]) {
+                    try await Command.run(
+                        try Repository.program("kingbus-ctl"), $0, environment: ["MYSQL_PWD": account.password, "HOME": folder.path])
+                }.text
             }
             try await servers[0].execute("CREATE DATABASE shop")
             try await eventually("the node to read") { try await control("status").contains("running, \(address(servers[0].port))") }

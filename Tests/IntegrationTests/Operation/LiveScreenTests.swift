@@ -169,7 +169,7 @@ extension IntegrationTests.AlertRules {
 }
 
 extension IntegrationTests.NetworkFaults {
-    @Test("top and the answers for the live page show a node that is cut off from the others within two seconds", .enabled(if: isLongRun))
+    @Test("top and the answers for the live page show a node that is cut off from the others within two seconds")
     func partitionOnPage() async throws {
         let site = try await Site.repaired()
         let leader = try await site.leaderIndex()

@@ -99,12 +99,9 @@ extension IntegrationTests {
             let account = MySQLServer.Account()
             let file = try folder.write(account.password, to: "password")
             // A new leader needs a moment until it can store passwords.
-            try await eventually("the passwords to be set") {
-                try await cluster.control(
-                    "upstream", "set", "mysql://\(account.name)@127.0.0.1:\(primary.port)", "--password-file", file, "--yes")
-                try await cluster.control("users", "passwd", account.name, "--password-file", file)
-                return true
-            }
+            let upstream = "mysql://\(account.name)@127.0.0.1:\(primary.port)"
+            try await cluster.insist(["upstream", "set", upstream, "--password-file", file, "--yes"], after: ["secret"])
+            try await cluster.insist(["users", "passwd", account.name, "--password-file", file])
             try await cluster.waitUntilAllAreReady()
             try await eventually("the alerts to end") { try await Self.alerts(cluster).isEmpty }
 

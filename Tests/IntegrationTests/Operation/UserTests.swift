@@ -91,8 +91,11 @@ extension IntegrationTests {
 
             try await old.stop()
             try await old.start()
-            try await eventually("the old password to be kept") {
-                try await users("passwd", "cdc", "--password-file", first, "--keep-old", "1h").status == .code(0)
+            // The feature level rises a moment after the upgrade.
+            try await Repetition.run("users passwd", after: ["members_too_old"]) {
+                try await Control.succeed(["users", "passwd", "cdc", "--password-file", first, "--keep-old", "1h", "--admin", addresses]) {
+                    try await Command.run(try Repository.program("kingbus-ctl"), $0)
+                }
             }
         }
     }

@@ -3,13 +3,13 @@ import Testing
 
 extension IntegrationTests {
     /// Real pools with their default settings. They have no time limit for a statement, and nobody restarts them.
-    @Suite("Pools", .enabled(if: isLongRun), .needsNamespaces) struct Pools {
+    @Suite("Pools", .needsNamespaces) struct Pools {
         @Test("pools go through a switchover, a crash, a silent host, a restart of the proxy, and a bypass without nodes")
         func allFaults() async throws {
             let site = try await Site.onHosts().named()
             let proxy = try await ProxyProcess(for: site, wait: "10s")
             let pools = try await Pool.installed(at: proxy.writers, of: site)
-            try #require(!pools.isEmpty, "scripts/clients has installed no pool")
+            if pools.isEmpty { try skip("needs a pool, which scripts/clients cannot install") }
             func expectCommits(after fault: String, at name: String) async throws {
                 let begin = ContinuousClock.now
                 for pool in pools { try await pool.expectCommits(at: site[name], after: fault) }
@@ -64,7 +64,7 @@ private struct Pool {
         ]
         return try zip(1..., commands).compactMap { number, pool in
             guard let (program, arguments) = pool.1 else {
-                print("pools: \(pool.0) is left out, because it cannot run here")
+                leaveOut("the pool of \(pool.0)", because: "it cannot run here")
                 return nil
             }
             let folder = try TemporaryFolder("pool")

@@ -4,7 +4,7 @@ import Testing
 
 extension IntegrationTests {
     @Suite("Proxy", .serialized) struct Proxies {
-        @Test("writers and readers go through a switchover and a crash, and the status lists the proxy", .enabled(if: isLongRun))
+        @Test("writers and readers go through a switchover and a crash, and the status lists the proxy")
         func changes() async throws {
             let site = try await Site.forFailover()
             let proxy = try await ProxyProcess(for: site)
@@ -28,7 +28,7 @@ extension IntegrationTests {
                 try await clients.nextCommit(after: .now, notAt: "db2")
                 try await proxy.waitToLead(proxy.readers, to: "db1")
             }
-            #expect(try await clients.missing(in: "safe.t", at: site["db1"]) == [])
+            #expect(try await clients.missing(at: site["db1"]) == [])
             let status = try await proxy.stop()
             #expect(status == .code(0), "\(proxy.log)")
         }
@@ -75,7 +75,7 @@ extension IntegrationTests {
                 ($0.text + $0.errors).contains(":\(proxy.writers)")
             }
             // Below this level, the log does not keep the epoch.
-            try await site.insist("members", "list", "--output", "json") {
+            try await site.waitToPrint("members", "list", "--output", "json") {
                 $0.hasPrefix(#"{"feature_level":\#(FeatureLevel.supported.rawValue),"#)
             }
             let epoch = try await site.report().primary.epoch

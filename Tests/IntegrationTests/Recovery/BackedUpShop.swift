@@ -243,7 +243,7 @@ struct BackedUpShop {
         let (program, folder) = ("/usr/bin/mydumper", site.folder.path(name))
         _ = try await Command.run("\(Repository.root)/scripts/install", ["backup"], within: .seconds(600))
         guard FileManager.default.isExecutableFile(atPath: program) else {
-            print("mydumper is left out: it cannot be installed")
+            leaveOut("mydumper", because: "it cannot be installed")
             return nil
         }
         let usual = ["--defaults-file=/dev/null", "--outputdir=\(folder)", "--triggers", "--routines", "--events"]

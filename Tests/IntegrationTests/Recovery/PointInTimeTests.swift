@@ -172,9 +172,9 @@ extension IntegrationTests {
             try await site.expectPitrRefusal("the cluster has purged", ["--to-end"])
         }
 
-        // MARK: - The long run
+        // MARK: - Interruptions and options
 
-        @Test("a recovery goes on after any of its statements, also if the server was killed there", .enabled(if: isLongRun))
+        @Test("a recovery goes on after any of its statements, also if the server was killed there")
         func interruptions() async throws {
             let site = try await Site.forRecovery()
             let accident = try await Accident(at: site)
@@ -212,7 +212,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test("a recovery crosses a change of the primary, and goes on when its node or its server is killed", .enabled(if: isLongRun))
+        @Test("a recovery crosses a change of the primary, and goes on when its node or its server is killed")
         func failures() async throws {
             let site = try await Site.forRecovery(nodes: 3)
             let replica = try await MySQLServer.start("replica")
@@ -273,7 +273,7 @@ extension IntegrationTests {
         }
 
         @Test(
-            "options of the server that could lose transactions are refused, and one without a binlog is recovered", .enabled(if: isLongRun)
+            "options of the server that could lose transactions are refused, and one without a binlog is recovered"
         )
         func options() async throws {
             let site = try await Site.forRecovery()

@@ -5,8 +5,7 @@ import Testing
 extension IntegrationTests {
     @Suite("Restore at sites with habits", .serialized) struct RestoreHabits {
         @Test(
-            "the private server takes what the primary has taken, loads only what is needed, and its script runs in a strict session",
-            .enabled(if: isLongRun))
+            "the private server takes what the primary has taken, loads only what is needed, and its script runs in a strict session")
         func oldSchema() async throws {
             let shop = try await BackedUpShop(options: ["--loose-restrict-fk-on-non-standard-key=OFF", "--default-time-zone=+08:00"])
             let primary = shop.primary
@@ -102,8 +101,7 @@ extension IntegrationTests {
         }
 
         @Test(
-            "of a folder the newest backup before the accident is used, the log is held for it, and SIGTERM leaves nothing",
-            .enabled(if: isLongRun))
+            "of a folder the newest backup before the accident is used, the log is held for it, and SIGTERM leaves nothing")
         func nightlyBackups() async throws {
             let shop = try await BackedUpShop()
             let (primary, nights) = (shop.primary, shop.site.folder.path("nights"))
@@ -164,7 +162,7 @@ extension IntegrationTests {
             try await expectRates()
         }
 
-        @Test("each selection has its own drill, which can leave out a table and compares the triggers", .enabled(if: isLongRun))
+        @Test("each selection has its own drill, which can leave out a table and compares the triggers")
         func drills() async throws {
             let shop = try await BackedUpShop()
             let compare = ["--drill", "--compare", shop.site.url(of: shop.primary.name, user: "root")]

@@ -3,12 +3,13 @@ import TestSupport
 import Testing
 
 extension IntegrationTests {
-    @Suite("Restore with all releases, and interrupted", .serialized, .enabled(if: isLongRun)) struct LongRestore {
+    @Suite("Restore with all releases, and interrupted", .serialized) struct LongRestore {
+        /// Of the releases with failover, only MySQL 8.0 can have all kinds of backups.
         @Test(
             "each kind of backup gives the table back after a failover and schema changes, also from the archive alone",
-            arguments: MySQLRelease.allCases)
+            arguments: isLongRun ? MySQLRelease.allCases : [.v80])
         func backups(release: MySQLRelease) async throws {
-            guard try await TestedServer.mysql(release).isAvailable() else { return }
+            try await release.require()
             var shop = try await BackedUpShop(release: release, others: ["second"], hasArchive: true)
             let backups = try await shop.sell {
                 try await shop.useCoupons { clients in
@@ -41,7 +42,7 @@ extension IntegrationTests {
             }
         }
 
-        @Test("after kill -9 at each step, no process is left, and the same command succeeds")
+        @Test("after kill -9 in a step, no process is left, and the same command succeeds")
         func killed() async throws {
             let shop = try await BackedUpShop()
             let primary = shop.primary
@@ -67,7 +68,7 @@ extension IntegrationTests {
                 ("the checksum of the copy", dump, { try await isRunning("SELECT COUNT") }),
             ]
             try await shop.sell {
-                for step in steps {
+                for step in isLongRun ? steps : [steps[2], steps[4]] {
                     let command = ["shop.visits", "--backup", step.backup] + shop.into
                     try await shop.killRestore(command, at: step.name, step.hasBegun)
                     try await shop.restore(command)

@@ -4,7 +4,7 @@ import Testing
 
 extension IntegrationTests {
     @Suite("A site that changes during a restore") struct RestoreMeanwhile {
-        @Test("a primary gets no tables if the cluster has lost its leader meanwhile", .enabled(if: isLongRun))
+        @Test("a primary gets no tables if the cluster has lost its leader meanwhile")
         func leaderless() async throws {
             let site = try await Site.forFailover()
             let spare = site["db2"]

@@ -113,7 +113,8 @@ extension IntegrationTests {
 
         @Test("an encrypted table is loaded without opening the keyring of the machine's MySQL")
         func keyring() async throws {
-            guard let home = try await RealServers.home(of: .v84) else { return }
+            try await MySQLRelease.v84.require()
+            let home = try #require(try await RealServers.home(of: .v84))
             let shop = try await BackedUpShop(release: .v84)
             let (folder, files) = (shop.site.folder, FileManager.default)
             let stock = try String(contentsOfFile: "\(home)/stock/mysqld", encoding: .utf8)
@@ -169,7 +170,7 @@ extension IntegrationTests {
             let new = try await shop.dump(to: "new.sql")
             try await shop.waitUntilStored()
             try await shop.site.waitFor("the first segments to be purged") {
-                try await shop.site.cluster.control("purge", "--keep-bytes", "1", "--yes")
+                try await shop.site.insist("purge", "--keep-bytes", "1", "--yes", after: ["needs_unknown"])
                 return try shop.site.node.segmentFiles.count
             } until: {
                 $0 == 1

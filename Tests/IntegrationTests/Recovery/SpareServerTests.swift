@@ -86,8 +86,9 @@ extension IntegrationTests {
             try await site.expectSpare(at: moment)
         }
 
-        @Test("MySQL 5.7 without a binlog is recovered, with a filter and a skipped transaction", .enabled(if: isLongRun))
+        @Test("MySQL 5.7 without a binlog is recovered, with a filter and a skipped transaction")
         func oldRelease() async throws {
+            try await MySQLRelease.v57.require()
             let site = try await Site([("primary", []), ("spare", ["--skip-log-bin"])], release: .v57, nodes: 1).start(
                 after: """
                     CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY); INSERT INTO shop.orders VALUES (1);

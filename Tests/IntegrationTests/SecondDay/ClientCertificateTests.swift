@@ -11,7 +11,7 @@ extension IntegrationTests {
             certificate client -CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE -subj /CN=client
             """
 
-        @Test("a switchover, a crash, a copy, a restore and leave work, and no link is weaker afterwards", .enabled(if: isLongRun))
+        @Test("a switchover, a crash, a copy, a restore and leave work, and no link is weaker afterwards")
         func everyLink() async throws {
             let folder = try TemporaryFolder("company")
             try await Command.succeed("/usr/bin/env", ["-C", folder.path("."), "sh", "-ec", Self.certificates])
@@ -42,7 +42,7 @@ extension IntegrationTests {
                 try await site.waitUntilHealthy()
 
                 // Nothing supervises the server, so it ends after the copy.
-                async let copy = site.insist(
+                async let copy = site.succeed(
                     "-c", "shop", "servers", "add", "db2", "mysql://kingbus@127.0.0.1:\(db2.port)", "--clone", "--yes")
                 try await eventually("the server to end", within: .seconds(300)) { !db2.isRunning }
                 try await db2.start()
@@ -53,36 +53,36 @@ extension IntegrationTests {
                 try await attach(site, options: options, expectVerified: { try await expectVerified($0) })
             }
             _ = try folder.writePrivate(Site.plainReplicaUser.password, to: "plain")
-            try await site.insist("-c", "shop", "leave", "--yes", "--replica-password-file", "plain")
+            try await site.succeed("-c", "shop", "leave", "--yes", "--replica-password-file", "plain")
             try await expectVerified(db2)
-            try await db1.execute("INSERT INTO safe.t VALUES (1)")
+            try await db1.execute("INSERT INTO safe.t VALUES (0)")
             try await db2.waitToApply(try await db1.executedGTIDSet())
         }
 
         private func weakening(_ site: ShortWay) async throws {
             let url = "mysql://kingbus@127.0.0.1:\(site.servers[1].port)"
-            try await site.insist("-c", "shop", "servers", "add", "db2", url, "--priority", "50")
-            #expect(try await site.insist("-c", "shop", "servers", "list").contains(/db2 .* verify-identity\+cert +verify-identity\+cert/))
+            try await site.succeed("-c", "shop", "servers", "add", "db2", url, "--priority", "50")
+            #expect(try await site.succeed("-c", "shop", "servers", "list").contains(/db2 .* verify-identity\+cert +verify-identity\+cert/))
             let weaker = try await site.control(["-c", "shop", "servers", "add", "db2", "\(url)?ssl-mode=required"])
             #expect(weaker.status == .code(64) && weaker.errors.contains("WEAKEN"), "\(weaker.errors)")
 
             try await site.servers[1].execute("STOP REPLICA; CHANGE REPLICATION SOURCE TO SOURCE_SSL_VERIFY_SERVER_CERT = 0; START REPLICA")
             try await site.waitFor("the alert", "status") { $0.text.contains("weak_link") }
-            try await site.insist("apply", "shop/shop.yaml", "--yes")
+            try await site.succeed("apply", "shop/shop.yaml", "--yes")
             try await site.waitUntilHealthy()
             _ = try site.folder.write(site.folder.text("shop/shop.yaml").replacing("both.pem", with: "typo.pem"), to: "shop/typo.yaml")
             let typo = try await site.control(["apply", "shop/typo.yaml", "--yes"])
             #expect(typo.status == .code(1) && typo.errors.contains("no server can be reached"), "\(typo.errors)")
-            let exported = try await site.insist("-c", "shop", "export")
+            let exported = try await site.succeed("-c", "shop", "export")
             _ = try site.folder.write(exported, to: "ann/exported.yaml")
             #expect(exported.ranges(of: "ssl-ca").count == 1)
-            try await site.insist("apply", "ann/exported.yaml", "--dry-run")
+            try await site.succeed("apply", "ann/exported.yaml", "--dry-run")
         }
 
         /// A replica that is not registered gets the options of the file, too.
         private func attach(_ site: ShortWay, options: [String], expectVerified: (MySQLServer) async throws -> Void) async throws {
             let reports = try await MySQLServer.start("reports", options: options)
-            try await site.insist("-c", "shop", "attach", "mysql://root@127.0.0.1:\(reports.port)", "--run")
+            try await site.succeed("-c", "shop", "attach", "mysql://root@127.0.0.1:\(reports.port)", "--run")
             try await expectVerified(reports)
             await reports.kill()
         }
@@ -95,8 +95,8 @@ extension IntegrationTests {
             ]
             try await Command.succeed("\(stock)/mysqldump", primary.clientOptions + options, output: site.folder.path("backup.sql"))
             try await primary.execute("INSERT INTO safe.lost VALUES (8); DROP TABLE safe.lost")
-            try await site.insist("-c", "shop", "wait", "--gtid", try await primary.executedGTIDSet())
-            try await site.insist(
+            try await site.succeed("-c", "shop", "wait", "--gtid", try await primary.executedGTIDSet())
+            try await site.succeed(
                 "-c", "shop", "restore", "safe.lost", "--backup", "backup.sql", "--into", "mysql://root@127.0.0.1:\(primary.port)",
                 "--mysqld",
                 "\(stock)/mysqld", "--temp-dir", site.folder.path("."), "--yes")

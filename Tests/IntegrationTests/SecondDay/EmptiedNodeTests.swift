@@ -9,7 +9,7 @@ extension IntegrationTests {
             let site = try await ShortWay(in: try TemporaryFolder("emptied"))
             try await site.startNodes()
             _ = try site.folder.write("cluster: shop\nnodes: [\(site.hosts.prefix(3).joined(separator: ", "))]\n", to: "shop/shop.yaml")
-            try await site.insist("apply", "shop/shop.yaml", "--yes")
+            try await site.succeed("apply", "shop/shop.yaml", "--yes")
             try await site.waitFor("the leader", "leader", "transfer", site.hosts[0]) { $0.status == .code(0) }
 
             let host = site.hosts[2]
@@ -17,12 +17,12 @@ extension IntegrationTests {
             try FileManager.default.removeItem(atPath: site.folder.path("\(host)/var/lib/kingbus-shop"))
             try await site.startNode(host)
             try await eventually("the empty node") { site.folder.text("\(host).log").contains("this one is empty") }
-            let printed = try await site.insist("apply", "shop/shop.yaml", "--yes")
+            let printed = try await site.succeed("apply", "shop/shop.yaml", "--yes")
             #expect(printed.contains("node \(host): it has lost its log"), "\(printed)")
             try await site.waitFor("its vote", "leader", "transfer", host) { $0.status == .code(0) }
 
             await site.kill(site.hosts[1])
-            let warned = try await site.insist("apply", "shop/shop.yaml", "--yes")
+            let warned = try await site.succeed("apply", "shop/shop.yaml", "--yes")
             #expect(warned.contains("node \(site.hosts[1]) does not answer"), "\(warned)")
         }
     }

@@ -6,8 +6,7 @@ extension IntegrationTests {
     /// A team changes secrets, machines and packages while a client commits.
     @Suite("The second day", .serialized) struct SecondDay {
         @Test(
-            "each secret is replaced and then refused, a colleague brings none back, a node is replaced, and a package is updated",
-            .enabled(if: isLongRun))
+            "each secret is replaced and then refused, a colleague brings none back, a node is replaced, and a package is updated")
         func secretsAndMachines() async throws {
             let site = try await ShortWay(in: try TemporaryFolder("team"), options: ["--password-history=5"])
             let printed = try await site.start()
@@ -24,15 +23,15 @@ extension IntegrationTests {
                 try await node(site)
                 try await package(site, at: site.servers[0])
             }
-            try await site.insist("-c", "shop", "upstream", "stop", "--yes")
+            try await site.succeed("-c", "shop", "upstream", "stop", "--yes")
             try await site.waitFor("the dump to end", "upstream", "get") { $0.text.contains("stopped") }
             #expect(try await site.control(["-c", "shop", "rotate", "servers", "--yes"]).errors.contains("does not read from the primary"))
-            try await site.insist("-c", "shop", "upstream", "start")
+            try await site.succeed("-c", "shop", "upstream", "start")
             try await site.waitUntilHealthy()
 
             let password = try await site.servers[0].channel("User_password")
             _ = try site.folder.writePrivate(Site.plainReplicaUser.password, to: "plain")
-            try await site.insist("-c", "shop", "leave", "--yes", "--replica-user", "plain", "--replica-password-file", "plain")
+            try await site.succeed("-c", "shop", "leave", "--yes", "--replica-user", "plain", "--replica-password-file", "plain")
             #expect(try await !site.reads("mysql://kingbus.servers@\(site.hosts[0]):3307", password: password))
         }
 
@@ -40,7 +39,7 @@ extension IntegrationTests {
             let (server, node) = ("mysql://kingbus@127.0.0.1:\(site.servers[0].port)", "mysql://kingbus.servers@\(site.hosts[0]):3307")
             let (old, ofReplicas) = (site.secret("shop/kingbus.password"), try await site.servers[1].channel("User_password"))
             #expect(try await site.reads(node, password: ofReplicas))
-            #expect(try await site.insist("-c", "shop", "users", "list").contains("kingbus.servers"))
+            #expect(try await site.succeed("-c", "shop", "users", "list").contains("kingbus.servers"))
             let reserved = try await site.control(["-c", "shop", "users", "add", "kingbus.servers", "--password-file", "shop/token"])
             #expect(reserved.errors.contains("rotate replicas"))
 
@@ -58,7 +57,7 @@ extension IntegrationTests {
             let colleague = try await site.control(["-c", "./old", "rotate", "servers", "--yes"], as: "bob")
             #expect(
                 colleague.status == .code(2) && colleague.text.contains("get it from the person"), "\(colleague.text)\(colleague.errors)")
-            try await site.insist("-c", "shop", "rotate", "servers", "--yes")
+            try await site.succeed("-c", "shop", "rotate", "servers", "--yes")
             #expect(site.secret("shop/kingbus.password") == new && site.folder.text("shop/user.sql").contains(new))
             #expect(try await site.reads(server, password: new))
             #expect(try await !site.reads(server, password: old))
@@ -70,12 +69,12 @@ extension IntegrationTests {
             try await eventually("the present password") { try await site.servers[1].channel("User_password") != ofReplicas }
             try await site.waitUntilHealthy()
 
-            try await site.insist("-c", "shop", "users", "add", "cdc", "--password-file", "shop/repl.password")
+            try await site.succeed("-c", "shop", "users", "add", "cdc", "--password-file", "shop/repl.password")
             let reader = try ChildProcess(
                 try Repository.program("binlog-inspect"), ["--follow", "mysql://cdc@\(site.hosts[1]):3307"],
                 environment: ["MYSQL_PWD": site.secret("shop/repl.password")])
             try await site.waitFor("the reader", "users", "list") { $0.text.contains(/cdc +1/) }
-            try await site.insist("-c", "shop", "users", "remove", "cdc")
+            try await site.succeed("-c", "shop", "users", "remove", "cdc")
             #expect(try await reader.exit(within: .seconds(120)) != .code(0))
         }
 
@@ -89,14 +88,14 @@ extension IntegrationTests {
             // A person stores the new one, and then the old one again.
             for folder in ["shop", "old"] {
                 let url = "mysql://kingbus@127.0.0.1:\(replica.port)"
-                try await site.insist("-c", "shop", "servers", "add", "db2", url, "--password-file", "\(folder)/kingbus.password", "--yes")
+                try await site.succeed("-c", "shop", "servers", "add", "db2", url, "--password-file", "\(folder)/kingbus.password", "--yes")
             }
             #expect(try await !site.control(["apply", "shop/shop.yaml", "--dry-run"]).text.contains("has replaced"))
         }
 
         private func colleagues(_ site: ShortWay) async throws {
             _ = try site.folder.writePrivate("a newer password", to: "shop/repl.password")
-            #expect(try await site.insist("apply", "shop/shop.yaml", "--yes").contains("user repl: set another password"))
+            #expect(try await site.succeed("apply", "shop/shop.yaml", "--yes").contains("user repl: set another password"))
             let stale = try await site.control(["apply", "old/shop.yaml", "--yes"], as: "bob")
             #expect(stale.status == .code(0) && stale.text.contains("nothing was changed"), "\(stale.text)\(stale.errors)")
             #expect(stale.errors.ranges(of: "has a password that the cluster has replaced").count == 2)
@@ -111,7 +110,7 @@ extension IntegrationTests {
             let plan = try await site.control(["apply", "ci/shop.yaml", "--dry-run"], as: "ci")
             #expect(
                 plan.status == .code(2) && plan.text.contains("db3: register it") && plan.text.contains("retain-age 9d"), "\(plan.errors)")
-            #expect(try await !site.insist("-c", "shop", "export").contains(site.folder.path("")))
+            #expect(try await !site.succeed("-c", "shop", "export").contains(site.folder.path("")))
         }
 
         private func bundles(_ site: ShortWay) async throws {
@@ -123,19 +122,19 @@ extension IntegrationTests {
             try site.describe(nodes: site.hosts.prefix(3), more: "tls: {replicas: {ssl-mode: verify-ca, ssl-ca: \(trust)}}\n")
             let plan = try await site.control(["apply", "shop/shop.yaml", "--dry-run"])
             #expect(plan.text.contains("WEAKEN the links from db2") && plan.text.contains("NUL byte"), "\(plan.text)\(plan.errors)")
-            let first = try await site.insist("init", "shop", "--renew", "--replace", "token", "read-token", "authority", "secret")
+            let first = try await site.succeed("init", "shop", "--renew", "--replace", "token", "read-token", "authority", "secret")
             #expect(first.contains("round 1 of 2"))
             for host in site.hosts.prefix(3) {
-                #expect(try await site.insist("init", "shop", "--renew").contains("round 2 must wait"))
+                #expect(try await site.succeed("init", "shop", "--renew").contains("round 2 must wait"))
                 #expect(try await site.install(on: host).contains("replaced: secret, token, ca.pem, read-token"))
                 // A machine that does not have its bundle yet still trusts the node.
                 try await eventually("the new token") { try await accepts("shop/token", "old/ca.pem", at: host) }
                 try await site.install(on: "app", "shop/client.bundle")
-                try await site.insist("-c", "shop", "members", "list")
+                try await site.succeed("-c", "shop", "members", "list")
             }
             #expect(try await site.control(["init", "shop", "--renew"]).errors.contains("lacks the newest authority"))
             _ = try site.folder.write(site.folder.text("shop/ca.pem"), to: "trust.pem")
-            #expect(try await site.insist("init", "shop", "--renew").contains("round 2 of 2"))
+            #expect(try await site.succeed("init", "shop", "--renew").contains("round 2 of 2"))
             try await site.install(on: "app", "shop/client.bundle")
             try await site.install(on: "db", "shop/database.bundle")
             _ = try site.folder.writePrivate("set on this machine\n", to: "db/etc/kingbus/shop/token")
@@ -154,7 +153,7 @@ extension IntegrationTests {
             let hosts = [site.hosts[0], site.hosts[1], site.hosts[3]]
             await site.kill(site.hosts[2])
             try site.describe(nodes: hosts)
-            try await site.insist("init", "shop", "--renew")
+            try await site.succeed("init", "shop", "--renew")
             try await site.waitFor("a node that does not answer", "apply", "shop/shop.yaml", "--prune", "--yes") {
                 $0.status == .code(2) && $0.errors.contains("no node answers there")
             }
@@ -162,11 +161,11 @@ extension IntegrationTests {
             try await site.waitFor("the plan", "apply", "shop/shop.yaml", "--dry-run") {
                 $0.text.contains("node \(site.hosts[3]): add it") && $0.text.contains("node \(site.hosts[2]) is not in the file")
             }
-            try await site.insist("apply", "shop/shop.yaml", "--prune", "--yes")
+            try await site.succeed("apply", "shop/shop.yaml", "--prune", "--yes")
             let sources = try await site.servers[0].query("SELECT Host FROM mysql.replication_asynchronous_connection_failover ORDER BY 1")
             #expect(sources.map { $0[0] } == hosts)
             try await site.waitUntilHealthy()
-            try await site.insist("apply", "shop/shop.yaml", "--dry-run")
+            try await site.succeed("apply", "shop/shop.yaml", "--dry-run")
             #expect(try await site.install(on: hosts[0]).contains("ctl.yaml has other nodes now"))
         }
 
@@ -181,12 +180,12 @@ extension IntegrationTests {
             try await server.restart(options: options + ["--init-file=\(script)"])
             try await site.waitFor("the alert", "status") { $0.text.contains("package_update") }
 
-            #expect(try await site.insist("-c", "shop", "maintenance", "on", "db1", "--for", "1h", "--reason", "apt").contains("package"))
+            #expect(try await site.succeed("-c", "shop", "maintenance", "on", "db1", "--for", "1h", "--reason", "apt").contains("package"))
             // The start fails, because the server ends at once.
             try? await server.restart(options: options + ["--init-file=\(script)"])
             try await eventually("the package's server to end") { !server.isRunning }
             try await server.restart(options: options)
-            try await site.insist("-c", "shop", "maintenance", "off", "db1")
+            try await site.succeed("-c", "shop", "maintenance", "off", "db1")
             try await eventually("super_read_only") { try await server.value("SELECT @@super_read_only") == "1" }
             try await site.waitUntilHealthy()
         }

@@ -4,14 +4,13 @@ import TestSupport
 import Testing
 
 /// A cluster of `init` and `apply` with plain servers. Each node has an address of its own in 127.0.0.0/8, and a folder as its machine.
-final class ShortWay: Sendable {
+final class ShortWay: JudgedSite {
     let servers: [MySQLServer]
     let folder: TemporaryFolder
     /// The first three are in the file. The last one can replace one of them.
     let hosts: [String]
     private let proxyPort = FreePort.next()
     private let processes = Mutex<[String: ChildProcess]>([:])
-    private let reported = Mutex<[Int]>([])
 
     /// - Parameter options: for all servers.
     init(in folder: TemporaryFolder, servers count: Int = 2, options: [String] = []) async throws {
@@ -22,7 +21,7 @@ final class ShortWay: Sendable {
         var replicas: [MySQLServer] = []
         for number in 2...count { replicas.append(try await MySQLServer.start("db\(number)", options: Site.plainOptions + options)) }
         servers = [try await primary] + replicas
-        try await insist("init", "shop", "--nodes", hosts.prefix(3).joined(separator: ","))
+        try await succeed("init", "shop", "--nodes", hosts.prefix(3).joined(separator: ","))
         try await servers[0].query(contentsOf: folder.path("shop/user.sql"))
         try await servers[0].execute(
             """
@@ -70,9 +69,11 @@ final class ShortWay: Sendable {
     ///
     /// - Returns: all that it has printed.
     @discardableResult
-    func insist(_ arguments: String...) async throws -> String {
+    func succeed(_ arguments: String...) async throws -> String {
         let result = try await control(arguments)
-        guard result.status == .code(0) else { throw CommandFailed(description: "\(arguments): \(result.text)\(result.errors)") }
+        guard result.status == .code(0) else {
+            throw CommandFailed(description: "\(arguments): \(result.text)\(result.errors)", code: "failure")
+        }
         return result.text + result.errors
     }
 
@@ -110,7 +111,7 @@ final class ShortWay: Sendable {
     @discardableResult
     func start(more: String = "", flags: [String] = []) async throws -> String {
         try await startNodes(more: more, flags: flags)
-        let printed = try await insist("apply", "shop/shop.yaml", "--yes")
+        let printed = try await succeed("apply", "shop/shop.yaml", "--yes")
         try await install(on: "app", "shop/client.bundle")
         let files = folder.path("app/etc/kingbus/shop")
         let ports = ["--writers", "127.0.0.1:\(proxyPort)", "--readers", "127.0.0.1:\(FreePort.next())", "--state-file", "\(files)/state"]
@@ -124,7 +125,7 @@ final class ShortWay: Sendable {
 
     // MARK: - Waiting
 
-    /// Repeats a command for the cluster.
+    /// Runs a command that only shows something, until its result is as wanted.
     func waitFor(_ what: String, _ arguments: String..., until isWanted: (CommandResult) -> Bool) async throws {
         var last: CommandResult?
         do {
@@ -139,35 +140,33 @@ final class ShortWay: Sendable {
 
     func change(to name: String) async throws {
         try await waitUntilHealthy()
-        // A busy machine may give an attempt up.
-        try await eventually("\(name) to be the primary") {
-            _ = try await control(["-c", "shop", "failover", "--to", name])
-            return try await insist("-c", "shop", "primary").hasPrefix("\(name) ")
+        try await Repetition.run("failover") {
+            try await Control.succeed(["-c", "shop", "failover", "--to", name]) { try await control($0) }
         }
         try await waitUntilHealthy()
+        #expect(try await currentPrimary() == name)
     }
 
     // MARK: - The application
 
-    /// A client commits through the proxy during `body`, and afterwards. Expects that the primary has each reported commit.
+    var clientSpace: NetworkNamespace? { nil }
+
+    func address(of name: String) -> String { "127.0.0.1" }
+
+    func currentPrimary() async throws -> String? { String(try await succeed("-c", "shop", "primary").prefix { $0 != " " }) }
+
+    /// A client commits through the proxy during `body`, and afterwards. Call it only once. Expects that all servers have each reported commit.
     func write(during body: () async throws -> Void) async throws {
-        let client = Task { [self] in
-            var id = reported.withLock { $0.last ?? 0 } + 1_000_000
-            while !Task.isCancelled {
-                id += 1
-                let rows = try? await MySQLServer.run("INSERT INTO safe.t VALUES (\(id))", as: "app", at: proxyPort)
-                if rows != nil { reported.withLock { [id] in $0.append(id) } }
-                try? await Task.sleep(for: .milliseconds(50))
-            }
+        let writer = Writer(
+            target: .balancer(proxyPort), user: "app", timeout: .seconds(60), pause: .milliseconds(50), expects: { _ in true },
+            transaction: { "INSERT INTO safe.t VALUES (\($0))" })
+        let clients = WritingClients(of: self, [writer])
+        try await clients.write {
+            try await body()
+            try await clients.nextCommit(after: .now)
         }
-        defer { client.cancel() }
-        try await body()
-        let count = reported.withLock { $0.count }
-        try await eventually("another commit") { reported.withLock { $0.count } > count }
-        client.cancel()
-        await client.value
-        let stored = try await MySQLServer.run("SELECT id FROM safe.t", as: "app", at: proxyPort).compactMap { Int($0[0]) }
-        #expect(Set(reported.withLock { $0 }).subtracting(stored) == [])
+        let primary = try await currentPrimary()
+        try await CommitJudge(site: self, clients: clients).expectNothingLost(from: try #require(servers.first { $0.name == primary }))
     }
 
     /// Whether a login at a MySQL port can read the binlog.

@@ -6,7 +6,7 @@ private let sharedHook = Result { try RecordingHook() }
 extension IntegrationTests {
     /// Broken links between hosts, and operators who get in the way of a change. Each test begins with the primary db1.
     @Suite(
-        "Partitions", .serialized, .enabled(if: isLongRun), .needsNamespaces,
+        "Partitions", .serialized, .needsNamespaces,
         .site { try await Site.onHosts(nodeFlags: sharedHook.get().flags) }) struct Partitions
     {
         /// Lets clients write during a scenario. Afterwards, the site must become healthy, and all servers must have all reported commits.
@@ -83,9 +83,9 @@ extension IntegrationTests {
                             try await site.query("REPLACE INTO safe.t VALUES (0, 0)", at: opening.server, as: "app", within: .seconds(60))
                                 .isEmpty
                         }
-                        #expect(opening.time.duration(to: .now) < .milliseconds(2500))
+                        #expect(opening.time.duration(to: .now) < Duration.milliseconds(2500).ifQuiet)
                         let delay = try await printed - opening.time
-                        #expect(delay < .seconds(1))
+                        #expect(delay < Duration.seconds(1).ifQuiet)
                     }
                 }
             }
@@ -257,7 +257,7 @@ extension IntegrationTests {
         }
     }
 
-    @Suite("Zones of nodes", .enabled(if: isLongRun)) struct NodeZones {
+    @Suite("Zones of nodes") struct NodeZones {
         @Test("the leader follows the primary's zone, and with --no-cross-zones only a person moves the primary to another zone")
         func zones() async throws {
             let site = try await Site.forFailover(ownFlags: { ["--zone", "zone\($0.dropFirst())"] })

@@ -3,8 +3,8 @@ import Testing
 
 extension IntegrationTests {
     /// Measures the times that the manual promises for the loss of a host.
-    @Suite("Power cuts", .enabled(if: isLongRun), .needsNamespaces, .needsLoopDevices, .needsHAProxy) struct PowerCuts {
-        private static let count = 20
+    @Suite("Power cuts", .needsNamespaces, .needsLoopDevices, .needsHAProxy) struct PowerCuts {
+        private static let count = isLongRun ? 20 : 2
 
         @Test("when the host of the primary and the leader loses power, clients, primary --follow and replicas go on within seconds")
         func powerCuts() async throws {
@@ -45,7 +45,7 @@ extension IntegrationTests {
             for (name, times, limit) in figures {
                 let sorted = times.sorted().map(\.milliseconds)
                 print("\(Self.count) power cuts, \(name): \(sorted[Self.count / 2]) ms (median), \(sorted[Self.count - 1]) ms (worst)")
-                #expect(times.allSatisfy { $0 < limit }, "\(name): \(times.map(\.milliseconds)) ms")
+                #expect(times.allSatisfy { $0 < limit.ifQuiet }, "\(name): \(times.map(\.milliseconds)) ms")
             }
         }
     }

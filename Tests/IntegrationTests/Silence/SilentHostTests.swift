@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension IntegrationTests {
-    /// Three hosts, each with a node and a server. A host that fails does not close its connections. The long run has more in ``Partitions``.
+    /// Three hosts, each with a node and a server. A host that fails does not close its connections. ``Partitions`` has more cases.
     @Suite("Silent hosts", .serialized, .needsNamespaces, .site { try await Site.onHosts() }) struct SilentHosts {
         @Test("when a host goes silent, the replicas of its node go on at another one, and no reported commit is lost")
         func replicaHost() async throws {
@@ -22,7 +22,7 @@ extension IntegrationTests {
                 try await site.node.waitToReport("that n3 is gone") { $0.members.contains { $0.name == "n3" && !$0.reachable } }
                 try await clients.nextCommit(after: .now)
                 try await site["db2"].waitToApply(try await site["db1"].executedGTIDSet())
-                #expect(try await !clients.missing(in: "safe.t", at: site["db3"]).isEmpty)
+                #expect(try await !clients.missing(at: site["db3"]).isEmpty)
 
                 try await site.revive("db3")
                 try await site.cluster.waitUntilAllAreReady()

@@ -11,11 +11,7 @@ extension Site {
         for server in site.servers {
             // The user root can log in only on the server's own host.
             let command = ["attach", "mysql://root@127.0.0.1:\(server.port)", "--run"] + login
-            try await site.waitFor("\(server.name) to be attached") {
-                try await site.command(command, on: server.name)
-            } until: {
-                $0.status == .code(0)
-            }
+            try await Repetition.run("attach") { try await Control.succeed(command) { try await site.command($0, on: server.name) } }
         }
         try await site.insist("failover", "settings", "--max-per-hour", "60")
         return site
@@ -59,11 +55,7 @@ extension Site {
 
     /// Makes a node the leader, and waits until all are healthy.
     func lead(from node: NodeProcess) async throws {
-        try await eventually("\(node.name) to lead") {
-            if await cluster.leader() == node.name { return true }
-            try await cluster.control("leader", "transfer", node.name)
-            return false
-        }
+        try await cluster.transferLeadership(to: node.name)
         try await waitForHealth()
     }
 

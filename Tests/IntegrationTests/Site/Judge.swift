@@ -1,7 +1,7 @@
 import TestSupport
 import Testing
 
-/// Judges a site from where its application stands. It reads no state of a node but the status.
+/// Judges a site from where its application stands. It adds the promises of the status to that of the ``CommitJudge``.
 struct Judge {
     /// The application. One client is enough to see a pause, and a stall fills no server with its connections.
     let clients: WritingClients

@@ -55,7 +55,6 @@ extension Site {
         return try JSONDecoder().decode(Answer.self, from: try await node.get(path, withinSeconds: 10).body)
     }
 
-    /// The name of the server that clients write to; nil while there is none.
     func currentPrimary() async throws -> String? { try await report().primary.server }
 
     /// Waits until there is a primary, and every other server replicates.

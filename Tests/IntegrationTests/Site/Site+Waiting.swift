@@ -15,7 +15,11 @@ extension Site {
                 last = value
                 return isWanted(value)
             }
-        } catch { throw CommandFailed(description: "\(error); the last answer was \(last.map { "\($0)" } ?? "none"); \(cluster.logs)") }
+        } catch {
+            throw CommandFailed(
+                description: "\(error); the last answer was \(last.map { "\($0)" } ?? "none"); \(cluster.logs)",
+                code: (error as? CommandFailed)?.code)
+        }
         guard let last else { preconditionFailure("a value was read") }
         return last
     }

@@ -8,7 +8,7 @@ import TestSupport
 ///     try await site.settle()
 ///
 /// The steps of one subject, such as failover or the archive, are extensions in the folder of that subject.
-final class Site: Sendable {
+final class Site: JudgedSite {
     /// Where the servers and nodes run.
     enum Layout: Equatable {
         /// All run on 127.0.0.1.
@@ -142,6 +142,7 @@ final class Site: Sendable {
     /// The first node.
     var node: NodeProcess { cluster.nodes[0] }
     var network: NamespaceNetwork { part(namespaces, "network namespaces") }
+    var clientSpace: NetworkNamespace? { namespaces?.outside.space }
     var disk: StalledDisk { part(stalledDisk, "disks that stall") }
     var place: ArchivePlace { part(archivePlace, "place for an archive") }
 
@@ -158,7 +159,6 @@ final class Site: Sendable {
         return "mysql://\(user)@\(host):\(layout == .linked ? link(to: name).port : self[name].port)"
     }
 
-    /// The IP address at which clients reach a server.
     func address(of name: String) -> String { layout == .hosts ? network.members[index(of: name)].address : "127.0.0.1" }
 
     /// Runs statements as a client of an application does. Unlike ``MySQLServer/query(_:as:within:)``, it meets the faults of a host's network.
@@ -166,7 +166,7 @@ final class Site: Sendable {
     /// - Parameter user: one without a password.
     func query(_ sql: String, at name: String, as user: String, within deadline: Duration) async throws -> [[String]] {
         try await MySQLServer.run(
-            sql, as: user, at: self[name].port, of: address(of: name), from: namespaces?.outside.space, within: deadline)
+            sql, as: user, at: self[name].port, of: address(of: name), from: clientSpace, within: deadline)
     }
 
     /// Runs statements as a client of a load balancer does. The balancer runs on the machine of the clients.
@@ -175,11 +175,8 @@ final class Site: Sendable {
     func query(
         _ sql: String, through port: Int, as user: String, within deadline: Duration
     ) async throws -> (server: String, rows: [[String]]) {
-        let rows = try await MySQLServer.run("SELECT @@port; \(sql)", as: user, at: port, from: namespaces?.outside.space, within: deadline)
-        guard let server = servers.first(where: { "\($0.port)" == rows.first?.first }) else {
-            throw CommandFailed(description: "the load balancer leads to an unknown server")
-        }
-        return (server.name, Array(rows.dropFirst()))
+        let rows = try await MySQLServer.run("SELECT @@port; \(sql)", as: user, at: port, from: clientSpace, within: deadline)
+        return (try name(ofPort: rows.first?.first), Array(rows.dropFirst()))
     }
 
     private func part<Part>(_ part: Part?, _ name: String) -> Part {

@@ -8,6 +8,9 @@ struct Writer: Sendable {
         case balancer(Int)
     }
 
+    /// Clients without a pause take all processor time that they can get, also from the other suites.
+    static let usualPause = Duration.milliseconds(isLongRun ? 0 : 100)
+
     var target: Target
     /// One without a password.
     var user = "root"

@@ -9,6 +9,7 @@ import Testing
 ///     try await clients.write { try await clients.nextCommit(after: .now) }
 final class WritingClients: Sendable {
     struct Commit {
+        let number: Int
         let server: String
         let sent: ContinuousClock.Instant
         let reported: ContinuousClock.Instant
@@ -34,11 +35,11 @@ final class WritingClients: Sendable {
     /// The pause between two requests for the name of the primary. It adds to each measured time, but a shorter one needs more processor time.
     private static let primaryPause = Duration.milliseconds(isLongRun ? 50 : 200)
 
-    private let site: Site
+    private let site: any JudgedSite
     private let writers: [Writer]
     private let state = Mutex(State())
 
-    init(of site: Site, _ writers: [Writer]) {
+    init(of site: any JudgedSite, _ writers: [Writer]) {
         self.site = site
         self.writers = writers
     }
@@ -80,7 +81,7 @@ final class WritingClients: Sendable {
             var pause = writer.pause
             if writer.target == .primary, server == nil {
                 pause = Self.primaryPause / 4
-            } else if let error = await commit(begin(at: server), at: server, as: writer) {
+            } else if let error = await commit(at: server, as: writer) {
                 guard writer.expects(error) else {
                     Issue.record(error, "a client's transaction has failed")
                     return
@@ -89,6 +90,38 @@ final class WritingClients: Sendable {
             }
             if pause > .zero { try? await Task.sleep(for: pause) }
         }
+    }
+
+    /// Sends one transaction in a new session.
+    ///
+    /// - Returns: the error, if the commit was not reported.
+    private func commit(at name: String?, as writer: Writer) async -> (any Error)? {
+        let (host, port) =
+            switch (writer.target, site.servers.first { $0.name == name }) {
+            case (.balancer(let port), _): ("127.0.0.1", port)
+            case (_, let server?): (site.address(of: server.name), server.port)
+            case (_, nil): preconditionFailure("a client needs a server or a load balancer")
+            }
+        let number = begin(at: name)
+        defer { state.withLock { $0.waiting[number] = nil } }
+        do {
+            try await onThread { [self] in
+                let end = ContinuousClock.now + writer.timeout
+                var session = try SQLSession.open(as: writer.user, host: host, port: port, in: site.clientSpace, within: writer.timeout)
+                _ = try commit(number, writer.transaction(number), in: &session, within: end - .now)
+            }
+            return nil
+        } catch {
+            if "\(error)".contains("Too many connections") { state.withLock { $0.refusals += 1 } }
+            return error
+        }
+    }
+
+    /// Sends the next transaction in a session of the caller, and records its commit. It blocks its thread.
+    func commit(in session: inout SQLSession, within deadline: Duration, _ transaction: (Int) -> String) throws -> Commit {
+        let number = begin(at: nil)
+        defer { state.withLock { $0.waiting[number] = nil } }
+        return try commit(number, transaction(number), in: &session, within: deadline)
     }
 
     /// - Returns: the number of the transaction.
@@ -100,36 +133,28 @@ final class WritingClients: Sendable {
         }
     }
 
-    /// - Returns: the error, if the commit was not reported.
-    private func commit(_ number: Int, at name: String?, as writer: Writer) async -> (any Error)? {
-        do {
-            let (server, value) = try await run(writer.transaction(number), at: name, as: writer)
-            state.withLock { state in
-                guard let sent = state.waiting.removeValue(forKey: number)?.sent else { return }
-                state.commits.append(Commit(server: server, sent: sent, reported: .now, value: value))
-                state.reported[number] = server
-            }
-            return nil
-        } catch {
-            state.withLock { state in
-                state.waiting[number] = nil
-                if "\(error)".contains("Too many connections") { state.refusals += 1 }
-            }
-            return error
+    private func commit(_ number: Int, _ sql: String, in session: inout SQLSession, within deadline: Duration) throws -> Commit {
+        let rows = try session.query("SELECT @@port; " + sql, within: deadline)
+        let server = try site.name(ofPort: rows.first?.first)
+        return state.withLock { state in
+            let sent = state.waiting[number]?.sent ?? .now
+            let commit = Commit(number: number, server: server, sent: sent, reported: .now, value: rows.dropFirst().first?.first)
+            state.commits.append(commit)
+            state.reported[number] = server
+            return commit
         }
-    }
-
-    private func run(_ sql: String, at name: String?, as writer: Writer) async throws -> (server: String, value: String?) {
-        if let name { return (name, try await site.query(sql, at: name, as: writer.user, within: writer.timeout).first?.first) }
-        guard case .balancer(let port) = writer.target else { preconditionFailure("a client needs a server or a load balancer") }
-        let (server, rows) = try await site.query(sql, through: port, as: writer.user, within: writer.timeout)
-        return (server, rows.first?.first)
     }
 
     // MARK: - What was reported
 
     /// The server that has reported each commit, by the number of its transaction.
     var reported: [Int: String] { state.withLock { $0.reported } }
+
+    /// All reported commits, in the order of their reports.
+    var commits: [Commit] { state.withLock { $0.commits } }
+
+    /// The number of transactions without an answer.
+    var waitingCount: Int { state.withLock { $0.waiting.count } }
 
     /// How often a server had no connection left for a client.
     var refusals: Int { state.withLock { $0.refusals } }
@@ -171,9 +196,8 @@ final class WritingClients: Sendable {
         try await eventually("\(count) more commits") { reported.count >= wanted }
     }
 
-    /// The numbers of the reported commits that a server does not have as `id` in a table.
-    func missing(in table: String, at server: MySQLServer) async throws -> Set<Int> {
-        let numbers = Set(reported.keys)
-        return numbers.subtracting(try await server.query("SELECT id FROM \(table)").compactMap { Int($0[0]) })
+    /// The numbers of the reported commits that a server does not have.
+    func missing(at server: MySQLServer) async throws -> Set<Int> {
+        try await CommitJudge(site: site, clients: self).missing(reported.keys, at: server)
     }
 }

@@ -11,8 +11,12 @@ struct CommandResult: Sendable {
     var text: String { String(decoding: output, as: UTF8.self) }
 }
 
-struct CommandFailed: Error, CustomStringConvertible {
+struct CommandFailed: PossiblyFinal, CustomStringConvertible {
     let description: String
+    /// The error code with which Kingbus has refused a change. No wait repeats such a command; ``Repetition`` can.
+    var code: String?
+
+    var isFinal: Bool { code != nil }
 }
 
 /// Runs programs to their end.

@@ -29,6 +29,11 @@ enum MySQLRelease: String, CaseIterable, Comparable, Sendable, CustomStringConve
         get async throws { try await RealServers.home(of: self) != nil }
     }
 
+    /// Skips the test's case unless its servers can run here.
+    func require() async throws {
+        if try await !isAvailable { try skip("MySQL \(self) needs micromamba") }
+    }
+
     /// Whether a GTID can have a tag: from MySQL 8.3 on.
     var hasTaggedGTIDs: Bool { self >= .v84 }
     /// Whether it has the type VECTOR: from MySQL 9.0 on.

@@ -157,8 +157,25 @@ final class NodeCluster: Sendable {
 
     @discardableResult
     func control(_ arguments: [String]) async throws -> String {
-        let (executable, words) = try controlCommand(arguments)
-        return try await Command.succeed(executable, words).text
+        try await Control.succeed(arguments) { try await tryControl($0) }.text
+    }
+
+    /// The same, but it is repeated after an election.
+    ///
+    /// - Parameter codes: other error codes after which it is repeated.
+    @discardableResult
+    func insist(_ arguments: [String], after codes: Set<String> = []) async throws -> String {
+        try await Repetition.run(Control.name(arguments), after: codes) { try await control(arguments) }
+    }
+
+    /// Makes a node the leader, if it is not.
+    func transferLeadership(to name: String) async throws {
+        try await eventually("\(name) to lead") {
+            if await leader() == name { return true }
+            // A node that has just started is not reached at once, and then has to catch up.
+            try await insist(["leader", "transfer", name], after: ["member_unreachable", "not_caught_up"])
+            return await leader() == name
+        }
     }
 
     /// Runs kingbus-ctl with the addresses of the running nodes, whatever its exit status.

@@ -127,7 +127,8 @@ extension NodeProcess {
     func change(_ method: String, _ path: String, _ body: String? = "{}") async throws {
         let answer = try await request(method, path, body, withinSeconds: 60)
         guard 200..<300 ~= answer.status else {
-            throw CommandFailed(description: "\(method) \(path): \(String(decoding: answer.body, as: UTF8.self))")
+            let text = String(decoding: answer.body, as: UTF8.self)
+            throw CommandFailed(description: "\(method) \(path): \(text)", code: text.firstMatch(of: /"code":"(\w+)"/).map { String($0.1) })
         }
     }
 

@@ -8,7 +8,7 @@ enum PerconaToolkit {
             _ = try? await Command.succeed("\(Repository.root)/scripts/install", ["schema-change"], within: .seconds(600))
         }
         let isInstalled = FileManager.default.isExecutableFile(atPath: program)
-        if !isInstalled { print("pt-online-schema-change is left out: percona-toolkit cannot be installed") }
+        if !isInstalled { leaveOut("pt-online-schema-change", because: "percona-toolkit cannot be installed") }
         return isInstalled
     }
 

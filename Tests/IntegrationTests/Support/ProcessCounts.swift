@@ -5,6 +5,8 @@ struct ProcessCounts {
     let pid: Int32
 
     var readBytes: Int { Self.number(after: "rchar:", in: "/proc/\(pid)/io") }
+    /// The most that ``residentBytes`` has been.
+    var peakBytes: Int { Self.number(after: "VmHWM:", in: "/proc/\(pid)/status") << 10 }
     var residentBytes: Int { Self.number(after: "VmRSS:", in: "/proc/\(pid)/status") << 10 }
     var threads: Int { Self.number(after: "Threads:", in: "/proc/\(pid)/status") }
     var openFiles: Int { (try? FileManager.default.contentsOfDirectory(atPath: "/proc/\(pid)/fd"))?.count ?? 0 }

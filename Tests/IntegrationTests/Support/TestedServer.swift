@@ -25,9 +25,12 @@ enum TestedServer: Hashable, CaseIterable, Sendable, CustomStringConvertible {
     /// Whether it can run here. If not, this prints that its tests are left out.
     func isAvailable() async throws -> Bool {
         if try await release?.isAvailable ?? true { return true }
-        print("\(self) is left out: it needs micromamba")
+        leaveOut(description, because: "it needs micromamba")
         return false
     }
+
+    /// Skips the test's case unless it can run here.
+    func require() async throws { try await release?.require() }
 
     /// Starts a server that logs rows and does not wait for the disk.
     func start(options: [String] = []) async throws -> ScriptedServer {

@@ -9,7 +9,7 @@ extension IntegrationTests {
             "a replica gets many transactions in few relay logs, and continues after heartbeats",
             arguments: isLongRun ? MySQLRelease.allCases : [.default])
         func behaviour(of release: MySQLRelease) async throws {
-            guard try await release.isAvailable else { return }
+            try await release.require()
             let scene = try await ExpansionScene(release)
             let (primary, replica) = (scene.primary, scene.replica)
             try await scene.write(transactions: 200, compressed: true)
@@ -33,11 +33,11 @@ extension IntegrationTests {
         }
 
         /// MySQL 5.7 cannot read compressed transactions, so its time is compared with that for transactions which were never compressed.
-        @Test("a replica needs at most 1.5 times as long as without expansion", .enabled(if: isLongRun), arguments: MySQLRelease.allCases)
+        @Test("a replica needs at most 1.5 times as long as without expansion", arguments: isLongRun ? MySQLRelease.allCases : [.default])
         func speed(of release: MySQLRelease) async throws {
-            guard try await release.isAvailable else { return }
+            try await release.require()
             let scene = try await ExpansionScene(release)
-            let count = 3000
+            let count = isLongRun ? 3000 : 300
             var times: [Bool: [Duration]] = [:]
             for isExpanded in [false, true, true, false, false, true] {
                 try await scene.write(transactions: count, compressed: isExpanded || release > .v57)
@@ -54,7 +54,7 @@ extension IntegrationTests {
             print(
                 "MySQL \(release), \(count) transactions, medians of three: \(plain) plain, \(expanded) expanded, ratio \(expanded / plain)"
             )
-            #expect(expanded / plain <= 1.5)
+            #expect(expanded <= (plain * 1.5).ifQuiet)
         }
     }
 }

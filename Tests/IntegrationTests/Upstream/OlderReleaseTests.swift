@@ -11,7 +11,7 @@ extension IntegrationTests {
         })
     struct OlderReleases {
         @Test(
-            "a primary that is cut off is replaced and returns without a lost commit, and changes are undone", .enabled(if: isLongRun),
+            "a primary that is cut off is replaced and returns without a lost commit, and changes are undone",
             arguments: [MySQLRelease.v80, .v84])
         func failover(on release: MySQLRelease) async throws {
             let servers = try await Site.forFailover(release: release)

@@ -64,7 +64,7 @@ extension IntegrationTests {
         private func expectAll(_ clients: WritingClients, on replica: MySQLServer) async throws {
             var missing = Set(clients.reported.keys)
             try? await eventually("the reported commits on the replica") {
-                missing = try await clients.missing(in: "safe.t", at: replica)
+                missing = try await clients.missing(at: replica)
                 return missing.isEmpty
             }
             try #require(

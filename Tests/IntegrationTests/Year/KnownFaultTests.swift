@@ -3,7 +3,7 @@ import Testing
 
 extension IntegrationTests {
     /// A fixed life for each way in which a site is known to go wrong. `KINGBUS_PLAN=WORD` runs those whose names have the word.
-    @Suite("Known faults", .enabled(if: isLongRun), .needsNamespaces) struct KnownFaults {
+    @Suite("Known faults", .serialized, .needsNamespaces) struct KnownFaults {
         private enum Time { case start, running, beforeFault }
 
         private static let kill = [LifeFault.kill(0)]
@@ -108,13 +108,16 @@ extension IntegrationTests {
             plan("failover during an undoing", cutOff, [.bulk], then: .kill(0), servers: 3),
         ]
 
-        @Test("Kingbus keeps its promise, or says what to do")
-        func known() async throws {
-            let installed = try await LifePlan.installedReleases()
-            let word = ProcessInfo.processInfo.environment["KINGBUS_PLAN"]
-            let plans = Self.habits + Self.replicas + Self.unsafeCommits + Self.outages + Self.returns
-            let chosen = plans.filter { plan in installed.contains(plan.release) && word.map { plan.name.contains($0) } != false }
-            await Lives.run(chosen, shortens: false)
+        private static let plans = (habits + replicas + unsafeCommits + outages + returns).filter { plan in
+            ProcessInfo.processInfo.environment["KINGBUS_PLAN"].map { plan.name.contains($0) } != false
+        }
+
+        @Test("Kingbus keeps its promise, or says what to do", arguments: plans.map(\.name))
+        func known(name: String) async throws {
+            let plan = try #require(Self.plans.first { $0.name == name })
+            if try await !plan.release.isAvailable { try skip("\(name) needs MySQL \(plan.release) from micromamba") }
+            if plan.cutsPower, await !LoopDisk.isPermitted() { try skip("\(name) needs loop devices and mkfs.ext4") }
+            await Lives.run(plan, shortens: false)
         }
     }
 }

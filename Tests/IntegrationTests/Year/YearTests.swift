@@ -36,22 +36,20 @@ enum Lives {
         }
     }
 
-    private static func run(_ plan: LifePlan, shortens: Bool) async {
-        func say(_ text: String) { FileHandle.standardOutput.write(Data("\(plan.name)\(text)\n".utf8)) }
+    static func run(_ plan: LifePlan, shortens: Bool) async {
         let folder = FileManager.default.temporaryDirectory.appending(path: "kingbus-year/\(plan.name.replacing(" ", with: "-"))")
         let (began, logs) = (ContinuousClock.now, folder.path(percentEncoded: false))
-        if plan.cutsPower, await !LoopDisk.isPermitted() { return say(" is skipped: its power cut needs loop devices and mkfs.ext4") }
-        say(": \(plan)")
+        if plan.cutsPower, await !LoopDisk.isPermitted() { return leaveOut(plan.name, because: "its power cut needs loop devices") }
+        say("\(plan.name): \(plan)")
         let outcome = await Life.live(plan, logs: logs)
         let result = outcome.violations.isEmpty ? "ok" : "FAILED \(outcome.violations.map { "\($0)".prefix(700) })"
         say(
-            " (\(began.duration(to: .now).components.seconds) s, \(outcome.commits) commits): \(result); hints followed: \(outcome.followed)"
+            "\(plan.name) (\(began.duration(to: .now).components.seconds) s, \(outcome.commits) commits): \(result); hints followed: \(outcome.followed)"
         )
-        for error in outcome.repeated { say(" has repeated a job: \(error)") }
         for violation in outcome.violations { Issue.record("\(plan.name): \(violation); the logs are in \(logs)") }
         guard shortens, shortenings > 0, let kind = outcome.violations.first?.kind else { return }
         let parts = await plan.partsNeeded(tries: shortenings) { await Life.live($0, logs: logs + "-short").violations.first?.kind == kind }
-        say(" also fails with KINGBUS_PARTS=\(parts.map(String.init).joined(separator: ",")): \(plan.keeping(parts))")
+        say("\(plan.name) also fails with KINGBUS_PARTS=\(parts.map(String.init).joined(separator: ",")): \(plan.keeping(parts))")
     }
 }
 

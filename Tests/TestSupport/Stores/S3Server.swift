@@ -76,7 +76,7 @@ package final class S3Server: Sendable {
             return process.terminationStatus
         }
         if status == 72 {
-            print("There is no S3 server, so the tests that need one use a folder, or are left out.")
+            print("left out: the S3 server \(kind), which cannot be installed; a folder takes its place where it can")
             return nil
         }
         guard status == 0 else { throw CocoaError(.executableLoad, userInfo: [NSFilePathErrorKey: script]) }

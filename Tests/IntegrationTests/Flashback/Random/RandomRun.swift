@@ -56,6 +56,7 @@ struct RandomRun: Sendable {
         for server in try Self.chosenServers() where !seeds(on: server).isEmpty {
             if try await server.isAvailable() { servers.append(server) }
         }
+        if servers.isEmpty { try skip("none of its servers can run here") }
         var tallies: [TestedServer: Tally] = [:]
         try await withThrowingTaskGroup(of: (TestedServer, Tally).self) { group in
             for (index, server) in servers.enumerated() {

@@ -9,11 +9,11 @@ extension IntegrationTests {
             .purgedCustomers: "DELETE shop.customers",
         ]
 
-        @Test("the damage is among the first three lines, beside a heartbeat, a job queue and cron", .enabled(if: isLongRun))
+        @Test("the damage is among the first three lines, beside a heartbeat, a job queue and cron")
         func ranks() async throws {
             let server = try await TestedServer.mysql(.default).start()
             try await server.run("SET NAMES utf8mb4; CREATE DATABASE shop; USE shop; \(Shop.schema);")
-            let (count, transactionCount) = (20, 5000)
+            let (count, transactionCount) = (isLongRun ? 20 : Shop.Accident.deploys.count, 5000)
             var misses: [String] = []
             for seed in 1...count {
                 var shop = Shop(SeededGenerator(seed: UInt64(seed)))

@@ -10,7 +10,7 @@ extension IntegrationTests {
 
         @Test("each kind of input gives the story of a row, or names what it lacks", arguments: releases)
         func stories(on release: MySQLRelease) async throws {
-            guard try await TestedServer.mysql(release).isAvailable() else { return }
+            try await release.require()
             let place = try ArchivePlace()
             let options = ["--innodb-flush-log-at-trx-commit=0", "--sync-binlog=0", "--binlog-row-metadata=MINIMAL"]
             let site = try await Site([("primary", options)], release: release, nodes: 1, place: place).start(after: "CREATE DATABASE life")

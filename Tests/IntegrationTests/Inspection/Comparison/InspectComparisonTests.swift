@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 /// Compares binlog-inspect with the servers' own tools, which must print the same values for each file.
-@Suite(.serialized, .fewAtATime)
+@Suite(.serialized, .needsServers)
 struct InspectComparisonTests {
     /// The errors of the stock tool and of binlog-inspect for files that they do not read to the end.
     private static let refusals: [String: (stock: String, here: String?)] = [

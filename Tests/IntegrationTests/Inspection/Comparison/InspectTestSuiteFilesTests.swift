@@ -1,8 +1,8 @@
 import Foundation
 import Testing
 
-/// The comparison with the stock tools over the binlog files of the servers' own test suites; with KINGBUS_LONG=1 only.
-@Suite(.serialized, .fewAtATime)
+/// The comparison with the stock tools over the binlog files of the servers' own test suites.
+@Suite(.serialized, .needsServers)
 struct InspectTestSuiteFilesTests {
     /// The errors of the tools for a file that they do not read to its end; nil for a tool that does.
     private struct Refusal {
@@ -54,7 +54,7 @@ struct InspectTestSuiteFilesTests {
         "mysql ver_5_1_23.001": Refusal(stock: cutStatement, here: "at byte 425: a Table_map event \(unordered)"),
     ]
 
-    @Test("each binlog file of the servers' test suites is what the stock tool makes of it", .enabled(if: isLongRun))
+    @Test("each binlog file of the servers' test suites is what the stock tool makes of it")
     func files() async throws {
         let (folder, names) = try await TestSuiteFiles.fetch()
         #expect(names.count > 100)

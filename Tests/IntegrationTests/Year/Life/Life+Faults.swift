@@ -217,8 +217,11 @@ extension Life {
             let subject = host.map { " \(hosts.server($0).name)" } ?? ""
             try await site.shell("kingbus-ctl maintenance on\(subject) --for 10m --reason test", as: .bob)
             try await body()
-            try await eventually("the maintenance to end") {
-                try await site.shell("kingbus-ctl maintenance off\(subject)", as: .bob).status == .code(0)
+            // Another fault of the episode can keep all nodes away.
+            try await Repetition.run("maintenance off", after: ["unreachable"]) {
+                try await Control.succeed(["maintenance off\(subject)"]) {
+                    try await site.shell("kingbus-ctl " + $0.joined(separator: " "), as: .bob)
+                }
             }
         case .restart, .promotion:
             try await onCall.insist(on: "failover auto off")

@@ -11,8 +11,6 @@ actor Life {
         var violations: [Violation] = []
         /// The codes of the alerts and refusals that the operator had to follow.
         var followed: [String] = []
-        /// The errors of jobs that had to be repeated, although only the habits of the site disturbed them.
-        var repeated: [String] = []
         var commits = 0
     }
 
@@ -25,7 +23,6 @@ actor Life {
     /// The supervisors, cron, and the judge of pauses.
     private var background: [Task<Void, Never>] = []
     private var violations: [Violation] = []
-    private var repeated: [String] = []
     var runsCron = false
 
     /// - Parameter logs: the folder that gets the logs if a promise is broken.
@@ -43,7 +40,7 @@ actor Life {
         self.site = site
         plan = site.plan
         shop = YearShop(habits: plan.habits)
-        application = Application(shop, at: site.servers.map(site.address), in: site.network.outside.space)
+        application = Application(shop, at: site)
         judge = YearJudge(site: site, application: application)
         onCall = Operator(judge)
     }
@@ -67,7 +64,7 @@ actor Life {
         for task in background { await task.value }
         // A supervisor may have started its server once more.
         await site.stop()
-        return Outcome(violations: violations, followed: await onCall.followed, repeated: repeated, commits: application.reported.count)
+        return Outcome(violations: violations, followed: await onCall.followed, commits: application.reported.count)
     }
 
     /// Runs `work` until the life ends.
@@ -100,10 +97,12 @@ actor Life {
         try await strike(episode, at: hosts)
         var failure = await first
         if let sequel = episode.sequel, failure == nil { try await strike(sequel, notBefore: settled) }
-        // The operator tries once more, and twice after a fault. A job that was interrupted can leave alerts, whose remedy is to run it again.
-        for _ in 0..<(episode.events.isEmpty ? 1 : 2) where failure != nil && failure?.kind != .untrue && failure?.kind != .unnamed {
+        // Only a fault excuses a failed job. One that was interrupted can leave alerts, whose remedy is to run it again.
+        for _ in 0..<(episode.events.isEmpty ? 0 : 2) where failure != nil && failure?.kind != .untrue && failure?.kind != .unnamed {
             site.journal.add("the job has failed: \(failure?.evidence ?? "")")
-            if episode.events.isEmpty { repeated.append(failure?.evidence ?? "") }
+            Repetition.count(
+                "the job \(episode.job.map { "\($0)" } ?? "")",
+                after: "a planned fault: \((failure?.evidence ?? "").replacing("\n", with: " ").suffix(160))")
             if work?.leavesAlerts == true { try await waitForServers() } else { try await onCall.reachHealth() }
             failure = await Self.attempt(work, isDisturbed: false)
         }

@@ -76,8 +76,8 @@ extension Operator {
         guard let primary = try await primary() else { throw CommandFailed(description: "there is no primary for its commits") }
         let reported = judge.application.reported
         for ledger in YearShop.ledgers {
-            let kept = try await judge.numbers(in: ledger, at: server).intersection(reported.keys)
-            let numbers = kept.subtracting(try await judge.numbers(in: ledger, at: primary)).sorted()
+            let kept = try await judge.commits.numbers(in: ledger, at: server).intersection(reported.keys)
+            let numbers = kept.subtracting(try await judge.commits.numbers(in: ledger, at: primary)).sorted()
             guard !numbers.isEmpty else { continue }
             let text = "\(numbers.count) rows of \(ledger) from \(server.name) to \(primary.name), first \(numbers.prefix(4))"
             guard numbers.compactMap({ reported[$0] }).allSatisfy(site.excuses.cover) else {

@@ -36,17 +36,18 @@ actor Operator {
 
     // MARK: - Commands
 
-    /// Runs kingbus-ctl until it succeeds, and follows the hints of its refusals.
+    /// Runs kingbus-ctl until it succeeds: again after an election, and after the steps in the hint of a refusal.
     func insist(on command: String, as person: Person = .ann) async throws {
         attempts = [:]
         var refusals = 0
         while let refusal = try await control(command, as: person) {
             let hint = Hint(refusal.message, refusal.hint)
             refusals += 1
-            // On a busy machine, a refusal without steps can be a timeout.
-            guard attempts[hint, default: 0] < Self.maxAttempts, refusals < Self.maxAttempts * 3 else {
+            let hasWay = !hint.ways.isEmpty || Repetition.ofElections.contains(refusal.code)
+            guard hasWay, attempts[hint, default: 0] < Self.maxAttempts, refusals < Self.maxAttempts * 3 else {
                 throw Violation(.refused, "\(command): [\(refusal.code)] \(refusal.message) -> \(refusal.hint)")
             }
+            Repetition.count(Control.name(command.components(separatedBy: " ")), after: refusal.code)
             if hint.ways.isEmpty {
                 try await Task.sleep(for: Self.reactionTime.steps)
             } else {
@@ -88,7 +89,7 @@ actor Operator {
                 }
                 // A replica may be a minute behind without an alert. It must catch up, as the application pauses.
                 if objection.kind == .missing, objection.evidence != lacking { (lacking, movedAt) = (objection.evidence, .now) }
-                if movedAt + Self.maxFalseHealth < .now || end < .now { throw await judge.loss() ?? objection }
+                if movedAt + Self.maxFalseHealth < .now || end < .now { throw await judge.commits.loss() ?? objection }
                 try await Task.sleep(for: Self.pollInterval)
             }
             guard end > .now else { throw Violation(.stuck, "the status keeps changing: \(lastComplaints)") }
@@ -113,7 +114,7 @@ actor Operator {
             let status = try await look()
             if isDone(status) { return }
             guard lastAction + Self.maxIdleTime > .now, end > .now else {
-                throw await judge.loss() ?? Violation(lastComplaints == "healthy" ? .noCommit : .stuck, lastComplaints)
+                throw await judge.commits.loss() ?? Violation(lastComplaints == "healthy" ? .noCommit : .stuck, lastComplaints)
             }
             if let status { try await react(to: status) }
             try await Task.sleep(for: Self.pollInterval)

@@ -1,40 +1,6 @@
-import Synchronization
 import Foundation
+import Synchronization
 import TestSupport
-
-/// A broken promise.
-struct Violation: Error, CustomStringConvertible {
-    enum Kind: String, Sendable {
-        case lost = "a reported commit is lost"
-        case vanished = "a row that was read has vanished"
-        case missing = "healthy, but a server lacks a reported commit"
-        case different = "healthy, but the rows differ"
-        case writable = "healthy, but not exactly one server is writable"
-        case noCommit = "healthy, but no commit ends"
-        case silent = "healthy, but a server does not answer"
-        case unannounced = "healthy before the fault, but writes do not come back without a person"
-        case unnamed = "no alert names the cause"
-        case stuck = "the hints do not lead back to healthy"
-        case refused = "a job cannot be done"
-        case untrue = "a command has ended with 0, but its result is wrong"
-        case maintenance = "the primary has changed against a maintenance"
-        case crash = "a program has ended by itself"
-        case broken = "the test cannot go on"
-    }
-
-    var kind: Kind
-    var evidence: String
-
-    init(_ kind: Kind, _ evidence: String) {
-        self.kind = kind
-        self.evidence = evidence
-    }
-
-    /// Another error becomes a violation of this kind.
-    init(_ error: any Error, otherwise kind: Kind) { self = error as? Violation ?? Violation(kind, "\(error)") }
-
-    var description: String { "\(kind.rawValue): \(evidence)" }
-}
 
 /// Judges a site from where its application stands. It reads the servers' rows, and no state of a node but the status.
 struct YearJudge {
@@ -45,6 +11,8 @@ struct YearJudge {
 
     let site: YearSite
     let application: Application
+
+    var commits: CommitJudge { CommitJudge(site: site, clients: application.clients) }
 
     // MARK: - Each pause has a name
 
@@ -103,18 +71,14 @@ struct YearJudge {
             let primary = servers[0]
             try await finishPrepared(at: primary)
             // The operator repeats only the commits that were reported.
-            let (reported, read) = (application.reported, application.read.filter { !site.excuses.cover($0.value) })
+            let read = application.read.filter { !site.excuses.cover($0.value) }
             let executed = try await primary.executedGTIDSet()
-            let own = try await state(of: primary)
-            for server in servers {
-                _ = try await site.run("DO WAIT_FOR_EXECUTED_GTID_SET('\(executed)', 1)", on: server)
-                let missing = try await missing(reported, at: server)
-                if !missing.isEmpty { return Violation(.missing, "\(server.name) lacks \(list(missing, reported))") }
-            }
-            let vanished = Set(read.keys).subtracting(try await numbers(in: "shop.orders", at: primary))
-            if !vanished.isEmpty { return Violation(.vanished, list(vanished, read)) }
+            for server in servers { _ = try await site.run("DO WAIT_FOR_EXECUTED_GTID_SET('\(executed)', 1)", on: server) }
+            if let violation = try await commits.objection(at: servers) { return violation }
+            let vanished = Set(read.keys).subtracting(try await commits.numbers(in: "shop.orders", at: primary))
+            if !vanished.isEmpty { return Violation(.vanished, CommitJudge.list(vanished, read.mapValues(\.server))) }
             for server in servers.dropFirst() {
-                if let violation = try await compare(server, with: primary, own, executed) { return violation }
+                if let violation = try await compareBeats(server, with: primary, executed) { return violation }
             }
             let wrong = try await site.run(YearShop.wrongRows, on: primary)
             return wrong.isEmpty ? nil : Violation(.different, "the model has other values than \(wrong.prefix(3))")
@@ -135,35 +99,6 @@ struct YearJudge {
         return nil
     }
 
-    /// Looks for reported commits that no server has. It finds none if a server does not answer.
-    func loss() async -> Violation? {
-        let reported = application.reported
-        var lost = Set(reported.keys)
-        for server in site.servers { lost.formIntersection((try? await missing(reported, at: server)) ?? []) }
-        return lost.isEmpty ? nil : Violation(.lost, "no server has " + list(lost, reported))
-    }
-
-    /// The numbers in one ledger of a server.
-    func numbers(in ledger: String, at server: MySQLServer) async throws -> Set<Int> {
-        do {
-            return Set(try await site.run("SELECT id FROM \(ledger)", on: server, within: .seconds(10)).compactMap { Int($0[0]) })
-        } catch let error as CommandFailed where error.description.contains("42S02") {
-            // The table does not exist.
-            return []
-        }
-    }
-
-    private func missing(_ reported: [Int: Application.Answer], at server: MySQLServer) async throws -> Set<Int> {
-        var missing: Set<Int> = []
-        for ledger in YearShop.ledgers { missing.formUnion(Set(reported.keys).subtracting(try await numbers(in: ledger, at: server))) }
-        return missing
-    }
-
-    private func list(_ numbers: Set<Int>, _ answers: [Int: Application.Answer]) -> String {
-        let servers = site.servers.filter { server in numbers.contains { answers[$0]?.port == server.port } }.map(\.name)
-        return "\(numbers.count) orders of \(servers.joined(separator: " and ")), first \(numbers.sorted().prefix(4))"
-    }
-
     /// Commits the XA transactions whose clients have lost their connection, as a transaction manager does.
     private func finishPrepared(at primary: MySQLServer) async throws {
         for row in try await site.run("XA RECOVER", on: primary, within: .seconds(10)) {
@@ -171,29 +106,12 @@ struct YearJudge {
         }
     }
 
-    private func compare(_ server: MySQLServer, with primary: MySQLServer, _ own: [[String]], _ executed: String) async throws -> Violation?
-    {
-        // The event adds rows all the time. So a replica must have its transactions from before, and no row that the primary lacks afterwards.
-        let beats = try await numbers(in: "shop.beats", at: server)
+    /// The event adds rows all the time. So a replica must have its transactions from before, and no row that the primary lacks afterwards.
+    private func compareBeats(_ server: MySQLServer, with primary: MySQLServer, _ executed: String) async throws -> Violation? {
+        let beats = try await commits.numbers(in: "shop.beats", at: server)
         guard try await site.run("SELECT GTID_SUBSET('\(executed)', @@gtid_executed)", on: server) == [["1"]],
-            beats.isSubset(of: try await numbers(in: "shop.beats", at: primary))
+            beats.isSubset(of: try await commits.numbers(in: "shop.beats", at: primary))
         else { return Violation(.different, "\(server.name) and the primary \(primary.name) differ in GTIDs, or in the rows of the event") }
-        let tables = Set(Set(try await state(of: server)).symmetricDifference(own).map { $0.count == 2 ? $0[0] : "XA transactions" })
-        return tables.isEmpty ? nil : Violation(.different, "\(server.name) and the primary \(primary.name) differ in \(tables.sorted())")
-    }
-
-    /// A digest of each table, and the prepared XA transactions. CHECKSUM TABLE would also see how a JSON value is stored.
-    private func state(of server: MySQLServer) async throws -> [[String]] {
-        let present = try await site.run(
-            "SELECT CONCAT(table_schema, '.', table_name), MAX(column_name = 'note') FROM information_schema.columns "
-                + "WHERE table_schema IN ('shop', 'diary', 'crm') GROUP BY 1", on: server)
-        // An accident drops tables, or the column `note`.
-        let digests = present.compactMap { row in
-            YearShop.tables[row[0]].map { columns in
-                let columns = row[1] == "1" ? columns : columns.replacing("HEX(note)", with: "0")
-                return "SELECT '\(row[0])', CONCAT(COUNT(*), ' ', IFNULL(SUM(CRC32(CONCAT_WS(' ', \(columns)))), 0)) FROM \(row[0])"
-            }
-        }
-        return try await site.run((digests + ["XA RECOVER"]).joined(separator: "; "), on: server, within: .seconds(10))
+        return nil
     }
 }

@@ -11,22 +11,19 @@ final class Application: Sendable {
 
     /// Which server has answered a client, and when.
     struct Answer {
-        var port: Int
+        var server: String
         var time = ContinuousClock.now
     }
 
     private struct State {
         var writers: Address
         var readers: Address?
-        var lastNumber = 0
-        /// The answer that has reported each commit, and the one that has first shown each order.
-        var reported: [Int: Answer] = [:]
+        /// The answer that has first shown each order.
         var read: [Int: Answer] = [:]
-        /// The ports of the servers that have been the primary.
-        var known: Set<Int> = []
+        /// The servers that have been the primary.
+        var known: Set<String> = []
         var lastSent: ContinuousClock.Instant?
         var lastCommit = ContinuousClock.now
-        var waiting = 0
         var isPaused = false
         var isOver = false
     }
@@ -35,26 +32,27 @@ final class Application: Sendable {
     private static let interval = 0.5
     private static let maxCrowd = 40
 
+    /// Numbers and records the transactions.
+    let clients: WritingClients
     private let shop: YearShop
-    private let space: NetworkNamespace
+    private let site: YearSite
     private let state: Mutex<State>
 
     /// Begins to write at the first server.
-    ///
-    /// - Parameter space: the network of its machine.
-    init(_ shop: YearShop, at servers: [Address], in space: NetworkNamespace) {
+    init(_ shop: YearShop, at site: YearSite) {
         self.shop = shop
-        self.space = space
-        state = Mutex(State(writers: servers[0]))
+        self.site = site
+        clients = WritingClients(of: site, [])
+        state = Mutex(State(writers: site.address(of: site.servers[0])))
         // This client gives up soon. So it notices the end of a fault before TCP has repeated the packets of the others.
         repeatedly { $0.commitOnce(within: .seconds(3)) }
         for _ in 1...2 { repeatedly { shop.habits.contains(.pool) ? $0.commitInOneSession() : $0.commitOnce(within: .seconds(30)) } }
         repeatedly { $0.readOrders() }
         if shop.habits.contains(.crowd) { repeatedly { $0.growCrowd() } }
-        for server in servers where shop.habits.contains(.staleClients) {
+        for server in site.servers where shop.habits.contains(.staleClients) {
             repeatedly { application in
-                if application.state.withLock({ $0.known.contains(server.port) }) {
-                    application.commitOnce(at: server, within: .seconds(60))
+                if application.state.withLock({ $0.known.contains(server.name) }) {
+                    application.commitOnce(at: site.address(of: server), within: .seconds(60))
                 }
                 Thread.sleep(forTimeInterval: Self.interval)
             }
@@ -64,7 +62,7 @@ final class Application: Sendable {
     func connect(writers: Address, readers: Address? = nil) { state.withLock { ($0.writers, $0.readers) = (writers, readers) } }
 
     /// Lets stale clients write to a server that Kingbus has never named.
-    func learn(of server: MySQLServer) { state.withLock { _ = $0.known.insert(server.port) } }
+    func learn(of server: MySQLServer) { state.withLock { _ = $0.known.insert(server.name) } }
 
     func forgetFormerPrimaries() { state.withLock { $0.known = [] } }
 
@@ -87,10 +85,12 @@ final class Application: Sendable {
 
     // MARK: - What it has seen
 
-    var reported: [Int: Answer] { state.withLock { $0.reported } }
+    var reported: [Int: Answer] {
+        Dictionary(uniqueKeysWithValues: clients.commits.map { ($0.number, Answer(server: $0.server, time: $0.reported)) })
+    }
     var read: [Int: Answer] { state.withLock { $0.read } }
     /// The number of transactions without an answer.
-    var waiting: Int { state.withLock { $0.waiting } }
+    var waiting: Int { clients.waitingCount }
     /// How long no commit has ended. Stale clients do not count.
     var pause: Duration { state.withLock { $0.isPaused ? .zero : $0.lastCommit.duration(to: .now) } }
 
@@ -111,7 +111,7 @@ final class Application: Sendable {
     }
 
     private func open(_ address: Address, within deadline: Duration) throws -> SQLSession {
-        try SQLSession.open(as: "app", host: address.host, port: address.port, in: space, within: deadline)
+        try SQLSession.open(as: "app", host: address.host, port: address.port, in: site.clientSpace, within: deadline)
     }
 
     /// - Parameter server: nil for the address of the writers.
@@ -138,19 +138,10 @@ final class Application: Sendable {
     }
 
     private func commit(in session: inout SQLSession, isStale: Bool, within deadline: Duration, with statement: (Int) -> String) throws {
-        let sent = ContinuousClock.now
-        let number = state.withLock { state in
-            state.waiting += 1
-            state.lastNumber += 1
-            return state.lastNumber
-        }
-        defer { state.withLock { $0.waiting -= 1 } }
-        let rows = try session.query("SELECT @@port; " + shop.transaction(number, with: statement(number)), within: deadline)
+        let commit = try clients.commit(in: &session, within: deadline) { shop.transaction($0, with: statement($0)) }
         state.withLock { state in
-            let port = rows.first.flatMap { Int($0[0]) } ?? 0
-            state.reported[number] = Answer(port: port)
-            state.known.insert(port)
-            if !isStale { (state.lastCommit, state.lastSent) = (.now, max(sent, state.lastSent ?? sent)) }
+            state.known.insert(commit.server)
+            if !isStale { (state.lastCommit, state.lastSent) = (commit.reported, max(commit.sent, state.lastSent ?? commit.sent)) }
         }
     }
 
@@ -162,8 +153,9 @@ final class Application: Sendable {
     private func readOrders() {
         for address in state.withLock({ [$0.writers, $0.readers] }).compactMap(\.self) {
             let sql = "SELECT id, @@port FROM shop.orders ORDER BY id DESC LIMIT 30"
-            let rows = try? SQLSession.run(sql, as: "app", host: address.host, port: address.port, in: space, within: .seconds(2))
-            let orders = (rows ?? []).map { (Int($0[0]) ?? 0, Answer(port: Int($0[1]) ?? 0)) }
+            let rows = try? SQLSession.run(
+                sql, as: "app", host: address.host, port: address.port, in: site.clientSpace, within: .seconds(2))
+            let orders = (rows ?? []).map { (Int($0[0]) ?? 0, Answer(server: (try? site.name(ofPort: $0[1])) ?? "")) }
             state.withLock { $0.read.merge(orders) { first, _ in first } }
             Thread.sleep(forTimeInterval: Self.interval)
         }
