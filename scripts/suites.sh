@@ -91,7 +91,7 @@ server_jobs() {
     done < <(server_suites)
 }
 
-# listed_tests COLUMN: prints SUITE/TEST for each test that a column of suites.txt selects, also if it does not exist.
+# listed_tests COLUMN: prints SUITE/TEST for each test that a column of suites.txt selects, even if the test does not exist.
 listed_tests() {
     local line names
     while read -r -a line; do
