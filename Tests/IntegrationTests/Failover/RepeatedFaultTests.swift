@@ -62,5 +62,22 @@ extension IntegrationTests {
             }
             try await servers.expectAll(clients)
         }
+
+        @Test("the primary also stays if the only node that reaches it has just been late with a report")
+        func lateWitness() async throws {
+            let servers = try await Self.site()
+            let (cluster, clients) = (servers.cluster, servers.failoverClients())
+            try await clients.write {
+                let leader = try await cluster.waitForLeader()
+                let followers = cluster.others(than: leader.name)
+                let witness = followers[1]
+                try await servers.expectPrimaryToStay(despite: .silence, for: [leader, followers[0]], clients) {
+                    cluster.pause(witness.name)
+                    defer { cluster.resume(witness.name) }
+                    try await leader.waitToReport("the pause") { $0.alerts.contains { $0.code == "member_unreachable" } }
+                }
+            }
+            try await servers.expectAll(clients)
+        }
     }
 }

@@ -164,12 +164,17 @@ extension Site {
 
     /// Cuts some nodes off from the primary. Expects that it remains the primary, and that its clients can continue.
     ///
+    /// - Parameter before: runs just before the cut.
     /// - Returns: the time until a node that reaches the primary leads, and a client's next commit is reported.
-    func expectPrimaryToStay(despite fault: Link.Fault, for nodes: [NodeProcess], _ clients: WritingClients) async throws -> Duration {
+    @discardableResult
+    func expectPrimaryToStay(
+        despite fault: Link.Fault, for nodes: [NodeProcess], _ clients: WritingClients, before: () async throws -> Void = {}
+    ) async throws -> Duration {
         let primary = try await settleServers()
         let epoch = try await report().primary.epoch
         let others = Set(cluster.nodes.map(\.name)).subtracting(nodes.map(\.name))
         try await waitForConnections(to: primary)
+        try await before()
         let begin = ContinuousClock.now
         link(to: primary).cut(fault, from: nodes)
         do {

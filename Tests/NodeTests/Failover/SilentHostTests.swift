@@ -39,6 +39,16 @@ struct SilentHostTests {
         #expect(outages.flappingSince == nil)
     }
 
+    @Test(arguments: [
+        ([0, 1, 3], false), ([0, 2, 4], true), ([0, 3, 4, 5, 6, 9], true), ([0, 2, 3, 4, 5, 6, 7, 9], false),
+        ([0, 2, 4, 5, 6, 7, 8], true), ([0, 2, 4, 5, 6, 7, 8, 9], false),
+    ])
+    func `a member flaps if its reports pause again before they are steady`(seconds: [Int], isFlapping: Bool) {
+        let (reports, id) = (ClusterReports(), memberID(ClusterFixture.member("n2")))
+        for second in seconds { reports.take(ClusterFixture.report("n2").encoded(), from: id, at: Self.time(second * 1000)) }
+        #expect(reports.all[id]?.isFlapping(Self.time(seconds[seconds.count - 1] * 1000)) == isFlapping)
+    }
+
     @Test func `only a node that could lead keeps the primary, and an alert says so`() {
         var cluster = Self.cluster(silent: ["n1": ["db1"], "n2": ["db1"]])
         var overview = ServerSamples.overview()
@@ -46,6 +56,8 @@ struct SilentHostTests {
         #expect(!cluster.isSilent("db1") && overview.alerts.map(\.code) == ["primary_isolated"])
         var flapping = cluster
         flapping.heard[memberID(ClusterFixture.member("n3"))]?.lateAt = cluster.now - .seconds(2)
+        #expect(!flapping.isSilent("db1") && flapping.quietSeconds(of: "db1") < 1 && flapping.voters(reaching: "db1").isEmpty)
+        flapping.heard[memberID(ClusterFixture.member("n3"))]?.wasLateBefore = true
         #expect(flapping.isSilent("db1") && flapping.voters(reaching: "db1").isEmpty)
         cluster.unreached = [memberID(ClusterFixture.member("n3"))]
         #expect(cluster.isSilent("db1") && cluster.quietSeconds(of: "db1") >= 10)

@@ -33,13 +33,15 @@ extension ClusterView: PrimaryWitnesses {
 
     private func isSilent(_ server: String, for member: Member) -> Bool { report(of: member)?.failover?.silent.contains(server) == true }
 
-    /// A node beside the primary still reaches it while their machine's link flaps. It must neither keep that primary nor get leadership.
+    /// Only such a member gets leadership.
     private func isSteady(_ member: Member) -> Bool { heard[memberID(member)]?.isSteady(now) ?? false }
 
-    /// Whether this node could transfer leadership to a member that it hears, and that member could store events.
+    /// Whether this node could transfer leadership to a member that it hears, at the latest when that ``isSteady(_:)`` again, and that member
+    /// could store events. A node beside the primary still reaches it while their machine's link flaps. It must not keep that primary.
     private func couldLead(_ member: Member) -> Bool {
         isSelf(member)
-            || isSound(member) && isSteady(member) && !unreached.contains(memberID(member)) && report(of: member)?.needs.isDiskLow == false
+            || isSound(member) && heard[memberID(member)]?.isFlapping(now) == false && !unreached.contains(memberID(member))
+                && report(of: member)?.needs.isDiskLow == false
     }
 
     /// A member that has sent no report for this long, in seconds, has missed two. Its replicas are moved before their own time limit is over,
@@ -124,7 +126,7 @@ extension ClusterView: PrimaryWitnesses {
     package func voters(reaching server: String) -> [Member] {
         guard let own = own.failover?.quietSeconds?[server] else { return [] }
         let voters = membership.members.filter { member in
-            guard member.role == .voter, !isSelf(member), couldLead(member), let heard = heard[memberID(member)],
+            guard member.role == .voter, !isSelf(member), couldLead(member), isSteady(member), let heard = heard[memberID(member)],
                 let failover = heard.report.failover, !failover.silent.contains(server),
                 let quiet = failover.quietSeconds?[server]
             else { return false }

@@ -31,6 +31,8 @@ package final class ClusterReports: Sendable {
         var resumedAt: NIODeadline?
         /// When the last report came that was late.
         var lateAt: NIODeadline?
+        /// Whether its reports had not become steady again before they paused for that one.
+        var wasLateBefore = false
         /// Its earlier reports, oldest first, from the last one whose entries this node has applied.
         var earlier: [(appliedIndex: UInt64, at: NIODeadline)] = []
 
@@ -38,6 +40,9 @@ package final class ClusterReports: Sendable {
 
         /// False for some seconds after a late report, and so all the time while the link flaps.
         func isSteady(_ now: NIODeadline) -> Bool { lateAt.map { now - $0 >= ClusterReports.steadyTime } ?? true }
+
+        /// One late report is usual on a busy machine, so it does not count.
+        func isFlapping(_ now: NIODeadline) -> Bool { wasLateBefore && !isSteady(now) }
 
         /// Whether the report may have waited in a socket, while this node was paused or cut off. Then it is older than it looks.
         private var isDelayed: Bool { resumedAt.map { at - $0 < ClusterReports.maxDrainTime } ?? false }
@@ -71,11 +76,12 @@ package final class ClusterReports: Sendable {
         reports.withLock { reports in
             reports = reports.filter { now - $0.value.at <= Self.maxAge }
             let last = reports[member]
-            let lateAt = last.flatMap { now - $0.at > Self.maxInterval ? now : $0.lateAt }
+            var (lateAt, wasLateBefore) = (last?.lateAt, last?.wasLateBefore ?? false)
+            if let last, now - last.at > Self.maxInterval { (lateAt, wasLateBefore) = (now, !last.isSteady(last.at)) }
             let resumedAt = last?.isFresh(now) == false ? now : last?.resumedAt
             reports[member] = Heard(
                 report: report, at: now, since: last?.isFresh(now) == true ? last?.since : now, resumedAt: resumedAt, lateAt: lateAt,
-                earlier: last?.history(with: applied) ?? [])
+                wasLateBefore: wasLateBefore, earlier: last?.history(with: applied) ?? [])
         }
         return report
     }
