@@ -35,7 +35,7 @@ extension IntegrationTests {
             return site
         }
 
-        private static func fence(port: Int, reserve: ConnectionReserve? = nil) async throws -> ServerTask.Outcome {
+        static func fence(port: Int, reserve: ConnectionReserve? = nil) async throws -> ServerTask.Outcome {
             let target = ServerTarget(
                 name: "db1", url: try MySQLURL(parsing: "mysql://kingbus@127.0.0.1:\(port)?ssl-mode=disabled"), password: SecretBytes([]),
                 tools: ServerTools(folder: "", logger: Logger(label: "fence")), isCurrent: { true }, reserve: reserve)

@@ -10,7 +10,40 @@ import Testing
 extension IntegrationTests.Fencing {
     private static func renew(_ reserve: ConnectionReserve, port: Int) throws {
         let connection = try MySQLConnection(to: MySQLURL(parsing: "mysql://kingbus@127.0.0.1:\(port)"), password: nil)
-        #expect(reserve.renew(with: connection, try ObservedServer(of: connection), .empty))
+        let facts = try ObservedServer(of: connection)
+        // The login's own limit must not hold for the reserve.
+        connection.answerTimeoutMilliseconds = 1
+        #expect(reserve.renew(with: connection, facts, .empty))
+    }
+
+    @Test("behind a script of CREATE USER, the fence tries one login, and then takes its connections from the reserve")
+    func wholeReserve() async throws {
+        let (server, reserve) = (try await Self.formerPrimary().primary, ConnectionReserve())
+        for _ in 0..<4 { try Self.renew(reserve, port: server.port) }
+        let script = Task {
+            while !Task.isCancelled {
+                if (try? await server.query("CREATE USER u\(UInt32.random(in: 0 ... .max))")) != nil {
+                    Issue.record("a commit is reported")
+                }
+            }
+        }
+        defer { script.cancel() }
+        try await eventually("the statement to wait") { reserve.ask()?.facts.owned.isEmpty == false }
+        let link = try Link(to: server.port)
+        let outcome = try await Self.fence(port: link.port, reserve: reserve)
+        #expect(outcome.failure == nil && outcome.expendable.count == 1)
+        #expect(link.accepted == 1)
+    }
+
+    @Test("the fence waits for a slow connection with a role")
+    func slowReserve() async throws {
+        let (server, reserve) = (try await Self.formerPrimary().primary, ConnectionReserve())
+        let link = try Link(to: server.port)
+        for port in [link.port, server.port] { try Self.renew(reserve, port: port) }
+        link.setDelay(.milliseconds(400))
+        let connection = try #require(reserve.take(withinMilliseconds: 30_000))
+        #expect(try connection.query("SELECT CURRENT_ROLE()").text(row: 0, column: 0) != "NONE")
+        link.stop()
     }
 
     @Test("half of the reserve has a role, also if it is used between the logins")

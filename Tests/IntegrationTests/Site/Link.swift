@@ -24,6 +24,7 @@ final class Link: Sendable {
         var delay = Duration.zero
         var commandsLeft = Int.max
         var isStopped = false
+        var accepted = 0
     }
 
     /// A connection of a node.
@@ -89,6 +90,9 @@ final class Link: Sendable {
         state.withLock { ($0.fault, $0.processes, $0.count) = (fault, nodes.map { Set($0.compactMap(\.pid)) }, $0.count + 1) }
     }
 
+    /// The number of connections so far.
+    var accepted: Int { state.withLock { $0.accepted } }
+
     func repair() { state.withLock { $0.fault = nil } }
 
     /// Sets the delay, in each direction, of all bytes that are sent from now on.
@@ -118,6 +122,7 @@ final class Link: Sendable {
         guard poll(&waiting, 1, 50) == 1 else { return }
         let node = accept(listener, nil, nil)
         guard node >= 0 else { return }
+        state.withLock { $0.accepted += 1 }
         Thread.detachNewThread { [self] in
             serve(node)
             close(node)

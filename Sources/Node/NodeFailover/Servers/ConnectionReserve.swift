@@ -15,6 +15,8 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
     /// The lowest `max_connections` and `max_user_connections` that leave room for all three connections of a fence.
     private static let ampleConnections = 100
     private static let pingMilliseconds: UInt64 = 500
+    /// How long a question may take. After that its connection is lost, and no login may be able to replace it.
+    private static let answerMilliseconds: UInt64 = 10_000
     /// It is shorter, because the detection of a crash waits for it.
     private static let shutdownMilliseconds: UInt64 = 200
 
@@ -46,15 +48,18 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
         let givesUpRoles = count > 1 && roles == .empty && monitor.locked { kept.last?.hasRole == true }
         guard !givesUpRoles || (try? connection.query(AccountRoles.giveUp)) != nil else { return false }
         connection.stopProbing()
+        connection.answerTimeoutMilliseconds = Self.answerMilliseconds
         let new = Kept(connection: connection, facts: facts, hasRole: roles != .absent && !givesUpRoles)
         monitor.locked { kept = (kept + [new]).suffix(count) }
         return count > 0
     }
 
     /// Hands a connection over; nil if there is none, or the server does not answer.
-    func take() -> MySQLConnection? {
+    ///
+    /// - Parameter milliseconds: how long a connection with a role may need for a ping, and after it one without.
+    func take(withinMilliseconds milliseconds: UInt64 = pingMilliseconds) -> MySQLConnection? {
         monitor.locked {
-            guard let last = takeAnswering() else { return nil }
+            guard let last = takeAnswering(milliseconds) else { return nil }
             taken = (last.connection.connectionID, last.facts, last.hasRole)
             return last.connection
         }
@@ -74,7 +79,7 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
     /// - Returns: nil without an answer. `hasTask` is ``ServerMonitor/Answer/hasTask``.
     func ask() -> (facts: ObservedServer, hasTask: Bool)? {
         monitor.locked {
-            guard var last = takeAnswering(), let hasTask = try? TaskLock.isHeld(at: last.connection),
+            guard var last = takeAnswering(Self.pingMilliseconds), let hasTask = try? TaskLock.isHeld(at: last.connection),
                 (try? last.facts.poll(over: last.connection, .all)) != nil
             else { return nil }
             if last.facts.waitsForACK { putBack(last) } else { kept = [] }
@@ -104,15 +109,17 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
         kept.insert(one, at: kept.firstIndex { $0.connection.connectionID > one.connection.connectionID } ?? kept.count)
     }
 
-    private func takeAnswering() -> Kept? { takeAnswering(withRole: true) ?? takeAnswering(withRole: false) }
+    private func takeAnswering(_ milliseconds: UInt64) -> Kept? {
+        takeAnswering(withRole: true, milliseconds) ?? takeAnswering(withRole: false, milliseconds)
+    }
 
     /// Pings the newest connection of a kind, and removes it if it answers. Unlike a question, a ping can stay without an answer for as long as
     /// the server stands still.
-    private func takeAnswering(withRole hasRole: Bool) -> Kept? {
+    private func takeAnswering(withRole hasRole: Bool, _ milliseconds: UInt64) -> Kept? {
         while let index = kept.lastIndex(where: { $0.hasRole == hasRole }) {
             var last = kept.remove(at: index)
             if !last.isPinged { last.connection.begin("DO 1") }
-            guard let hasEnded = try? last.connection.hasEnded(withinMilliseconds: Self.pingMilliseconds) else { continue }
+            guard let hasEnded = try? last.connection.hasEnded(withinMilliseconds: milliseconds) else { continue }
             // The answer to an earlier ping does not show that statements run now.
             let isOld = exchange(&last.isPinged, with: !hasEnded)
             if hasEnded, !isOld { return last }

@@ -19,6 +19,9 @@ struct Fence {
     private static let turnMilliseconds: UInt64 = 50
     /// How long the question for the end of the binlog may take, in milliseconds.
     private static let statusMilliseconds: UInt64 = 1500
+    /// How long a connection of the reserve may need for a ping, in milliseconds. The fence ends all that it does not take, so there is no
+    /// second attempt.
+    private static let reserveMilliseconds: UInt64 = 3000
 
     /// Holds the ``TaskLock``.
     private let session: ServerSession
@@ -29,11 +32,14 @@ struct Fence {
 
     /// Opens the other connections. Nobody could log in later if a CREATE USER or GRANT began to wait.
     ///
-    /// - Parameter session: holds the ``TaskLock``.
-    init(in session: ServerSession) throws(ServerTaskError) {
+    /// - Parameters:
+    ///   - session: holds the ``TaskLock``.
+    ///   - isLockedOut: whether a login has just failed. The reserve is then used first.
+    init(in session: ServerSession, isLockedOut: Bool = false) throws(ServerTaskError) {
+        var isLockedOut = isLockedOut
         self.session = session
-        closer = try Self.connect(to: session.target)
-        spare = try Self.connect(to: session.target)
+        closer = try Self.connect(to: session.target, isLockedOut: &isLockedOut)
+        spare = try Self.connect(to: session.target, isLockedOut: &isLockedOut)
         session.stopper.watch(session.connection)
     }
 
@@ -41,7 +47,8 @@ struct Fence {
     ///
     /// - Parameter unreported: see ``close(unreported:)``.
     static func run(at target: ServerTarget, unreported: inout GTIDSet) throws(ServerTaskError) {
-        var session = try connect(to: target)
+        var isLockedOut = false
+        var session = try connect(to: target, isLockedOut: &isLockedOut)
         try session.takeLock()
         let sessions = try session.run("SHOW PROCESSLIST")
         let limit = try session.raiseConnectionLimit(for: sessions.rows.count)
@@ -50,7 +57,7 @@ struct Fence {
             session.releaseLock()
         }
         var fence: Fence
-        do throws(ServerTaskError) { fence = try Fence(in: session) } catch {
+        do throws(ServerTaskError) { fence = try Fence(in: session, isLockedOut: isLockedOut) } catch {
             // Steps 2 and 3 need only one connection. Logins work again after them, unless the next CREATE USER is faster.
             try session.keepOutClients(besides: [], unreported: &unreported)
             guard sessions.isAwaitingACK else { throw error }
@@ -88,10 +95,15 @@ struct Fence {
                 + (waitsForDisk ? "commits wait for its disk" : "statements have not ended yet"))
     }
 
-    private static func connect(to target: ServerTarget) throws(ServerTaskError) -> ServerSession {
+    private static func connect(to target: ServerTarget, isLockedOut: inout Bool) throws(ServerTaskError) -> ServerSession {
+        func reserved() -> ServerSession? {
+            target.reserve?.take(withinMilliseconds: reserveMilliseconds).map { ServerSession($0, to: target) }
+        }
+        if isLockedOut, let session = reserved() { return session }
         do throws(ServerTaskError) { return try ServerSession(at: target) } catch {
-            guard let connection = target.reserve?.take() else { throw error }
-            return ServerSession(connection, to: target)
+            guard let session = reserved() else { throw error }
+            isLockedOut = true
+            return session
         }
     }
 
