@@ -75,6 +75,8 @@ private struct ToolScene {
 
     let site: Site
     private let readers: [Reader]
+    /// See tap_rows.py.
+    private var tapLock: String { readers[2].folder.path("running") }
 
     init(python: String, tapPython: String) async throws {
         let site = try await Site.forFailover(
@@ -182,8 +184,10 @@ private struct ToolScene {
         for (text, replacement) in places { line = line.replacing(text, with: replacement) }
         try #require(line.contains("h=127.0.0.1,"))
         let words: [String] = line.split(separator: " ").map { String($0) }
+        let lock: [String] = start == "pt-online-schema-change" ? ["flock", tapLock] : []
         let result = try await Command.run(
-            "/usr/bin/\(words[0])", more + Array(words.dropFirst()), environment: ["MYSQL_PWD": nil, "HOME": "/nonexistent"])
+            "/usr/bin/env", lock + ["/usr/bin/\(words[0])"] + more + Array(words.dropFirst()),
+            environment: ["MYSQL_PWD": nil, "HOME": "/nonexistent"])
         #expect(result.status == .code(code), "\(line): \(result.text) \(result.errors)")
         return result.text
     }

@@ -2,7 +2,10 @@
 
 Usage: tap_rows.py HOST PORT USER SNAPSHOT_PORT DATABASE TABLE FOLDER, with the password in MYSQL_PWD. The first run copies the rows from the
 MySQL server at HOST:SNAPSHOT_PORT. The tap's files are in FOLDER. A run that fails ends the script.
+
+Each run locks FOLDER/running. The tap fails if a table appears while it reads the definitions, so a change of the schema must take that lock.
 """
+import fcntl
 import json
 import os
 import signal
@@ -25,7 +28,9 @@ def file(name, content):
 def tap(at, *options):
     config = {"host": host, "port": at, "user": user, "password": os.environ["MYSQL_PWD"], "filter_dbs": database}
     program = os.path.join(os.path.dirname(sys.executable), "tap-mysql")
-    return subprocess.run([program, "--config", file("config", config), *options], check=True, stdout=subprocess.PIPE).stdout
+    with open(f"{folder}/running", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        return subprocess.run([program, "--config", file("config", config), *options], check=True, stdout=subprocess.PIPE).stdout
 
 
 stream = next(stream for stream in json.loads(tap(port, "--discover"))["streams"] if stream["table_name"] == table)
