@@ -44,11 +44,11 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
         // One is enough to raise max_connections.
         let isAwaited = facts.waitsForACK || facts.wasBypassed && !facts.isReadOnly
         let count = !isAwaited || isLow("max_user_connections") ? 0 : isLow("max_connections") ? 1 : roles == .empty ? 4 : 3
+        if count > 0 { connection.answerTimeoutMilliseconds = Self.answerMilliseconds }
         guard count == 0 || (try? connection.query("SET SESSION wait_timeout = \(Self.idleSeconds)")) != nil else { return false }
         let givesUpRoles = count > 1 && roles == .empty && monitor.locked { kept.last?.hasRole == true }
         guard !givesUpRoles || (try? connection.query(AccountRoles.giveUp)) != nil else { return false }
         connection.stopProbing()
-        connection.answerTimeoutMilliseconds = Self.answerMilliseconds
         let new = Kept(connection: connection, facts: facts, hasRole: roles != .absent && !givesUpRoles)
         monitor.locked { kept = (kept + [new]).suffix(count) }
         return count > 0
