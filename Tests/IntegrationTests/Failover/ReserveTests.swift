@@ -32,10 +32,11 @@ extension IntegrationTests.Fencing {
         let link = try Link(to: server.port)
         let outcome = try await Self.fence(port: link.port, reserve: reserve)
         #expect(outcome.failure == nil && outcome.expendable.count == 1)
-        #expect(link.accepted == 1)
+        // It may log in once more after its ACK.
+        #expect(link.accepted < 3)
     }
 
-    @Test("the fence waits for a slow connection with a role")
+    @Test("a caller can wait for a slow connection with a role")
     func slowReserve() async throws {
         let (server, reserve) = (try await Self.formerPrimary().primary, ConnectionReserve())
         let link = try Link(to: server.port)

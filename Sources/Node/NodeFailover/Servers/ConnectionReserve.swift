@@ -9,7 +9,7 @@ import NodeUpstream
 ///
 /// Every second one gives up ``AccountRoles/empty`` roles. A fence needs two with a role and any third one. If those with a role are blocked, a
 /// bypass needs two without.
-final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the variables, and the use of the connections.
+final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the variables, and the connections in `kept`.
     /// How long the server keeps them, in seconds. That also holds after this node's machine has failed.
     private static let idleSeconds = 3600
     /// The lowest `max_connections` and `max_user_connections` that leave room for all three connections of a fence.
@@ -31,6 +31,8 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
     private let monitor = Monitor()
     /// The newest is the last.
     private var kept: [Kept] = []
+    /// Whether ``ask()`` uses a connection. It does so without the lock, so that a server that stalls cannot delay a bypass.
+    private var isAsking = false
     private var taken: (id: UInt32, facts: ObservedServer, hasRole: Bool)?
 
     /// Keeps a new login instead of the oldest one if commits at its server wait for ACKs, or will after a bypass. Otherwise it keeps none.
@@ -56,9 +58,11 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
 
     /// Hands a connection over; nil if there is none, or the server does not answer.
     ///
-    /// - Parameter milliseconds: how long a connection with a role may need for a ping, and after it one without.
+    /// - Parameter milliseconds: how long it waits for ``ask()``, then for a connection with a role, and then for one without.
     func take(withinMilliseconds milliseconds: UInt64 = pingMilliseconds) -> MySQLConnection? {
         monitor.locked {
+            let deadline = MonotonicTime.inMilliseconds(milliseconds)
+            while isAsking, monitor.wait(until: deadline) {}
             guard let last = takeAnswering(milliseconds) else { return nil }
             taken = (last.connection.connectionID, last.facts, last.hasRole)
             return last.connection
@@ -69,6 +73,7 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
     func takeBack(_ connection: MySQLConnection) {
         monitor.locked {
             if let last = taken.take(), last.id == connection.connectionID {
+                connection.answerTimeoutMilliseconds = Self.answerMilliseconds
                 putBack(Kept(connection: connection, facts: last.facts, hasRole: last.hasRole))
             }
         }
@@ -78,10 +83,18 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
     ///
     /// - Returns: nil without an answer. `hasTask` is ``ServerMonitor/Answer/hasTask``.
     func ask() -> (facts: ObservedServer, hasTask: Bool)? {
-        monitor.locked {
-            guard var last = takeAnswering(Self.pingMilliseconds), let hasTask = try? TaskLock.isHeld(at: last.connection),
-                (try? last.facts.poll(over: last.connection, .all)) != nil
-            else { return nil }
+        let answering = monitor.locked {
+            let last = takeAnswering(Self.pingMilliseconds)
+            isAsking = last != nil
+            return last
+        }
+        guard var last = answering else { return nil }
+        let hasTask = try? TaskLock.isHeld(at: last.connection)
+        let isPolled = hasTask != nil && (try? last.facts.poll(over: last.connection, .all)) != nil
+        return monitor.locked {
+            isAsking = false
+            monitor.changed()
+            guard let hasTask, isPolled else { return nil }
             if last.facts.waitsForACK { putBack(last) } else { kept = [] }
             return (last.facts, hasTask)
         }
