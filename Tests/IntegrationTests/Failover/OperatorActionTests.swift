@@ -110,11 +110,15 @@ extension IntegrationTests {
             // The second commit waits behind the first, which has lost its client.
             try await servers.cluster.control("upstream", "stop", "--yes")
             try await servers.cluster.waitForLeader().waitToReport("no upstream") { $0.upstream.state == "stopped" }
-            for id in [-1, -2] { _ = try? await db1.query("INSERT INTO safe.t VALUES (\(id), 0)", within: .seconds(1)) }
+            async let first = try? db1.query("INSERT INTO safe.t VALUES (-1, 0)", within: .seconds(600))
+            try await db1.waitForWaitingCommit()
             let waiting = try await db1.value("SELECT ID FROM information_schema.PROCESSLIST WHERE STATE LIKE '%semi-sync ACK%'")
+            async let second: Void = db1.execute("INSERT INTO safe.t VALUES (-2, 0)", within: .seconds(600))
+            try await eventually("the second commit") { try await db1.sessions(running: "INSERT INTO safe.t").count == 2 }
             try await db1.execute("KILL \(waiting)")
             try await servers.waitForAlert("primary_stuck", "a commit has not ended", forSeconds: 9)
             try await servers.cluster.control("upstream", "start")
+            _ = try await (first, second)
             async let lock: Void = db1.execute("FLUSH TABLES WITH READ LOCK; DO SLEEP(14)")
             try await servers.waitForAlert("primary_stuck", "a global read lock")
             async let write: Void = db1.execute("INSERT INTO safe.t VALUES (-3, 0)")
