@@ -2,7 +2,8 @@
 #
 # A run has a folder in $cache/results, with the output of each suite, and the file "results": the name, result and seconds of each suite that
 # has ended. The result is "failed", "passed", "skipped", or "partial" if a suite has passed without some of its tests.
-# A job is a line with a suite's name and the options that select its tests, separated by tabs.
+# A job is a line with a suite's name and the options that select its tests, separated by tabs. A name alone stands for the
+# function test_NAME.
 # shellcheck shell=bash
 
 # The number of runs whose folders are kept.
@@ -60,7 +61,7 @@ run_jobs() {
     for line in "${jobs[@]}"; do
         IFS=$'\t' read -r -a job <<<"$line"
         if ((running < $1)); then running=$((running + 1)); else wait -n || true; fi
-        record "${job[0]}" run_tests "${job[@]}" &
+        if ((${#job[@]} > 1)); then record "${job[0]}" run_tests "${job[@]}"; else record "${job[0]}" "test_${job[0]}"; fi &
     done
     wait
 }
