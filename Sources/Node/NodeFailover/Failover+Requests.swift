@@ -39,7 +39,7 @@ extension Failover {
         // The log of a follower may be behind. After a restore, that of the leader has yet to get what the primary has.
         if let primary = view.settings.openPrimary {
             errant = errant.subtracting(errant.committed(at: primary.serverUUID))
-                .subtracting(view.facts[primary.name]?.executed ?? GTIDSet())
+                .subtracting(view[primary.name].facts?.executed ?? GTIDSet())
         }
         let found = ErrantTransactions(among.map(errant.intersection) ?? errant)
         guard let readingTime else { return found }

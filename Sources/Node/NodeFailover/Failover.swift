@@ -25,7 +25,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         /// See ``Failover/missedCandidates``.
         var lacksCandidate = false
         /// That of the last decision, so that the status and a person's request judge the candidates as the leader does.
-        var evidence: [String: FailoverDecision.Evidence] = [:]
+        var evidence: [String: ServerRecord.Evidence] = [:]
         /// The steps of bypasses that this node has committed. Below feature level 7, the log does not have them.
         var bypasses: [BypassRecord] = []
         /// Whether a change of the primary is under way, or the hook runs.
@@ -327,31 +327,34 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         }
         // After a crash, the candidates' answers must show soon whether they have caught up.
         let mayHaveCrashed = view.isDumpCut && view.drainSeconds != nil && !view.isPrimarySilent
-        watch.hurry(view.settings.primary?.step != .open || view.facts.isEmpty || mayHaveCrashed)
+        watch.hurry(view.settings.primary?.step != .open || view.allFacts.isEmpty || mayHaveCrashed)
         wakeUpstream(view)
         checkDump(view)
-        let decision = FailoverDecision(view)
+        let trace = RuleTrace()
+        let decision = FailoverDecision(view, trace: trace)
         let (action, lacksCandidate) = (decision.next, decision.lacksCandidate)
         memory.decided(action)
-        isQuiet = action == .wait(for: "") && view.isQuiet
-        monitor.locked { (shared.lacksCandidate, shared.evidence) = (lacksCandidate, view.evidence) }
+        isQuiet = action == .idle && view.isQuiet
+        monitor.locked { (shared.lacksCandidate, shared.evidence) = (lacksCandidate, view.servers.mapValues(\.evidence)) }
         note {
             $0.keep(only: view.settings.servers.map(\.name))
             $0.decided(action, at: .now())
         }
         if case .wait = action { return false }
+        guard action != .idle else { return false }
         // After this check, a new leader has applied everything that was committed. Before it, any transaction of a server may look like a surplus.
         guard isLeader(in: term) else { return false }
         let latest = viewWithMemory(in: term)
         guard FailoverDecision(latest).next == action else { return true }
+        logger.debug("the next step is decided", metadata: ["rule": "\(trace.rules(of: action).first ?? "")"])
         switch action {
-        case .wait: return false
+        case .idle, .wait: return false
         case .change(let change): return record(change, FailoverDecision(latest).event(for: change), epoch: epoch, term: term)
         case .perform(let task, let name):
             guard let server = latest.settings[name], var target = target(server) else { return false }
             if case .replicate = task { target.required = memory.goal(of: name, required: latest.required) }
             target.answeredAt = server.answeredAt
-            if let facts = latest.facts[name] {
+            if let facts = latest[name].facts {
                 (target.bypassID, target.isReceiving) = (facts.bypass?.record.id ?? 0, facts.channel?.isReceiving == true)
             }
             let isCurrent = confirmation(term: term, epoch: epoch)
@@ -374,8 +377,8 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
 
     /// Lets ``Upstream`` check the primary at once if its transactions do not arrive. The regular check may be a minute away.
     private func checkDump(_ view: FailoverDecision.View) {
-        guard let name = view.settings.openPrimary?.name, let facts = view.facts[name], let progress = view.progress[name] else { return }
-        let isStalled = facts.isAwaitingACK && progress.commitSeconds >= ServerProgress.stuckSeconds
+        guard let name = view.settings.openPrimary?.name, let facts = view[name].facts else { return }
+        let isStalled = facts.isAwaitingACK && view[name].progress.commitSeconds >= ServerProgress.stuckSeconds
         let isSuspect = view.isPulling && (isStalled || facts.waitsForACK && !facts.executed.isSubset(of: view.log))
         if !exchange(&wasDumpSuspect, with: isSuspect), isSuspect { upstream.checkServerInUse() }
     }
@@ -392,54 +395,32 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
 
     /// The current view. It has only the evidence of ``FailoverMemory``, which belongs to the thread. Any thread may call this function.
     package func view() -> FailoverDecision.View {
-        view(of: watch.answers)
-    }
-
-    /// - Parameter answers: read before the log. Otherwise a transaction that arrives in between would look like a surplus.
-    private func view(of answers: [String: ServerMonitor.Answer]) -> FailoverDecision.View {
-        let snapshot = committed.snapshot
-        let (state, settings) = (snapshot.state, snapshot.state.settings.failover)
-        var view = FailoverDecision.View(settings: settings, log: state.executed, required: state.requiredOfServers)
-        view.purged = snapshot.purged
-        view.facts = answers.mapValues(\.facts)
-        view.progress = answers.mapValues(\.progress)
-        let lastAnswers = watch.lastAnswers
-        view.serverIDs = lastAnswers.mapValues(\.facts.serverID)
-        view.formerReaders = watch.formerReaders.mapValues { $0.besides(state) }
-        view.refusing = Set(watch.loginFailures.keys)
-        let pull = upstream.status
-        if let primary = settings.primary.flatMap({ settings[$0.server] }) {
-            let cluster = cluster?()
-            view.sources = cluster?.sources ?? ReplicaSources()
-            view.isPrimarySilent = cluster?.isSilent(primary.name) ?? false
-            view.isPrimaryRefusing = cluster?.isRefusing(primary.name) ?? false
-            view.isDumpCut = pull.isCut
-            if watch.isPortClosed(at: primary.name) { view.drainSeconds = Double((.now() - pull.lastArrival).nanoseconds) / 1e9 }
-            view.primaryQuietSeconds = cluster?.quietSeconds(of: primary.name) ?? 0
-            view.lossRisk = cluster?.lossRisk(about: primary.name, log: state.executed)
-            view.answeredAt = cluster?.timeOfLastAnswer(of: primary.name)
-            view.isBarred = state.settings.upstream.barsForLoss(primary.serverUUID)
-        }
-        if settings.primary != nil {
-            let marks = lastAnswers.compactMap { settings[$0]?.serverUUID == $1.facts.serverUUID ? $1.facts.bypass : nil }
-            view.take(marks: marks, remembered: monitor.locked { shared.bypasses })
-        }
-        view.isPulling = pull.state == .running && pull.fullDisks.isEmpty
-        view.address = address
-        (view.requested, view.evidence) = monitor.locked { (shared.requested.servers(in: answers), shared.evidence) }
-        view.featureLevel = state.settings.featureLevel
-        view.now = UnixTime.now.seconds
+        var view = FailoverDecision.View(observe())
+        for (name, evidence) in monitor.locked({ shared.evidence }) { view[name].evidence = evidence }
         return view
     }
 
     private func viewWithMemory(in term: UInt64) -> FailoverDecision.View {
+        let seen = observe()
+        let (ownStep, waivedEpoch) = monitor.locked { (shared.ownStep, shared.waivedEpoch) }
+        hooks.waivedEpoch = waivedEpoch
+        return memory.view(of: seen, ownStep: ownStep?.term == term ? ownStep?.step : nil, hooks: &hooks, at: .now())
+    }
+
+    private func observe() -> FailoverObservation {
         let answers = watch.answers
-        var view = view(of: answers)
-        memory.complete(&view, with: answers, at: .now())
-        view.isOwnStep = monitor.locked { shared.ownStep.map { $0.step == view.settings.primary && $0.term == term } ?? false }
-        hooks.waivedEpoch = monitor.locked { shared.waivedEpoch }
-        hooks.complete(&view, committed.snapshot.state.settings, at: .now())
-        return view
+        let snapshot = committed.snapshot
+        let (state, pull) = (snapshot.state, upstream.status)
+        let (requested, bypasses) = monitor.locked { (shared.requested.servers(in: answers), shared.bypasses) }
+        let dump = FailoverObservation.Dump(
+            isPulling: pull.state == .running && pull.fullDisks.isEmpty, isCut: pull.isCut,
+            quietSeconds: Double((.now() - pull.lastArrival).nanoseconds) / 1e9)
+        let primary = state.settings.failover.primary?.server
+        return FailoverObservation(
+            settings: state.settings, log: state.executed, required: state.requiredOfServers, purged: snapshot.purged, answers: answers,
+            lastAnswers: watch.lastAnswers, formerReaders: watch.formerReaders.mapValues { $0.besides(state) },
+            refusingLogins: Set(watch.loginFailures.keys), requested: requested, witnesses: primary == nil ? nil : cluster?(), dump: dump,
+            isPortClosed: primary.map(watch.isPortClosed) ?? false, bypasses: bypasses, address: address, now: UnixTime.now.seconds)
     }
 
     /// Whether a majority still follows this node. Without this check, a former leader that was suspended for a while could change a server.
@@ -659,10 +640,13 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
 extension FailoverDecision.View {
     /// Whether all servers answer, commits end, and no task runs or is to be repeated.
     fileprivate var isQuiet: Bool {
-        isPulling && !isDumpCut && facts.count == settings.servers.count && running.isEmpty && backingOff.isEmpty && restored.isEmpty
-            && !areEventsBackingOff
-            && facts.values.allSatisfy { !$0.isAwaitingACK && $0.slowCommits.isEmpty && !$0.isLocked && $0.bypass == nil }
-            && progress.values.allSatisfy { $0.starvedSeconds == 0 && $0.stalledSeconds == 0 }
+        guard isPulling, !isDumpCut, !areEventsBackingOff else { return false }
+        return settings.servers.allSatisfy { server in
+            let record = self[server.name]
+            guard let facts = record.facts, record.isReady, !record.wasRestored else { return false }
+            return !facts.isAwaitingACK && facts.slowCommits.isEmpty && !facts.isLocked && facts.bypass == nil
+                && record.progress.starvedSeconds == 0 && record.progress.stalledSeconds == 0
+        }
     }
 }
 

@@ -96,7 +96,7 @@ package struct ClusterObserver: Sendable {
             loginFailures: failover.watch.loginFailures, withPrivilegedRoles: failover.watch.withPrivilegedRoles,
             history: state.settings.history,
             hasServerLogin: !state.settings.sealedServerLogin.isEmpty)
-        overview.readers = overview.view.facts.mapValues { $0.readers.besides(state) }
+        overview.readers = overview.view.allFacts.mapValues { $0.readers.besides(state) }
         (overview.openRun, overview.isUpstreamStarted) = (state.openRun, state.settings.upstream.isStarted)
         overview.tls = state.settings.tls
         return overview

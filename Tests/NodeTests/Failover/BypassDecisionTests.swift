@@ -15,10 +15,10 @@ struct BypassDecisionTests {
             ServerSamples.replace(&settings)
             if isLeaving { _ = settings.leavePrimary(to: "db3", at: 1) }
         } seen: { view in
-            view.facts["db1"] = nil
-            view.facts["db2"]?.channels = [ReplicationChannel()]
-            view.facts["db2"]?.waitsForACK = wasOpened
-            for name in view.facts.keys { view.facts[name]?.bypass = BypassMark(bypass) }
+            view["db1"].facts = nil
+            view["db2"].facts?.channels = [ReplicationChannel()]
+            view["db2"].facts?.waitsForACK = wasOpened
+            for name in view.allFacts.keys { view[name].facts?.bypass = BypassMark(bypass) }
             view.take(marks: [], remembered: [bypass])
         }
     }
@@ -27,7 +27,7 @@ struct BypassDecisionTests {
     private func action(_ overview: ServerOverview) -> FailoverDecision.Action {
         var (view, progress) = (overview.view, BypassProgress())
         for now in (1...4).map(NIODeadline.uptimeNanoseconds) {
-            progress.take(view, view.facts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: now) }, at: now)
+            progress.take(view, view.allFacts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: now) }, at: now)
         }
         view.bypassProgress = progress
         return FailoverDecision(view).next
@@ -62,8 +62,8 @@ struct BypassDecisionTests {
             _ = settings.closePrimary(of: 1, because: .request, at: 1)
             _ = settings.choosePrimary("db1", of: 2, at: 1)
         } seen: { view in
-            view.facts["db1"]?.isReadOnly = isReadOnly
-            for name in view.facts.keys { view.facts[name]?.bypass = BypassMark(bypass) }
+            view["db1"].facts?.isReadOnly = isReadOnly
+            for name in view.allFacts.keys { view[name].facts?.bypass = BypassMark(bypass) }
             view.take(marks: [], remembered: [bypass])
         }
         #expect(FailoverDecision(overview.view).next == (isReadOnly ? .perform(.open, on: "db1") : .change(.open("db1"))))

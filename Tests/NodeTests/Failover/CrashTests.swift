@@ -13,7 +13,7 @@ import Testing
         -> FailoverDecision.Action
     {
         let overview = ServerSamples.overview({ ($0.failover.isAutomatic, $0.failover.policy.refusalTime) = (true, time) }) {
-            ($0.facts["db1"], $0.isPrimaryRefusing, $0.isDumpCut, $0.drainSeconds) = (nil, true, true, 0.3)
+            ($0["db1"].facts, $0.isPrimaryRefusing, $0.isDumpCut, $0.drainSeconds) = (nil, true, true, 0.3)
             seen(&$0)
         }
         return overview.decision.next

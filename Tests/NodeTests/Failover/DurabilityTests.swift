@@ -22,13 +22,13 @@ import Testing
             _ = settings.changeDurability(of: name, from: .synced, to: durability)
             change(&settings)
         } seen: { view in
-            (view.facts[name]!.startedAt, view.facts[name]!.binlogFile) = (run.startedAt, run.binlogFile)
+            (view[name].facts!.startedAt, view[name].facts!.binlogFile) = (run.startedAt, run.binlogFile)
             seen(&view)
         }
     }
 
     private static func restart(_ view: inout FailoverDecision.View) {
-        (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
+        (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
     }
 
     @Test(arguments: ObservedServer.syncVariables) func `a run without syncs is noted from level 8 on, also in maintenance`(name: String) {
@@ -36,11 +36,11 @@ import Testing
             Self.overview("db2", .synced) {
                 $0.failover.begin(Maintenance(server: "db2", since: 1, until: .max, reason: ""))
             } seen: {
-                ($0.facts["db2"]!.variables[name], $0.featureLevel) = ("0", level)
+                ($0["db2"].facts!.variables[name], $0.featureLevel) = ("0", level)
             }.decision.next
         }
         #expect(next(.eight) == .change(.durability(of: "db2", from: .synced, to: .unsynced(Self.run))))
-        #expect(next(.seven) == .wait(for: ""))
+        #expect(next(.seven) == .idle)
     }
 
     @Test(arguments: [.unsynced(run), .suspect] as [Durability]) func `it is stored, and survives a registration`(state: Durability) throws
@@ -67,18 +67,18 @@ import Testing
             return progress.coverEarlierCommits
         }
         #expect(!covers(after: 59, "db1:1-11") && covers(after: 60, "db1:1-11") && covers(after: 1, "db1:1-12"))
-        #expect(Self.overview("db2", .unsynced(Self.run)).decision.next == .wait(for: ""))
+        #expect(Self.overview("db2", .unsynced(Self.run)).decision.next == .idle)
     }
 
     @Test(arguments: [false, true]) func `after a restart it is not used until its binlog has shown a clean shutdown`(hasCrashed: Bool) {
-        var overview = Self.overview("db2", .unsynced(Self.run), seen: { $0.facts["db2"]!.startedAt = 200 })
+        var overview = Self.overview("db2", .unsynced(Self.run), seen: { $0["db2"].facts!.startedAt = 200 })
         #expect(overview.decision.next == .perform(Self.check, on: "db2") && overview.decision.candidates(besides: ["db1"]) == ["db3"])
         #expect(overview.alerts.map(\.code) == ["server_suspect"])
-        let answer = ServerMonitor.Answer(facts: overview.view.facts["db2"]!, askedAt: .now())
+        let answer = ServerMonitor.Answer(facts: overview.view["db2"].facts!, askedAt: .now())
         #expect(
             HealthCheck(settings: overview.settings, log: overview.view.log, answer: answer).reasonNotToRead(from: "db2", maxLag: nil)
                 != nil)
-        overview.view.crashChecks["db2"] = .init(task: Self.check, hasCrashed: hasCrashed)
+        overview.view["db2"].crashCheck = .init(task: Self.check, hasCrashed: hasCrashed)
         let wanted = FailoverDecision.Change.durability(of: "db2", from: .unsynced(Self.run), to: hasCrashed ? .suspect : .synced)
         #expect(overview.decision.next == .change(wanted))
     }
@@ -94,7 +94,7 @@ import Testing
         let overview = Self.overview("db2", .suspect) { settings in
             for name in ["db1", "db3"] { _ = settings.changeDurability(of: name, from: .synced, to: .suspect) }
         } seen: {
-            $0.facts["db2"]!.channels[0].delaySeconds = 10
+            $0["db2"].facts!.channels[0].delaySeconds = 10
         }
         let alert = try #require(overview.alerts.first { $0.has(.serverSuspect) && $0.message.contains("db2") })
         #expect(alert.hint.hasPrefix("First decide about the primary db1") && alert.hint.contains("SOURCE_DELAY = 0"))
@@ -109,24 +109,24 @@ import Testing
 
     @Test func `a suspect primary raises the alert of an outage, and is closed again if somebody opens it`() {
         #expect(Self.overview("db1", .suspect, seen: Self.restart).alerts.contains { $0.has(.primaryClosed) })
-        let opened = Self.overview("db1", .suspect, seen: { $0.facts["db1"]!.waitsForACK = false })
+        let opened = Self.overview("db1", .suspect, seen: { $0["db1"].facts!.waitsForACK = false })
         #expect(opened.decision.next == .perform(.makeReadOnly, on: "db1"))
-        #expect(opened.settings["db1"]?.reasonNotToWrite(.init(facts: opened.view.facts["db1"]!, askedAt: .now())) == Durability.suspicion)
+        #expect(opened.settings["db1"]?.reasonNotToWrite(.init(facts: opened.view["db1"].facts!, askedAt: .now())) == Durability.suspicion)
     }
 
     @Test func `nothing is undone at a suspect former primary`() {
         let overview = Self.overview("db1", .suspect, ServerSamples.replace) { view in
             ServerSamples.replaced(&view)
-            view.facts["db1"]!.executed = ServerSamples.set("db1:1-11")
+            view["db1"].facts!.executed = ServerSamples.set("db1:1-11")
         }
-        #expect(overview.decision.next == .wait(for: ""))
+        #expect(overview.decision.next == .idle)
     }
 
     @Test func `a server gets back its last transactions, and none from before later ones`() {
         func next(_ executed: String) -> FailoverDecision.Action {
             Self.overview("db1", .synced, ServerSamples.replace) { view in
                 ServerSamples.replaced(&view)
-                (view.facts["db1"]!.executed, view.facts["db1"]!.variables["skip_replica_start"]) = (ServerSamples.set(executed), "ON")
+                (view["db1"].facts!.executed, view["db1"].facts!.variables["skip_replica_start"]) = (ServerSamples.set(executed), "ON")
             }.decision.next
         }
         #expect(next("db1:1-8") == .perform(.replicate(recovering: ServerSamples.set("db1:9-10")), on: "db1"))
@@ -141,14 +141,14 @@ import Testing
     @Test(arguments: [("db1:5-10", "db1:1-4", true), ("db1:5-10", "db1:1-5", false), ("db1:5-11", "db1:1-4", false)])
     func `a torn relay log is fetched again only if the nodes can serve all of it`(retrieved: String, purged: String, isFetched: Bool) {
         var overview = ServerSamples.overview(seen: { view in
-            var channel = view.facts["db2"]!.channels[0]
+            var channel = view["db2"].facts!.channels[0]
             (channel.isApplying, channel.applierErrorCode) = (false, ErrorCode(rawValue: 13121))
             (channel.retrieved, view.purged) = (ServerSamples.set(retrieved), ServerSamples.set(purged))
-            (view.facts["db2"]!.channels, view.facts["db2"]!.executed) = ([channel], ServerSamples.set("db1:1-4"))
+            (view["db2"].facts!.channels, view["db2"].facts!.executed) = ([channel], ServerSamples.set("db1:1-4"))
         })
         let refetch = FailoverDecision.Action.perform(.refetchRelayLog(inRun: 0), on: "db2")
         #expect((overview.decision.next == refetch) == isFetched)
-        overview.view.evidence["db2"] = .init(refetchedRun: 0)
+        overview.view["db2"].evidence = .init(refetchedRun: 0)
         #expect(overview.decision.next != refetch)
     }
 }

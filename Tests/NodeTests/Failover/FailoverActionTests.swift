@@ -34,7 +34,7 @@ import Testing
                     answer(&facts, second)
                     progress.take(facts, log: LogMoment(required: view.required), at: .uptimeNanoseconds(0) + .seconds(second))
                 }
-                view.progress["db1"] = progress
+                view["db1"].progress = progress
             })
     }
 
@@ -43,7 +43,7 @@ import Testing
         #expect(
             overview(seconds: 7).alerts.map { "\($0.code): \($0.hint)" } == ["primary_stuck: Kingbus replaces it when this has lasted 8 s."]
         )
-        #expect(overview(seconds: 7).decision.next == .wait(for: ""))
+        #expect(overview(seconds: 7).decision.next == .idle)
         #expect(overview(seconds: 8).decision.next == .change(.close(.stuck)))
     }
 
@@ -54,7 +54,7 @@ import Testing
             ("can be lost", overview(seconds: 60, lossRisk: "d")),
         ]
         for (hint, overview) in kept {
-            #expect(overview.decision.next == .wait(for: ""))
+            #expect(overview.decision.next == .idle)
             #expect(overview.alerts.first?.hint.contains(hint) == true, "\(overview.alerts)")
         }
     }
@@ -67,7 +67,7 @@ import Testing
             { ($0.slowCommits, $0.binlogBytes) = ([7], UInt64($1 / 5)) },
             { facts, _ in (facts.owned, facts.isLocked) = (ServerSamples.set("db1:11"), true) },
         ]
-        for answer in answers { #expect(overview(seconds: 12, answer: answer).decision.next == .wait(for: "")) }
+        for answer in answers { #expect(overview(seconds: 12, answer: answer).decision.next == .idle) }
     }
 
     // MARK: - Scheduled events
@@ -87,17 +87,17 @@ import Testing
                 ServerSamples.replaced(&view)
                 var events = ServerEvents()
                 (events.enabled, events.disabledByReplication) = (Set(Self.names(enabled)), Set(Self.names(disabled)))
-                view.facts["db2"]!.events = events
+                view["db2"].facts!.events = events
                 seen(&view)
             })
     }
 
     @Test func `only events that were enabled at the former primary are named, or enabled`() {
         let overview = events(enabled: "", disabled: "abc")
-        #expect(overview.decision.next == .wait(for: ""))
+        #expect(overview.decision.next == .idle)
         #expect(overview.alerts.map(\.code) == ["events_disabled"] && overview.alerts[0].message.hasSuffix(": d.a, d.b"))
         #expect(events(enabled: "", disabled: "abc", enables: true).decision.next == .perform(.enableEvents(Self.names("ab")), on: "db2"))
-        #expect(events(enabled: "", disabled: "abc", enables: true) { $0.areEventsBackingOff = true }.decision.next == .wait(for: ""))
+        #expect(events(enabled: "", disabled: "abc", enables: true) { $0.areEventsBackingOff = true }.decision.next == .idle)
     }
 
     @Test func `the log keeps a stopped event until it is enabled, disabled or dropped`() {
@@ -106,16 +106,16 @@ import Testing
         }
         #expect(events(enabled: "x", disabled: "bc").decision.next == list("bx", 1))
         #expect(events(enabled: "a", disabled: "c").decision.next == list("a", 2))
-        #expect(events(enabled: "a", disabled: "c") { $0.featureLevel = .four }.decision.next == .wait(for: ""))
+        #expect(events(enabled: "a", disabled: "c") { $0.featureLevel = .four }.decision.next == .idle)
     }
 
     @Test func `an event for which the log has no room is named, and not enabled`() {
         let all = (1000..<3000).map { ScheduledEvents.Name(database: "d", name: "e\($0)") }
         let overview = events(enabled: "", disabled: "", enables: true) { view in
             view.settings.scheduledEvents = ScheduledEvents(all, epoch: 1)
-            view.facts["db2"]!.events!.disabledByReplication = [all[1999]]
+            view["db2"].facts!.events!.disabledByReplication = [all[1999]]
         }
-        #expect(overview.decision.stoppedEvents == [all[1999]] && overview.decision.next == .wait(for: ""))
+        #expect(overview.decision.stoppedEvents == [all[1999]] && overview.decision.next == .idle)
     }
 
     @Test(arguments: [false, true])
@@ -128,7 +128,7 @@ import Testing
     }
 
     @Test func `a server whose binlog filters are not known is not chosen`() {
-        let overview = ServerSamples.overview(seen: { $0.facts["db2"]!.areBinlogFiltersKnown = false })
+        let overview = ServerSamples.overview(seen: { $0["db2"].facts!.areBinlogFiltersKnown = false })
         #expect(overview.decision.candidates(besides: ["db1"]) == ["db3"])
     }
 
@@ -137,18 +137,18 @@ import Testing
     /// A person has promoted db2, and written there.
     private func adoption(_ change: (inout View) -> Void = { _ in }) throws(Adoption.Refusal) -> Adoption {
         var view = ServerSamples.overview().view
-        (view.facts["db2"]!.isReadOnly, view.facts["db2"]!.channels) = (false, [])
-        view.facts["db2"]!.executed = ServerSamples.set("db1:1-10,db2:1")
+        (view["db2"].facts!.isReadOnly, view["db2"].facts!.channels) = (false, [])
+        view["db2"].facts!.executed = ServerSamples.set("db1:1-10,db2:1")
         change(&view)
         return try Adoption(of: view.settings["db2"]!, view)
     }
 
     @Test func `a server is adopted only if it was promoted, and has the whole log`() {
-        #expect(throws: Adoption.Refusal.notPromoted) { try adoption { $0.facts["db2"]!.isReadOnly = true } }
+        #expect(throws: Adoption.Refusal.notPromoted) { try adoption { $0["db2"].facts!.isReadOnly = true } }
         #expect(throws: Adoption.Refusal.lacks(ServerSamples.set("db1:11"))) {
             try adoption { $0.required = ServerSamples.set("db1:1-11") }
         }
-        #expect(throws: Adoption.Refusal.unsuitable("it does not answer")) { try adoption { $0.facts["db2"] = nil } }
+        #expect(throws: Adoption.Refusal.unsuitable("it does not answer")) { try adoption { $0["db2"].facts = nil } }
         #expect(throws: Adoption.Refusal.unsuitable("it is in maintenance")) {
             try adoption { $0.settings.begin(Maintenance(server: "db2", since: 0, until: 20_000, reason: "r")) }
         }
@@ -157,13 +157,13 @@ import Testing
     @Test func `a server is not adopted if rows may be missing, or during an upgrade`() {
         #expect(throws: Adoption.Refusal.lossRisk("d")) { try adoption { $0.lossRisk = "d" } }
         #expect(throws: Adoption.Refusal.membersTooOld) { try adoption { $0.featureLevel = .four } }
-        #expect(throws: Adoption.Refusal.self) { try adoption { $0.facts["db2"]!.purged = ServerSamples.set("db2:1") } }
+        #expect(throws: Adoption.Refusal.self) { try adoption { $0["db2"].facts!.purged = ServerSamples.set("db2:1") } }
         let held = ServerSamples.settings { _ = $0.setStanding(.held, of: "db2", reason: "it may have left out changes") }
         #expect(throws: Adoption.Refusal.unsuitable("it waits for a person")) { try adoption { $0.settings = held.failover } }
         let upgrading = ServerSamples.overview(seen: { view in
             view.featureLevel = .four
-            view.facts["db2"]!.isReadOnly = false
-            view.facts["db2"]!.channels = []
+            view["db2"].facts!.isReadOnly = false
+            view["db2"].facts!.channels = []
         })
         #expect(throws: AdminError.self) { try upgrading.check(FailoverRequest(to: "db2", force: true)) }
     }
@@ -174,7 +174,8 @@ import Testing
         _ = settings.adoptPrimary("db2", of: 1, at: 1)
         _ = settings.choosePrimary(chosen, of: 2, at: 1)
         var view = ServerSamples.overview().view
-        (view.settings, view.facts, view.stepAge) = (settings.failover, ["db3": ServerSamples.facts("db3")], 60)
+        (view.settings, view["db1"].facts, view["db2"].facts, view.stepAge) = (settings.failover, nil, nil, 60)
+        view["db3"].facts = ServerSamples.facts("db3")
         #expect(FailoverDecision(view).next == .wait(for: "db2, which was promoted by hand, or a person to name another server"))
         _ = settings.redirectPrimary(to: "db3", of: 2)
         view.settings = settings.failover
@@ -185,7 +186,7 @@ import Testing
     @Test func `the old primary stays open if it has committed more since the check`() throws {
         let adoption = try adoption { view in
             view.lossRisk = "d"
-            view.facts["db1"]!.isReadOnly = true
+            view["db1"].facts!.isReadOnly = true
         }
         var settings = ServerSamples.settings()
         let results = ["db1:1-11", "db1:1-10"].map { adoption.apply(to: &settings, required: ServerSamples.set($0), at: 1) }
@@ -201,9 +202,9 @@ import Testing
                 _ = settings.adoptPrimary("db2", of: 1, at: 1)
                 _ = settings.choosePrimary("db2", of: 2, at: 1)
             }).view
-            (view.facts["db2"]!.isReadOnly, view.facts["db2"]!.channels) = (false, [])
-            view.facts["db2"]!.executed = ServerSamples.set("db1:1-10,db2:1")
-            var answers = view.facts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: start + .seconds(second)) }
+            (view["db2"].facts!.isReadOnly, view["db2"].facts!.channels) = (false, [])
+            view["db2"].facts!.executed = ServerSamples.set("db1:1-10,db2:1")
+            var answers = view.allFacts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: start + .seconds(second)) }
             answers["db2"]!.askedAt = start + .seconds(asked)
             memory.complete(&view, with: answers, at: start + .seconds(second))
             return FailoverDecision(view).next
@@ -255,7 +256,7 @@ import Testing
             return nil
         }
         #expect(refusal(ServerSamples.overview()) == nil)
-        #expect(refusal(ServerSamples.overview(seen: { $0.facts["db2"]!.isReadOnly = false })) == "server_writable")
+        #expect(refusal(ServerSamples.overview(seen: { $0["db2"].facts!.isReadOnly = false })) == "server_writable")
         #expect(refusal(ServerSamples.overview({ _ = $0.setStanding(.undoing, of: "db2") })) == "change_in_progress")
         #expect(refusal(ServerSamples.overview(seen: { $0.isPulling = false })) == "no_primary")
     }

@@ -40,10 +40,10 @@ import Testing
         settings.register(server, at: 1)
     }
 
-    private static func silent(_ view: inout FailoverDecision.View) { (view.facts["db1"], view.isPrimarySilent) = (nil, true) }
+    private static func silent(_ view: inout FailoverDecision.View) { (view["db1"].facts, view.isPrimarySilent) = (nil, true) }
 
     private static func restarted(_ view: inout FailoverDecision.View) {
-        (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
+        (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
     }
 
     // MARK: - Settings
@@ -91,8 +91,9 @@ import Testing
     @Test(arguments: ["", "db1"])
     func `in maintenance a primary is neither replaced nor opened`(server: String) {
         #expect(Self.next(seen: Self.silent) == .change(.close(.silence)) && Self.next(seen: Self.restarted) == .perform(.open, on: "db1"))
-        #expect(Self.next(Self.maintain(server), seen: Self.silent) == .wait(for: ""))
-        #expect(Self.next(Self.maintain(server), seen: Self.restarted) == .wait(for: server.isEmpty ? "the end of the maintenance" : ""))
+        #expect(Self.next(Self.maintain(server), seen: Self.silent) == .idle)
+        #expect(
+            Self.next(Self.maintain(server), seen: Self.restarted) == (server.isEmpty ? .wait(for: "the end of the maintenance") : .idle))
         #expect(Self.overview(Self.maintain(server)).answer.paused == "\(server.isEmpty ? "the cluster" : server) is in maintenance")
     }
 
@@ -103,18 +104,18 @@ import Testing
     }
 
     @Test func `a server in maintenance is not chosen, raises no alert, and gets no readers`() {
-        let overview = Self.overview(Self.maintain("db2")) { $0.facts["db2"]!.channels = [] }
+        let overview = Self.overview(Self.maintain("db2")) { $0["db2"].facts!.channels = [] }
         #expect(overview.alerts == [] && overview.answer.next == "db3" && overview.answer.servers[1].choice == "it is in maintenance")
         let check = HealthCheck(settings: overview.settings, log: overview.view.log, now: 10_000)
         #expect(check.reasonNotToRead(from: "db2", maxLag: nil) == "it is in maintenance")
         // The other replica still has to be ready.
-        #expect(Self.overview(Self.maintain("db2")) { $0.facts["db3"] = nil }.alerts.contains { $0.has(.noCandidate) })
+        #expect(Self.overview(Self.maintain("db2")) { $0["db3"].facts = nil }.alerts.contains { $0.has(.noCandidate) })
         #expect(Self.overview(Self.maintain("db2", then: Self.maintain("db3"))).alerts == [])
     }
 
     @Test(arguments: ["", "db2"])
     func `a replica that leaves out changes is held in maintenance, too`(server: String) {
-        let action = Self.next(Self.maintain(server)) { $0.facts["db2"]!.channels[0].filters = ["replicate_ignore_db": "shop"] }
+        let action = Self.next(Self.maintain(server)) { $0["db2"].facts!.channels[0].filters = ["replicate_ignore_db": "shop"] }
         guard case .change(.standing(.held, "db2", _, _, _)) = action else { return #expect(Bool(false), "\(action)") }
     }
 
@@ -128,7 +129,7 @@ import Testing
 
     @Test func `a change during maintenance of the cluster is finished, and then nothing is opened again`() {
         let changed = Self.maintain("", then: ServerSamples.replace)
-        func unopened(_ view: inout FailoverDecision.View) { view.facts["db2"]!.channels = [ReplicationChannel()] }
+        func unopened(_ view: inout FailoverDecision.View) { view["db2"].facts!.channels = [ReplicationChannel()] }
         #expect(Self.next(changed, seen: unopened) == .perform(.open, on: "db2"))
         #expect(Self.next(changed, seen: ServerSamples.replaced) == .change(.resumeMaintenance))
         let resumed: Change = {
@@ -138,7 +139,7 @@ import Testing
         #expect(Self.next(resumed, seen: ServerSamples.replaced) == .perform(.replicate(recovering: GTIDSet()), on: "db1"))
         let restarted = Self.next(resumed) {
             unopened(&$0)
-            $0.facts["db1"] = nil
+            $0["db1"].facts = nil
         }
         #expect(restarted == .wait(for: "the end of the maintenance"))
     }
@@ -155,11 +156,11 @@ import Testing
         }
         let open: Seen = {
             ServerSamples.replaced(&$0)
-            $0.facts["db1"] = ServerSamples.facts("db1")
+            $0["db1"].facts = ServerSamples.facts("db1")
         }
         #expect(Self.next(left, seen: open) == .change(.standing(.fenced, of: "db1")))
         #expect(Self.next(fenced, seen: open) == .perform(.fence, on: "db1"))
-        #expect(Self.next(fenced, seen: ServerSamples.replaced) == .wait(for: server.isEmpty ? "the end of the maintenance" : ""))
+        #expect(Self.next(fenced, seen: ServerSamples.replaced) == (server.isEmpty ? .wait(for: "the end of the maintenance") : .idle))
     }
 
     @Test func `a server that is being given back is not fenced`() {
@@ -168,28 +169,28 @@ import Testing
             _ = $0.setStanding(.fenced, of: "db1") && $0.setLeaving(true, of: "db1")
         } seen: {
             ServerSamples.replaced(&$0)
-            $0.facts["db1"] = ServerSamples.facts("db1")
+            $0["db1"].facts = ServerSamples.facts("db1")
         }
-        #expect(next == .wait(for: ""))
+        #expect(next == .idle)
     }
 
     @Test func `no server is opened while one in maintenance accepts writes`() {
         let promoted = Self.overview(Self.maintain("db2")) {
             Self.silent(&$0)
-            $0.facts["db2"]!.isReadOnly = false
-            $0.facts["db2"]!.channels = []
+            $0["db2"].facts!.isReadOnly = false
+            $0["db2"].facts!.channels = []
         }
-        #expect(promoted.decision.next == .wait(for: "") && promoted.alerts.contains { $0.has(.serverWritable) })
+        #expect(promoted.decision.next == .idle && promoted.alerts.contains { $0.has(.serverWritable) })
         let writable = Self.next(Self.maintain("db2")) {
             Self.restarted(&$0)
-            $0.facts["db2"]!.isReadOnly = false
+            $0["db2"].facts!.isReadOnly = false
         }
         #expect(writable == .wait(for: "db2 to become read-only"))
     }
 
     @Test func `maintenance of the primary does not hide that it is gone, or that commits can be lost`() {
         #expect(Self.overview(Self.maintain("db1"), seen: Self.silent).alerts.contains { $0.has(.primaryGone) })
-        let weak = Self.overview(Self.maintain("db1")) { $0.facts["db1"]!.waitsForACK = false }
+        let weak = Self.overview(Self.maintain("db1")) { $0["db1"].facts!.waitsForACK = false }
         #expect(weak.alerts.contains { $0.has(.primarySemiSync) })
     }
 
@@ -244,8 +245,8 @@ import Testing
         #expect(
             closed.next == .change(.choose("db3")) && closed.event(for: .choose("db3"))?.message == "db3 is chosen: it is in the zone east")
         let behind = Self.overview(zones) {
-            $0.facts["db3"]!.executed = ServerSamples.set("db1:1")
-            $0.facts["db3"]!.channels[0].lagSeconds = 11
+            $0["db3"].facts!.executed = ServerSamples.set("db1:1")
+            $0["db3"].facts!.channels[0].lagSeconds = 11
         }
         #expect(behind.answer.next == "db2")
         // A primary without a zone prefers none.

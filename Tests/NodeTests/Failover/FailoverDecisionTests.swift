@@ -33,7 +33,7 @@ struct FailoverDecisionTests {
             var channel = ReplicationChannel()
             (channel.isReceiving, channel.isApplying) = (name != "db1", name != "db1")
             facts.channels = [channel]
-            view.facts[name] = facts
+            view[name].facts = facts
         }
         view.address = HostPort(host: "n1", port: 3307)
         view.now = 10_000
@@ -45,7 +45,7 @@ struct FailoverDecisionTests {
     {
         var view = view
         change(&view)
-        for name in view.facts.keys { view.facts[name]?.checkRequirements() }
+        for name in view.allFacts.keys { view[name].facts?.checkRequirements() }
         return FailoverDecision(view).next
     }
 
@@ -63,14 +63,14 @@ struct FailoverDecisionTests {
 
     // MARK: - The present primary
 
-    @Test func `a primary that works is left alone`() { #expect(Self.next(Self.view()) == .wait(for: "")) }
+    @Test func `a primary that works is left alone`() { #expect(Self.next(Self.view()) == .idle) }
 
     @Test func `a primary is closed if a majority gets no answer, and not before`() {
         let view = Self.view()
-        #expect(Self.next(view) { $0.facts["db1"] = nil } == .wait(for: ""))
+        #expect(Self.next(view) { $0["db1"].facts = nil } == .idle)
         #expect(
             Self.next(view) {
-                $0.facts["db1"] = nil
+                $0["db1"].facts = nil
                 $0.isPrimarySilent = true
             } == .change(.close(.silence)))
     }
@@ -86,42 +86,42 @@ struct FailoverDecisionTests {
                 _ = settings.openPrimary("db1", of: epoch + 1, at: 9000)
             }
         }
-        view.facts["db1"] = nil
+        view["db1"].facts = nil
         view.isPrimarySilent = true
-        if reason == "no other server answers" { view.facts["db2"] = nil }
+        if reason == "no other server answers" { view["db2"].facts = nil }
         if reason == "the other one has an error" {
-            view.facts["db2"]?.channels[0].isApplying = false
-            view.facts["db2"]?.channels[0].applierError = "duplicate key"
+            view["db2"].facts?.channels[0].isApplying = false
+            view["db2"].facts?.channels[0].applierError = "duplicate key"
         }
-        #expect(Self.next(view) == .wait(for: reason.contains("other") ? "a server that can become the primary" : ""))
+        #expect(Self.next(view) == (reason.contains("other") ? .wait(for: "a server that can become the primary") : .idle))
     }
 
     @Test func `a primary that has restarted is opened again once the log has everything of it`() {
         var view = Self.view()
-        (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
+        (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
         #expect(Self.next(view) == .perform(.open, on: "db1"))
-        #expect(Self.next(view) { $0.facts["db1"]!.channels[0].isReceiving = true } == .perform(.endReplication, on: "db1"))
-        #expect(Self.next(view) { $0.facts["db1"]!.executed = Self.set("db1:1-11") } == .wait(for: "the last transactions of db1"))
+        #expect(Self.next(view) { $0["db1"].facts!.channels[0].isReceiving = true } == .perform(.endReplication, on: "db1"))
+        #expect(Self.next(view) { $0["db1"].facts!.executed = Self.set("db1:1-11") } == .wait(for: "the last transactions of db1"))
         // It would use the GTID of the lost transaction again.
-        #expect(Self.next(view) { $0.facts["db1"]!.executed = Self.set("db1:1-9") } == .change(.close(.loss)))
+        #expect(Self.next(view) { $0["db1"].facts!.executed = Self.set("db1:1-9") } == .change(.close(.loss)))
     }
 
     @Test func `a primary that has lost transactions gets them back in place if no other server may take over`() {
         var view = Self.view { $0.failover.isAutomatic = false }
-        (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
-        view.facts["db1"]!.executed = Self.set("db1:1-9")
+        (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
+        view["db1"].facts!.executed = Self.set("db1:1-9")
         // It may have replicated by itself, and the lost transactions would come after later ones.
         #expect(Self.next(view) == .wait(for: "a person to make another server the primary: db1 has lost transactions"))
-        view.facts["db1"]!.variables["skip_replica_start"] = "ON"
+        view["db1"].facts!.variables["skip_replica_start"] = "ON"
         #expect(Self.next(view) == .perform(.replicate(recovering: Self.set("db1:10")), on: "db1"))
         // If it waits for ACKs from its start on, it would apply nothing.
-        let waiting = Self.next(view) { ($0.facts["db1"]!.waitsForACK, $0.facts["db1"]!.hasSavedSwitch) = (true, true) }
+        let waiting = Self.next(view) { ($0["db1"].facts!.waitsForACK, $0["db1"].facts!.hasSavedSwitch) = (true, true) }
         #expect(waiting == .perform(.fence, on: "db1"))
         // Now it replicates, and the cluster still refuses to pull from it.
-        view.facts["db1"]!.executed = Self.set("db1:1-10")
-        view.facts["db1"]!.channels[0].isReceiving = true
+        view["db1"].facts!.executed = Self.set("db1:1-10")
+        view["db1"].facts!.channels[0].isReceiving = true
         #expect(Self.next(view) == .perform(.endReplication, on: "db1"))
-        view.facts["db1"]!.channels[0].isReceiving = false
+        view["db1"].facts!.channels[0].isReceiving = false
         view.isBarred = true
         #expect(Self.next(view) == .change(.trust(serverUUID: Self.uuids["db1"]!)))
         view.isBarred = false
@@ -131,11 +131,11 @@ struct FailoverDecisionTests {
         view.isBarred = true
         #expect(Self.next(view) == .change(.trust(serverUUID: Self.uuids["db1"]!)))
         // A person has let clients write there, so it has other transactions under the lost GTIDs.
-        #expect(Self.next(view) { $0.facts["db1"]!.waitsForACK = false } == .wait(for: ""))
+        #expect(Self.next(view) { $0["db1"].facts!.waitsForACK = false } == .idle)
         // The same after Kingbus has given up a planned change there, which makes clients wait for ACKs.
-        #expect(Self.next(view) { $0.facts["db1"]!.executed = Self.set("db1:1-11") } == .wait(for: ""))
-        view.facts["db1"]!.executed = Self.set("db1:1-9")
-        #expect(Self.next(view) == .wait(for: ""))
+        #expect(Self.next(view) { $0["db1"].facts!.executed = Self.set("db1:1-11") } == .idle)
+        view["db1"].facts!.executed = Self.set("db1:1-9")
+        #expect(Self.next(view) == .idle)
     }
 
     @Test func `a server that was barred for its loss is pulled from again, and others stay barred`() {
@@ -156,37 +156,37 @@ struct FailoverDecisionTests {
 
     @Test func `a primary whose commits may be missing in the cluster is only left by force`() {
         var view = Self.view()
-        view.facts["db1"] = nil
+        view["db1"].facts = nil
         view.isPrimarySilent = true
         view.lossRisk = "another semi-synchronous replica is connected"
-        #expect(Self.next(view) == .wait(for: ""))
+        #expect(Self.next(view) == .idle)
         var requested = Self.view { _ = $0.leavePrimary(to: "", at: 1) }
-        (requested.facts["db1"], requested.isPrimarySilent, requested.lossRisk) = (nil, true, view.lossRisk)
+        (requested["db1"].facts, requested.isPrimarySilent, requested.lossRisk) = (nil, true, view.lossRisk)
         #expect(Self.next(requested) == .wait(for: "db1"))
     }
 
     @Test func `settings for the next start that somebody has changed are set again`() {
         var view = Self.view()
         view.isPulling = true
-        #expect(Self.next(view) == .wait(for: ""))
+        #expect(Self.next(view) == .idle)
         let saved = ["super_read_only": "ON", "skip_replica_start": "ON", "rpl_semi_sync_source_enabled": "OFF"]
-        #expect(Self.next(view) { $0.facts["db1"]!.persisted = saved } == .wait(for: ""))
+        #expect(Self.next(view) { $0["db1"].facts!.persisted = saved } == .idle)
         for persisted in [[:], saved.merging(["read_only": "OFF"]) { $1 }] {
-            view.facts["db1"]!.persisted = persisted
+            view["db1"].facts!.persisted = persisted
             #expect(Self.next(view) == .perform(.restorePrimary, on: "db1"))
         }
-        #expect(Self.next(view) { $0.restored = ["db1"] } == .wait(for: ""))
+        #expect(Self.next(view) { $0["db1"].wasRestored = true } == .idle)
     }
 
     @Test func `a primary that a person has made read-only stays so`() {
-        #expect(Self.next(Self.view()) { $0.facts["db1"]!.isReadOnly = true } == .wait(for: ""))
+        #expect(Self.next(Self.view()) { $0["db1"].facts!.isReadOnly = true } == .idle)
     }
 
     @Test func `a primary that has restarted is opened, also if it waits for ACKs from its start on`() {
         for startedWaiting in [false, true] {
             let action = Self.next(Self.view()) {
-                $0.facts["db1"]!.isReadOnly = true
-                ($0.facts["db1"]!.waitsForACK, $0.facts["db1"]!.hasSavedSwitch) = (startedWaiting, startedWaiting)
+                $0["db1"].facts!.isReadOnly = true
+                ($0["db1"].facts!.waitsForACK, $0["db1"].facts!.hasSavedSwitch) = (startedWaiting, startedWaiting)
             }
             #expect(action == .perform(.open, on: "db1"))
         }
@@ -194,10 +194,10 @@ struct FailoverDecisionTests {
 
     @Test func `semi-synchronous replication that a person has switched off is switched on again once Kingbus is connected`() {
         let view = Self.view()
-        #expect(Self.next(view) { $0.facts["db1"]!.waitsForACK = false } == .wait(for: ""))
+        #expect(Self.next(view) { $0["db1"].facts!.waitsForACK = false } == .idle)
         #expect(
             Self.next(view) {
-                $0.facts["db1"]!.waitsForACK = false
+                $0["db1"].facts!.waitsForACK = false
                 $0.isPulling = true
             } == .perform(.restoreWaiting, on: "db1"))
     }
@@ -208,10 +208,10 @@ struct FailoverDecisionTests {
         var view = Self.view { _ = $0.leavePrimary(to: "db2", at: 1) }
         view.isOwnStep = true
         #expect(Self.next(view) == .perform(.makeReadOnly, on: "db1"))
-        (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.isSuperReadOnly) = (true, true)
+        (view["db1"].facts!.isReadOnly, view["db1"].facts!.isSuperReadOnly) = (true, true)
         #expect(Self.next(view) == .change(.close(.request)))
-        #expect(Self.next(view) { $0.facts["db2"]!.executed = Self.set("db1:1-9") } == .wait(for: "db2 to have everything"))
-        #expect(Self.next(view) { $0.facts["db1"]!.executed = Self.set("db1:1-11") } == .wait(for: "the last transactions of db1"))
+        #expect(Self.next(view) { $0["db2"].facts!.executed = Self.set("db1:1-9") } == .wait(for: "db2 to have everything"))
+        #expect(Self.next(view) { $0["db1"].facts!.executed = Self.set("db1:1-11") } == .wait(for: "the last transactions of db1"))
     }
 
     @Test(arguments: ["another leader began it", "it takes too long", "the primary cannot be made read-only"])
@@ -219,22 +219,22 @@ struct FailoverDecisionTests {
         var view = Self.view { _ = $0.leavePrimary(to: "db2", at: 1) }
         view.isOwnStep = reason != "another leader began it"
         if reason == "it takes too long" { view.stepAge = 6 }
-        if reason == "the primary cannot be made read-only" { view.backingOff = ["db1"] }
+        if reason == "the primary cannot be made read-only" { view["db1"].isBackingOff = true }
         // The statement of a leader of release 0.5.0 may still wait at the server.
         if !view.isOwnStep { #expect(Self.next(view) { $0.featureLevel = .five } == .wait(for: "an earlier change to end")) }
         view.stepAge = 13
         #expect(Self.next(view) == .change(.keep))
-        #expect(Self.next(view) { $0.facts["db1"]!.isReadOnly = true } == .perform(.open, on: "db1"))
+        #expect(Self.next(view) { $0["db1"].facts!.isReadOnly = true } == .perform(.open, on: "db1"))
     }
 
     @Test func `writers wait for the server that the person has named, and not for another one`() {
         var view = Self.threeServers { _ = $0.leavePrimary(to: "db3", at: 1) }
         view.isOwnStep = true
-        (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.isSuperReadOnly) = (true, true)
+        (view["db1"].facts!.isReadOnly, view["db1"].facts!.isSuperReadOnly) = (true, true)
         #expect(Self.next(view) == .change(.close(.request)))
-        view.facts["db3"]!.executed = ServerSamples.set("db1:1-9")
+        view["db3"].facts!.executed = ServerSamples.set("db1:1-9")
         #expect(Self.next(view) == .wait(for: "db3 to have everything"))
-        view.facts["db3"] = nil
+        view["db3"].facts = nil
         #expect(Self.next(view) == .wait(for: "db3, which cannot become the primary now (it does not answer)"))
         view.stepAge = 6
         #expect(Self.next(view) == .perform(.open, on: "db1"))
@@ -254,10 +254,10 @@ struct FailoverDecisionTests {
         }
         func candidates() -> [String] { FailoverDecision(view).candidates(besides: ["db1"]) }
         #expect(candidates() == ["db2", "db3"])
-        view.facts["db2"]!.version = "9.8.0"
+        view["db2"].facts!.version = "9.8.0"
         #expect(candidates() == ["db3", "db2"])
         // In the last step of an upgrade, both are newer than the primary.
-        view.facts["db3"]!.version = "9.8.1"
+        view["db3"].facts!.version = "9.8.1"
         #expect(candidates() == ["db2", "db3"])
     }
 
@@ -266,23 +266,23 @@ struct FailoverDecisionTests {
             _ = settings.closePrimary(of: 1, because: .silence, at: 1)
             _ = settings.choosePrimary("db2", of: 2, at: 1)
         }
-        view.facts["db1"] = nil
+        view["db1"].facts = nil
         view.address = HostPort(host: "n1", port: 3307)
-        view.facts["db2"]!.executed = ServerSamples.set("db1:1-9")
-        view.facts["db2"]!.channels[0].source = view.address!
+        view["db2"].facts!.executed = ServerSamples.set("db1:1-9")
+        view["db2"].facts!.channels[0].source = view.address!
         view.stepAge = 1
         #expect(Self.next(view) == .wait(for: "db2 to have everything"))
-        view.facts["db2"]!.channels[0].isApplying = false
+        view["db2"].facts!.channels[0].isApplying = false
         #expect(Self.next(view) == .perform(.receive(from: view.address!), on: "db2"))
-        view.facts["db2"]!.channels[0].applierError = "duplicate key"
+        view["db2"].facts!.channels[0].applierError = "duplicate key"
         #expect(Self.next(view) == .wait(for: "db2 to have everything"))
-        view.stepAge = FailoverDecision.candidateTimeout
+        view.stepAge = ChoiceRules.timeout
         #expect(Self.next(view) == .change(.choose("db3")))
         // The other one may have lost its source together with the primary. It gets a new one when it is chosen.
-        view.facts["db3"]!.executed = ServerSamples.set("db1:1-9")
+        view["db3"].facts!.executed = ServerSamples.set("db1:1-9")
         #expect(Self.next(view) == .change(.choose("db3")))
-        view.facts["db2"]!.channels[0].applierError = ""
-        view.facts["db2"]!.channels[0].isApplying = true
+        view["db2"].facts!.channels[0].applierError = ""
+        view["db2"].facts!.channels[0].isApplying = true
         #expect(Self.next(view) == .wait(for: "db2 to have everything"))
     }
 
@@ -292,15 +292,15 @@ struct FailoverDecisionTests {
             _ = settings.closePrimary(of: 1, because: .silence, at: 1)
             _ = settings.choosePrimary("db2", of: 2, at: 1)
         }
-        (view.facts["db1"], view.facts["db2"]) = (nil, nil)
+        (view["db1"].facts, view["db2"].facts) = (nil, nil)
         #expect(Self.next(view) == .wait(for: "db2"))
-        #expect(Self.next(view) { $0.stepAge = FailoverDecision.candidateTimeout } == .change(.choose("db3")))
+        #expect(Self.next(view) { $0.stepAge = ChoiceRules.timeout } == .change(.choose("db3")))
         var settings = ServerSamples.settings { $0.failover.isAutomatic = true }
         _ = settings.closePrimary(of: 1, because: .silence, at: 1)
         _ = settings.choosePrimary("db2", of: 2, at: 1)
         _ = settings.openPrimary("db2", of: 2, at: 1)
         view.settings = settings.failover
-        #expect(Self.next(view) == .wait(for: ""))
+        #expect(Self.next(view) == .idle)
         #expect(Self.next(view) { $0.isPrimarySilent = true } == .change(.close(.silence)))
     }
 
@@ -317,27 +317,27 @@ struct FailoverDecisionTests {
 
     /// db1 is back, without clients. db2 has everything, and is read-only.
     private static let isFenced: @Sendable (inout FailoverDecision.View) -> Void = { view in
-        (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
+        (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
     }
 
     @Test(arguments: [
         LastStep(
-            name: "leaving", change: { _ = $0.leavePrimary(to: "db2", at: 1) }, seen: { $0.facts["db1"]!.isReadOnly = true },
+            name: "leaving", change: { _ = $0.leavePrimary(to: "db2", at: 1) }, seen: { $0["db1"].facts!.isReadOnly = true },
             next: .perform(.open, on: "db1")),
-        LastStep(name: "closed", change: closed, seen: { $0.facts["db1"] = nil }, next: .change(.choose("db2"))),
-        LastStep(name: "chosen", change: chosen, seen: { $0.facts["db1"] = nil }, next: .perform(.endReplication, on: "db2")),
+        LastStep(name: "closed", change: closed, seen: { $0["db1"].facts = nil }, next: .change(.choose("db2"))),
+        LastStep(name: "chosen", change: chosen, seen: { $0["db1"].facts = nil }, next: .perform(.endReplication, on: "db2")),
         LastStep(
             name: "open", change: opened,
             seen: { view in
-                view.facts["db1"] = nil
-                view.facts["db2"]!.channels[0] = ReplicationChannel()
+                view["db1"].facts = nil
+                view["db2"].facts!.channels[0] = ReplicationChannel()
             }, next: .perform(.open, on: "db2")),
         LastStep(
             name: "fenced",
             change: { settings in
                 opened(&settings)
                 _ = settings.setStanding(.fenced, of: "db1")
-            }, seen: { $0.facts["db2"] = nil }, next: .perform(.fence, on: "db1")),
+            }, seen: { $0["db2"].facts = nil }, next: .perform(.fence, on: "db1")),
         LastStep(
             name: "undoing",
             change: { settings in
@@ -346,8 +346,8 @@ struct FailoverDecisionTests {
             },
             seen: { view in
                 isFenced(&view)
-                view.facts["db2"] = nil
-                view.facts["db1"]!.executed = set("db1:1-11")
+                view["db2"].facts = nil
+                view["db1"].facts!.executed = set("db1:1-11")
             }, next: .perform(.undo(set("db1:11")), on: "db1")),
         LastStep(
             name: "undone",
@@ -357,9 +357,9 @@ struct FailoverDecisionTests {
             },
             seen: { view in
                 isFenced(&view)
-                view.facts["db1"]!.executed = set("db1:1-11")
-                (view.facts["db2"]!.isReadOnly, view.facts["db2"]!.waitsForACK) = (false, true)
-                view.facts["db2"]!.channels[0] = ReplicationChannel()
+                view["db1"].facts!.executed = set("db1:1-11")
+                (view["db2"].facts!.isReadOnly, view["db2"].facts!.waitsForACK) = (false, true)
+                view["db2"].facts!.channels[0] = ReplicationChannel()
                 view.isPulling = true
             }, next: .perform(.cover(set("db1:11"), of: "db1"), on: "db2")),
     ])
@@ -376,32 +376,32 @@ struct FailoverDecisionTests {
 
     @Test func `the next primary is opened only with everything, and after it has stopped to replicate`() {
         var view = Self.view(Self.chosen)
-        view.facts["db1"] = nil
+        view["db1"].facts = nil
         #expect(Self.next(view) == .perform(.endReplication, on: "db2"))
-        view.facts["db2"]!.channels[0] = ReplicationChannel()
+        view["db2"].facts!.channels[0] = ReplicationChannel()
         #expect(Self.next(view) == .change(.open("db2")))
-        view.facts["db2"]!.executed = Self.set("db1:1-9")
+        view["db2"].facts!.executed = Self.set("db1:1-9")
         #expect(Self.next(view) == .wait(for: "db2 to have everything"))
-        #expect(Self.next(view) { $0.facts["db2"]!.waitsForACK = true } == .perform(.fence, on: "db2"))
+        #expect(Self.next(view) { $0["db2"].facts!.waitsForACK = true } == .perform(.fence, on: "db2"))
         view.stepAge = 1
         #expect(Self.next(view) == .perform(.receive(from: HostPort(host: "n1", port: 3307)), on: "db2"))
     }
 
     @Test func `a server with transactions of its own never becomes the primary`() {
         var view = Self.view(Self.closed)
-        view.facts["db1"] = nil
+        view["db1"].facts = nil
         #expect(Self.next(view) == .change(.choose("db2")))
-        view.facts["db2"]!.executed = Self.set("db1:1-10,db2:1")
+        view["db2"].facts!.executed = Self.set("db1:1-10,db2:1")
         #expect(Self.next(view) == .perform(.examine(Self.set("db2:1"), unprovedReason: "somebody has written to this replica"), on: "db2"))
-        view.evidence["db2"] = .init(reasonToHold: "they change rows")
+        view["db2"].evidence = .init(reasonToHold: "they change rows")
         #expect(Self.next(view) == .wait(for: "a server that can become the primary"))
     }
 
     @Test func `a former primary that is back without a surplus can become the primary again`() {
         var view = Self.view(Self.closed)
-        view.facts["db2"] = nil
+        view["db2"].facts = nil
         #expect(Self.next(view) == .change(.standing(.fenced, of: "db1")))
-        (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
+        (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
         #expect(Self.next(view) == .change(.choose("db1")))
     }
 
@@ -417,12 +417,12 @@ struct FailoverDecisionTests {
                 }
                 settings = $0
             }
-            (view.facts["db2"]!.isReadOnly, view.facts["db2"]!.waitsForACK) = (false, true)
-            view.facts["db2"]!.channels[0] = ReplicationChannel()
-            view.facts["db1"]!.executed = Self.set("db1:1-11")
-            change(&view.facts["db1"]!)
+            (view["db2"].facts!.isReadOnly, view["db2"].facts!.waitsForACK) = (false, true)
+            view["db2"].facts!.channels[0] = ReplicationChannel()
+            view["db1"].facts!.executed = Self.set("db1:1-11")
+            change(&view["db1"].facts!)
             view.isPulling = true
-            view.evidence["db1"] = .init(expendable: Self.set("db1:11"))
+            view["db1"].evidence = .init(expendable: Self.set("db1:11"))
             return view
         }
         #expect(Self.next(view { _ in }) == .change(.standing(.fenced, of: "db1")))
@@ -438,28 +438,28 @@ struct FailoverDecisionTests {
         last.log = Self.set("db1:1-11")
         last.required = last.log
         #expect(Self.next(last) == .perform(.replicate(recovering: GTIDSet()), on: "db1"))
-        (last.facts["db1"]!.channels[0].isReceiving, last.facts["db1"]!.isOffline) = (true, false)
+        (last["db1"].facts!.channels[0].isReceiving, last["db1"].facts!.isOffline) = (true, false)
         #expect(Self.next(last) == .change(.standing(.member, of: "db1")))
     }
 
     @Test func `a former primary gets back what it has lost before it is a member again`() {
         var view = Self.view(Self.opened)
-        (view.facts["db2"]!.isReadOnly, view.facts["db2"]!.waitsForACK) = (false, true)
-        view.facts["db2"]!.channels[0] = ReplicationChannel()
-        (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK, view.facts["db1"]!.executed) = (true, false, Self.set("db1:1-8"))
-        view.facts["db1"]!.variables["skip_replica_start"] = "ON"
+        (view["db2"].facts!.isReadOnly, view["db2"].facts!.waitsForACK) = (false, true)
+        view["db2"].facts!.channels[0] = ReplicationChannel()
+        (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK, view["db1"].facts!.executed) = (true, false, Self.set("db1:1-8"))
+        view["db1"].facts!.variables["skip_replica_start"] = "ON"
         let recoverLostTransactions = FailoverDecision.Action.perform(.replicate(recovering: Self.set("db1:9-10")), on: "db1")
         #expect(Self.next(view) == recoverLostTransactions)
         // A new leader that has not applied the whole log yet must decide again. Otherwise the server would never get the last one.
         #expect(Self.next(view) { ($0.log, $0.required) = (Self.set("db1:1-9"), Self.set("db1:1-9")) } != recoverLostTransactions)
         // A leader has died while the server had another server_id.
-        view.facts["db1"]!.channels[0].isReceiving = true
-        view.facts["db1"]!.serverID = ObservedServer.borrowedServerIDs.lowerBound
+        view["db1"].facts!.channels[0].isReceiving = true
+        view["db1"].facts!.serverID = ObservedServer.borrowedServerIDs.lowerBound
         #expect(Self.next(view) == recoverLostTransactions)
-        view.facts["db1"]!.executed = view.log
+        view["db1"].facts!.executed = view.log
         #expect(Self.next(view) == .change(.standing(.member, of: "db1")))
         // Somebody has started its replication too early, so it may have later transactions.
-        (view.facts["db1"]!.serverID, view.facts["db1"]!.executed) = (7, Self.set("db1:1-8"))
+        (view["db1"].facts!.serverID, view["db1"].facts!.executed) = (7, Self.set("db1:1-8"))
         guard case .change(.standing(.held, of: "db1", _, let reason, _)) = FailoverDecision(view).next else {
             Issue.record("it is not held")
             return
@@ -472,12 +472,12 @@ struct FailoverDecisionTests {
             Self.opened(&$0)
             _ = $0.setStanding(.fenced, of: "db1")
         }
-        (view.facts["db2"]!.isReadOnly, view.facts["db2"]!.waitsForACK) = (false, true)
-        view.facts["db2"]!.channels[0] = ReplicationChannel()
-        (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
+        (view["db2"].facts!.isReadOnly, view["db2"].facts!.waitsForACK) = (false, true)
+        view["db2"].facts!.channels[0] = ReplicationChannel()
+        (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
         func isHeld(_ change: (inout ObservedServer) -> Void) -> Bool {
             var view = view
-            change(&view.facts["db1"]!)
+            change(&view["db1"].facts!)
             if case .change(.standing(.held, of: "db1", _, _, _)) = FailoverDecision(view).next { return true }
             return false
         }

@@ -31,9 +31,9 @@ import Testing
         var memory = FailoverMemory()
         func answering(_ overview: ServerOverview, second: Int64) -> [String] {
             var view = overview.view
-            let answers = view.facts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: Self.start + .seconds(1)) }
+            let answers = view.allFacts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: Self.start + .seconds(1)) }
             memory.complete(&view, with: answers, at: Self.start + .seconds(second))
-            return view.facts.keys.sorted()
+            return view.allFacts.keys.sorted()
         }
         _ = answering(ServerSamples.overview(), second: 0)
         #expect(answering(ServerSamples.overview(), second: 2) == ["db1", "db2", "db3"])
@@ -44,11 +44,13 @@ import Testing
         var memory = FailoverMemory()
         func unmoved(second: Int64, hasTask: Bool) -> Set<String> {
             var view = ServerSamples.overview().view
-            view.facts["db2"]!.channels[0].isReceiving = false
-            view.facts["db3"]!.channels[0].isReceiving = !hasTask
-            let answers = view.facts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: Self.start + .seconds(second), hasTask: hasTask) }
+            view["db2"].facts!.channels[0].isReceiving = false
+            view["db3"].facts!.channels[0].isReceiving = !hasTask
+            let answers = view.allFacts.mapValues {
+                ServerMonitor.Answer(facts: $0, askedAt: Self.start + .seconds(second), hasTask: hasTask)
+            }
             memory.complete(&view, with: answers, at: Self.start + .seconds(second))
-            return view.unmoved
+            return view.names(where: \.isUnmoved)
         }
         #expect([0, 1].map { unmoved(second: $0, hasTask: false) } == [[], []])
         #expect(unmoved(second: 2, hasTask: true) == ["db3"])

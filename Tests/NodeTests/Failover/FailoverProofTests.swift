@@ -27,7 +27,7 @@ import Testing
             _ = settings.setStanding(standing, of: "db1", reason: reason)
         } seen: { view in
             ServerSamples.replaced(&view)
-            view.facts["db1"]!.executed = Self.set("db1:1-12")
+            view["db1"].facts!.executed = Self.set("db1:1-12")
             seen(&view)
         }
     }
@@ -43,9 +43,9 @@ import Testing
         let lossRisk = "Kingbus has not seen their commits wait"
         #expect(next(.fenced) == .perform(.examine(Self.set("db1:11-12"), unprovedReason: lossRisk), on: "db1"))
         #expect(
-            next(.fenced) { $0.evidence["db1"] = .init(expendable: Self.set("db1:12")) }
+            next(.fenced) { $0["db1"].evidence = .init(expendable: Self.set("db1:12")) }
                 == .perform(.examine(Self.set("db1:11"), unprovedReason: lossRisk), on: "db1"))
-        #expect(isHeld(next(.fenced) { $0.evidence["db1"] = .init(reasonToHold: "they were reported") }, "db1"))
+        #expect(isHeld(next(.fenced) { $0["db1"].evidence = .init(reasonToHold: "they were reported") }, "db1"))
     }
 
     @Test func `a crash proves nothing if the primary was left with a risk of loss`() {
@@ -60,7 +60,7 @@ import Testing
         let approved = Self.set("db1:11")
         #expect(next(.undoing, reason: "\(approved)") == .perform(.undo(approved), on: "db1"))
         #expect(
-            next(.undoing, reason: "\(approved)") { $0.evidence["db1"] = .init(undone: approved) }
+            next(.undoing, reason: "\(approved)") { $0["db1"].evidence = .init(undone: approved) }
                 == .change(.standing(.undone, of: "db1", surplus: approved)))
     }
 
@@ -71,8 +71,8 @@ import Testing
             _ = settings.setStanding(.undoing, of: "db1")
         } seen: { view in
             ServerSamples.replaced(&view)
-            view.running["db1"] = .undo(Self.set("db1:11"))
-            (view.facts["db2"], view.isPrimarySilent) = (nil, true)
+            view["db1"].task = .undo(Self.set("db1:11"))
+            (view["db2"].facts, view.isPrimarySilent) = (nil, true)
         }
         #expect(action == .change(.close(.silence)))
     }
@@ -168,7 +168,7 @@ import Testing
     }
 
     @Test func `a node that starts after a reset notices it, and takes no waiting commit for one`() {
-        var facts = ServerSamples.overview({ _ in }, seen: { _ in }).view.facts["db1"]!
+        var facts = ServerSamples.overview({ _ in }, seen: { _ in }).view["db1"].facts!
         var progress = ServerProgress()
         (facts.executed, facts.owned) = (Self.set("db1:1"), Self.set("db1:2"))
         for (log, forgotten) in [("db1:1-10", GTIDSet()), ("db1:1-11", Self.set("db1:3-10"))] {
@@ -180,13 +180,13 @@ import Testing
     // MARK: - Replicas
 
     @Test func `a replica whose rows can differ waits for a person`() {
-        #expect(isHeld(next { $0.facts["db2"]!.channels[0].filters = ["replicate_ignore_db": "a"] }, "db2"))
+        #expect(isHeld(next { $0["db2"].facts!.channels[0].filters = ["replicate_ignore_db": "a"] }, "db2"))
         let skipping = next { view in
             // It lacks the transaction 10, and applies the next one.
             for (second, executed, log) in [(0, "db1:1-9", "db1:1-10"), (5, "db1:1-9:11", "db1:1-11")] {
-                (view.facts["db2"]!.executed, view.log) = (Self.set(executed), Self.set(log))
-                view.progress["db2", default: .init()].take(
-                    view.facts["db2"]!, log: LogMoment(required: view.log), at: .uptimeNanoseconds(0) + .seconds(Int64(second)))
+                (view["db2"].facts!.executed, view.log) = (Self.set(executed), Self.set(log))
+                view["db2"].progress.take(
+                    view["db2"].facts!, log: LogMoment(required: view.log), at: .uptimeNanoseconds(0) + .seconds(Int64(second)))
             }
         }
         #expect(isHeld(skipping, "db2"))
@@ -194,15 +194,15 @@ import Testing
 
     @Test func `a GTID of a replica is covered only if its transaction changes no data`() {
         let errant = Self.set("db2:1")
-        func action(_ evidence: FailoverDecision.Evidence) -> FailoverDecision.Action {
-            next { ($0.facts["db2"]!.executed, $0.evidence["db2"]) = ($0.log.union(errant), evidence) }
+        func action(_ evidence: ServerRecord.Evidence) -> FailoverDecision.Action {
+            next { ($0["db2"].facts!.executed, $0["db2"].evidence) = ($0.log.union(errant), evidence) }
         }
         #expect(action(.init()) == .perform(.examine(errant, unprovedReason: "somebody has written to this replica"), on: "db2"))
         #expect(action(.init(expendable: errant)) == .perform(.cover(errant, of: "db2"), on: "db1"))
     }
 
     @Test func `replicas are left alone while the log lacks transactions that the primary has, too`() {
-        #expect(next { ($0.log, $0.required) = (Self.set("db1:1-5"), Self.set("db1:1-5")) } == .wait(for: ""))
+        #expect(next { ($0.log, $0.required) = (Self.set("db1:1-5"), Self.set("db1:1-5")) } == .idle)
     }
 
     // MARK: - The next primary
@@ -212,7 +212,7 @@ import Testing
             Self.close(&settings)
             _ = settings.choosePrimary("db2", of: 2, at: 1)
         } seen: {
-            ($0.facts["db1"], $0.facts["db2"]!.isReadOnly) = (nil, false)
+            ($0["db1"].facts, $0["db2"].facts!.isReadOnly) = (nil, false)
         }
         #expect(action == .perform(.makeReadOnly, on: "db2"))
     }
@@ -222,16 +222,20 @@ import Testing
     @Test(arguments: ["filter", "delay", "lock", "lag", "skipped errors", "the primary's server_id", "group"])
     func `a server is passed over for`(reason: String) {
         let action = next(Self.close) { view in
-            view.facts["db1"] = nil
+            view["db1"].facts = nil
             switch reason {
-            case "filter": view.facts["db2"]!.channels[0].filters = ["replicate_ignore_db": "a"]
-            case "delay": view.facts["db2"]!.channels[0].delaySeconds = 3600
-            case "lock": view.facts["db2"]!.isLocked = true
-            case "skipped errors": view.facts["db2"]!.variables["slave_skip_errors"] = "1062"
-            case "group": view.facts["db2"]!.variables["group_replication_group_name"] = "a"
+            case "filter": view["db2"].facts!.channels[0].filters = ["replicate_ignore_db": "a"]
+            case "delay": view["db2"].facts!.channels[0].delaySeconds = 3600
+            case "lock": view["db2"].facts!.isLocked = true
+            case "skipped errors": view["db2"].facts!.variables["slave_skip_errors"] = "1062"
+            case "group": view["db2"].facts!.variables["group_replication_group_name"] = "a"
             default:
-                for name in ["db2", "db3"] { view.facts[name]!.executed = Self.set("db1:1-9") }
-                if reason == "lag" { view.facts["db2"]!.channels[0].lagSeconds = 60 } else { view.serverIDs = ["db1": 1, "db2": 1] }
+                for name in ["db2", "db3"] { view[name].facts!.executed = Self.set("db1:1-9") }
+                if reason == "lag" {
+                    view["db2"].facts!.channels[0].lagSeconds = 60
+                } else {
+                    (view["db1"].serverID, view["db2"].serverID) = (1, 1)
+                }
             }
         }
         #expect(action == .change(.choose("db3")))
@@ -239,17 +243,17 @@ import Testing
 
     @Test func `no server is opened while another one accepts writes, but a person can go on with that one`() {
         let promoted: (inout FailoverDecision.View) -> Void = { view in
-            (view.facts["db2"]!.isReadOnly, view.facts["db2"]!.channels, view.facts["db2"]!.executed) = (
+            (view["db2"].facts!.isReadOnly, view["db2"].facts!.channels, view["db2"].facts!.executed) = (
                 false, [], Self.set("db1:1-10,db2:1")
             )
-            (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK, view.backingOff) = (true, false, ["db2"])
+            (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK, view["db2"].isBackingOff) = (true, false, true)
         }
         #expect(next(seen: promoted) == .wait(for: "db2 to become read-only"))
         let adopted = next({ _ = $0.closePrimary(of: 1, because: .request, to: "db2", at: 1) }, seen: promoted)
         #expect(adopted == .change(.choose("db2")))
         // Nobody uses a replica as the primary that still replicates and has nothing of its own.
         let writable = next {
-            ($0.facts["db1"]!.isReadOnly, $0.facts["db1"]!.waitsForACK, $0.facts["db2"]!.isReadOnly) = (true, false, false)
+            ($0["db1"].facts!.isReadOnly, $0["db1"].facts!.waitsForACK, $0["db2"].facts!.isReadOnly) = (true, false, false)
         }
         #expect(writable == .perform(.makeReadOnly, on: "db2"))
     }
@@ -260,8 +264,8 @@ import Testing
             _ = settings.choosePrimary("db2", of: 2, at: 1)
         }
         let action = next(choose) { view in
-            (view.facts["db2"]!.isReadOnly, view.facts["db2"]!.executed) = (false, Self.set("db1:1-9,db2:1"))
-            (view.facts["db1"], view.stepAge) = (nil, 10)
+            (view["db2"].facts!.isReadOnly, view["db2"].facts!.executed) = (false, Self.set("db1:1-9,db2:1"))
+            (view["db1"].facts, view.stepAge) = (nil, 10)
         }
         #expect(action == .wait(for: "db2 to become read-only"))
         let overview = ServerSamples.overview(
@@ -278,8 +282,8 @@ import Testing
             _ = settings.choosePrimary("db2", of: 2, at: 1)
             _ = settings.redirectPrimary(to: "db3", of: 2)
         } seen: { view in
-            view.facts["db1"] = nil
-            for name in ["db2", "db3"] { view.facts[name]!.executed = Self.set("db1:1-9") }
+            view["db1"].facts = nil
+            for name in ["db2", "db3"] { view[name].facts!.executed = Self.set("db1:1-9") }
         }
         #expect(action == .change(.choose("db3")))
     }

@@ -16,7 +16,7 @@ import Testing
         #expect(status.waitsFor == "")
         status.decided(.perform(.fence, on: "db1"), at: Self.start)
         #expect(status.waitsFor == "db1 to end its clients' writes")
-        status.decided(.wait(for: ""), at: Self.start)
+        status.decided(.idle, at: Self.start)
         #expect(status.waitsFor == "")
     }
 
@@ -29,7 +29,7 @@ import Testing
         status.decided(.wait(for: "db1"), at: Self.start + .seconds(59))
         #expect(status.problems == ["db1": "a statement lasts too long"])
         status.decided(.wait(for: "db1"), at: Self.start + .seconds(60))
-        settled.decided(.wait(for: ""), at: Self.start + .seconds(10))
+        settled.decided(.idle, at: Self.start + .seconds(10))
         #expect(status.problems.isEmpty && settled.problems.isEmpty)
     }
 

@@ -34,7 +34,7 @@ import Testing
         mutating func view(stepAge: Double = 0) -> FailoverDecision.View {
             var view = ServerSamples.overview().view
             (view.settings, view.isOwnStep, view.stepAge) = (settings.failover, true, stepAge)
-            view.facts["db2"]!.channels = []
+            view["db2"].facts!.channels = []
             schedule.complete(&view, settings, at: now)
             return view
         }

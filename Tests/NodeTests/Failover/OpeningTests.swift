@@ -27,7 +27,7 @@ struct OpeningTests {
     }
 
     private static func takeOut(_ name: String, _ view: inout View) {
-        (view.facts[name]!.isReadOnly, view.facts[name]!.channels) = (false, [ReplicationChannel()])
+        (view[name].facts!.isReadOnly, view[name].facts!.channels) = (false, [ReplicationChannel()])
     }
 
     @Test(arguments: ["db3 accepts writes", "it has the lock of a running backup", "it does not let Kingbus log in"])
@@ -35,8 +35,8 @@ struct OpeningTests {
         func spoil(_ view: inout View) {
             view.isOwnStep = true
             if reason.contains("writes") { Self.takeOut("db3", &view) }
-            view.facts["db2"]!.hasBackupLock = reason.contains("backup")
-            if reason.contains("log in") { view.refusing = ["db2"] }
+            view["db2"].facts!.hasBackupLock = reason.contains("backup")
+            if reason.contains("log in") { view["db2"].refusesLogin = true }
         }
         let (overview, request) = (ServerSamples.overview(seen: spoil), FailoverRequest(to: "db2"))
         #expect(try overview.plan(for: request).refusal == "no server can take the place of db1: db2: \(reason)")
@@ -52,14 +52,14 @@ struct OpeningTests {
 
     @Test func `a failover prefers a server without a backup, and else ends the backup`() {
         func failed(_ view: inout View) {
-            view.facts["db1"] = nil
-            view.facts["db2"]!.hasBackupLock = true
+            view["db1"].facts = nil
+            view["db2"].facts!.hasBackupLock = true
         }
         #expect(Self.next({ _ = $0.closePrimary(of: 1, because: .silence, at: 1) }, seen: failed) == .change(.choose("db3")))
         #expect(Self.next(Self.chosen(.silence), seen: failed) == .change(.choose("db3")))
         let alone = ServerSamples.overview(Self.chosen(.silence)) {
             failed(&$0)
-            $0.facts["db3"] = nil
+            $0["db3"].facts = nil
         }
         #expect(alone.decision.next == .perform(.endLocks, on: "db2"))
         #expect(alone.decision.reasonToPrefer("db2", besides: []).hasSuffix("ends the session that has the lock of a running backup there"))
@@ -75,10 +75,10 @@ struct OpeningTests {
                 change(&$0)
             } seen: { view in
                 view.plannedAge = seconds
-                (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
+                (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
                 Self.takeOut("db3", &view)
-                view.backingOff = ["db3"]
-                if hasClients { view.facts["db3"]!.executed.formUnion(ServerSamples.set("db3:1")) }
+                view["db3"].isBackingOff = true
+                if hasClients { view["db3"].facts!.executed.formUnion(ServerSamples.set("db3:1")) }
             }
         }
         let waiting = FailoverDecision.Action.wait(for: "db3 to become read-only")
@@ -96,7 +96,7 @@ struct OpeningTests {
             _ = $0.choosePrimary(name, of: 2, at: 1)
             _ = $0.setStanding(.member, of: "db2")
         } seen: { view in
-            (view.plannedAge, view.stepAge, view.facts[name], view.outdated) = (name == "db1" ? 9 : nil, 4, nil, [name])
+            (view.plannedAge, view.stepAge, view[name].answer) = (name == "db1" ? 9 : nil, 4, .outdated)
         }
         #expect(next == .wait(for: name))
     }
@@ -118,7 +118,7 @@ struct OpeningTests {
         }
         let before = ServerSamples.overview(zones)
         #expect(before.alerts.map(\.code) == ["no_candidate"] && before.alerts[0].message.contains("it is not in the zone east"))
-        let after = ServerSamples.overview(zones) { ($0.facts["db1"], $0.isPrimarySilent) = (nil, true) }
+        let after = ServerSamples.overview(zones) { ($0["db1"].facts, $0.isPrimarySilent) = (nil, true) }
         #expect(after.decision.next == .wait(for: "a server in the zone east that can become the primary"))
         #expect(before.next == nil && before.successors == ["db2", "db3"])
         #expect(try after.plan(for: FailoverRequest()).next == "db2")
@@ -131,7 +131,7 @@ struct OpeningTests {
         let end = NIODeadline.uptimeNanoseconds(10)
         var changes = RequestedChanges()
         func servers(askedAt time: NIODeadline) -> Set<String> {
-            changes.servers(in: ServerSamples.overview().view.facts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: time) })
+            changes.servers(in: ServerSamples.overview().view.allFacts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: time) })
         }
         changes.begin(at: "db2")
         #expect(servers(askedAt: end) == ["db2"] && changes.isRunning(at: "db2"))
@@ -144,9 +144,9 @@ struct OpeningTests {
         var memory = FailoverMemory()
         func counts(_ standing: RegisteredServer.Standing, askedAt: UInt64, at now: UInt64) -> Bool {
             var view = ServerSamples.overview { _ = $0.setStanding(standing, of: "db2") }.view
-            let answers = view.facts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: .uptimeNanoseconds(askedAt)) }
+            let answers = view.allFacts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: .uptimeNanoseconds(askedAt)) }
             memory.complete(&view, with: answers, at: .uptimeNanoseconds(now))
-            return view.facts["db2"] != nil
+            return view["db2"].facts != nil
         }
         _ = counts(.held, askedAt: 1, at: 1)
         #expect(counts(.held, askedAt: 2, at: 3))
@@ -159,14 +159,14 @@ struct OpeningTests {
         func decide(at second: Int64, hasTask: Bool) -> (FailoverDecision.Action, Bool) {
             var view = ServerSamples.overview().view
             let now = NIODeadline.uptimeNanoseconds(0) + .seconds(second)
-            var answers = view.facts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: now) }
+            var answers = view.allFacts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: now) }
             answers["db2"]?.hasTask = hasTask
             memory.complete(&view, with: answers, at: now)
-            return (FailoverDecision(view).next, view.facts["db2"] != nil)
+            return (FailoverDecision(view).next, view["db2"].facts != nil)
         }
         _ = decide(at: 1, hasTask: true)
         #expect(decide(at: 2, hasTask: true) == (.perform(.endEarlierTask, on: "db2"), false))
-        #expect(decide(at: 3, hasTask: false) == (.wait(for: ""), true))
+        #expect(decide(at: 3, hasTask: false) == (.idle, true))
         memory.began(.restoreReplica, for: "db2")
         #expect(decide(at: 4, hasTask: true).1)
     }
@@ -174,11 +174,11 @@ struct OpeningTests {
     @Test func `commits wait for the cluster again only when it has all that the primary can send`() {
         func next(executed: String, purged: String = "") -> FailoverDecision.Action {
             ServerSamples.overview(seen: { view in
-                view.facts["db1"]!.waitsForACK = false
-                (view.facts["db1"]!.executed, view.facts["db1"]!.purged) = (ServerSamples.set(executed), ServerSamples.set(purged))
+                view["db1"].facts!.waitsForACK = false
+                (view["db1"].facts!.executed, view["db1"].facts!.purged) = (ServerSamples.set(executed), ServerSamples.set(purged))
             }).decision.next
         }
-        #expect(next(executed: "db1:1-500") == .wait(for: ""))
+        #expect(next(executed: "db1:1-500") == .idle)
         #expect(next(executed: "db1:1-10") == .perform(.restoreWaiting, on: "db1"))
         #expect(next(executed: "db1:1-10,db3:1-50", purged: "db3:1-50") == .perform(.restoreWaiting, on: "db1"))
     }
@@ -190,11 +190,11 @@ struct OpeningTests {
                 server.priority = priority
                 settings.register(server, at: 1)
             } seen: { view in
-                (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
-                view.facts["db3"]!.isReadOnly = false
-                view.facts["db3"]!.executed.formUnion(ServerSamples.set("db3:1"))
+                (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
+                view["db3"].facts!.isReadOnly = false
+                view["db3"].facts!.executed.formUnion(ServerSamples.set("db3:1"))
                 if !isReplicating { Self.takeOut("db3", &view) }
-                view.backingOff = ["db3"]
+                view["db3"].isBackingOff = true
             }
         }
         #expect(next(priority: 0, isReplicating: true) == .perform(.open, on: "db1"))
@@ -205,14 +205,14 @@ struct OpeningTests {
     @Test func `a failover ends what blocks the applier of the chosen server, unless another server has everything`() {
         func next(stalledFor seconds: Int64, hasOther: Bool = false) -> FailoverDecision.Action {
             Self.next(Self.chosen(.silence)) { view in
-                view.facts["db1"] = nil
-                if !hasOther { view.facts["db3"] = nil }
-                view.facts["db2"]!.executed = ServerSamples.set("db1:1-9")
+                view["db1"].facts = nil
+                if !hasOther { view["db3"].facts = nil }
+                view["db2"].facts!.executed = ServerSamples.set("db1:1-9")
                 var progress = ServerProgress()
                 for time in [0, seconds] {
-                    progress.take(view.facts["db2"]!, log: LogMoment(required: view.required), at: .uptimeNanoseconds(0) + .seconds(time))
+                    progress.take(view["db2"].facts!, log: LogMoment(required: view.required), at: .uptimeNanoseconds(0) + .seconds(time))
                 }
-                view.progress["db2"] = progress
+                view["db2"].progress = progress
             }
         }
         #expect(next(stalledFor: 1) == .wait(for: "db2 to have everything"))
@@ -222,10 +222,10 @@ struct OpeningTests {
 
     @Test func `a replica whose own transactions change no data replaces a lost primary, also after a change of the leader`() {
         let own = ServerSamples.set("db2:1")
-        func next(_ change: (inout ClusterSettings) -> Void, _ evidence: FailoverDecision.Evidence?) -> FailoverDecision.Action {
+        func next(_ change: (inout ClusterSettings) -> Void, _ evidence: ServerRecord.Evidence?) -> FailoverDecision.Action {
             Self.next(change) { view in
-                (view.facts["db1"], view.facts["db3"], view.isPrimarySilent, view.evidence["db2"]) = (nil, nil, true, evidence)
-                view.facts["db2"]!.executed.formUnion(own)
+                (view["db1"].facts, view["db3"].facts, view.isPrimarySilent, view["db2"].evidence) = (nil, nil, true, evidence ?? .init())
+                view["db2"].facts!.executed.formUnion(own)
             }
         }
         func automatic(_ settings: inout ClusterSettings) { settings.failover.isAutomatic = true }

@@ -191,14 +191,14 @@ import Testing
             _ = settings.openPrimary("db2", of: 2, at: 1)
             _ = settings.setStanding(.left, of: "db1", surplus: surplus)
         }).view
-        view.facts["db2"]!.isReadOnly = false
-        view.facts["db2"]!.waitsForACK = true
-        view.facts["db2"]!.channels[0] = .init()
-        (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
+        view["db2"].facts!.isReadOnly = false
+        view["db2"].facts!.waitsForACK = true
+        view["db2"].facts!.channels[0] = .init()
+        (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
         #expect(FailoverDecision(view).next == .perform(.skip(surplus), on: "db1"))
-        view.facts["db1"]!.executed = ServerSamples.set("db1:1-12")
+        view["db1"].facts!.executed = ServerSamples.set("db1:1-12")
         #expect(FailoverDecision(view).next == .perform(.examine(surplus, unprovedReason: nil), on: "db1"))
-        view.evidence["db1"] = .init(skipped: surplus)
+        view["db1"].evidence = .init(skipped: surplus)
         #expect(FailoverDecision(view).next == .change(.standing(.undone, of: "db1", surplus: surplus)))
     }
 
@@ -210,10 +210,10 @@ import Testing
                 _ = settings.openPrimary("db2", of: 2, at: 1)
                 _ = settings.setStanding(.fenced, of: "db1", reason: reason)
             }).view
-            (view.facts["db2"]!.isReadOnly, view.facts["db2"]!.waitsForACK) = (false, true)
-            view.facts["db2"]!.channels[0] = .init()
-            (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
-            view.facts["db1"]!.executed = ServerSamples.set("db1:1-11")
+            (view["db2"].facts!.isReadOnly, view["db2"].facts!.waitsForACK) = (false, true)
+            view["db2"].facts!.channels[0] = .init()
+            (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
+            view["db1"].facts!.executed = ServerSamples.set("db1:1-11")
             let isUndone = FailoverDecision(view).next == .change(.standing(.undoing, of: "db1", reason: "\(ServerSamples.set("db1:11"))"))
             #expect(isUndone == !reason.isEmpty)
         }

@@ -23,7 +23,7 @@ import Testing
         var testDescription: String { title }
     }
 
-    private static let lost: @Sendable (inout FailoverDecision.View) -> Void = { ($0.facts["db1"], $0.isPrimarySilent) = (nil, true) }
+    private static let lost: @Sendable (inout FailoverDecision.View) -> Void = { ($0["db1"].facts, $0.isPrimarySilent) = (nil, true) }
     private static let automatic: @Sendable (inout ClusterSettings) -> Void = { $0.failover.isAutomatic = true }
     private static let chosen: @Sendable (inout ClusterSettings) -> Void = {
         _ = $0.closePrimary(of: 1, because: .request, at: 1)
@@ -34,17 +34,17 @@ import Testing
     private static func last(
         _ name: String, _ seconds: Int64, _ view: inout FailoverDecision.View, _ change: (inout ObservedServer) -> Void
     ) {
-        change(&view.facts[name]!)
+        change(&view[name].facts!)
         for second in [0, seconds] {
-            view.progress[name, default: .init()].take(
-                view.facts[name]!, log: LogMoment(required: view.required), at: .uptimeNanoseconds(0) + .seconds(second))
+            view[name].progress.take(
+                view[name].facts!, log: LogMoment(required: view.required), at: .uptimeNanoseconds(0) + .seconds(second))
         }
     }
 
     private static let primaries: [Case] = [
         Case(title: "all is well", alerts: []),
         Case(
-            title: "a replica is offline", seen: { $0.facts["db2"]!.isOffline = true }, alerts: ["server_login"], text: "offline_mode = OFF"
+            title: "a replica is offline", seen: { $0["db2"].facts!.isOffline = true }, alerts: ["server_login"], text: "offline_mode = OFF"
         ),
         Case(
             title: "nobody has allowed a failover", seen: lost, silent: ["db1"], alerts: ["primary_gone"], text: "automatic failover is off"
@@ -59,7 +59,9 @@ import Testing
             title: "the primary is about to be replaced", change: automatic, seen: lost, silent: ["db1"], alerts: ["primary_gone"],
             text: "being replaced"),
         Case(
-            title: "all are gone", change: automatic, seen: { ($0.facts, $0.isPrimarySilent) = ([:], true) }, silent: ServerSamples.names,
+            title: "all are gone", change: automatic,
+            seen: { ($0["db1"].facts, $0["db2"].facts, $0["db3"].facts, $0.isPrimarySilent) = (nil, nil, nil, true) },
+            silent: ServerSamples.names,
             alerts: ["primary_gone", "server_unsuitable", "server_unsuitable"], text: "no other server can become the primary"),
         Case(
             title: "there is no primary", change: { _ = $0.closePrimary(of: 1, because: .request, at: 1) },
@@ -70,24 +72,24 @@ import Testing
             alerts: ["no_primary", "server_returning", "server_behind"], text: "there is no primary"),
         Case(
             title: "the chosen server cannot apply a transaction", change: chosen,
-            seen: { ($0.facts["db2"]!.channels[0].isApplying, $0.facts["db2"]!.channels[0].applierError) = (false, "error 1032") },
+            seen: { ($0["db2"].facts!.channels[0].isApplying, $0["db2"].facts!.channels[0].applierError) = (false, "error 1032") },
             alerts: ["no_primary", "server_returning", "server_replication"], text: "there is no primary"),
         Case(
-            title: "the chosen server has ended its replication", change: chosen, seen: { $0.facts["db2"]!.channels[0].isApplying = false },
+            title: "the chosen server has ended its replication", change: chosen, seen: { $0["db2"].facts!.channels[0].isApplying = false },
             alerts: ["no_primary", "server_returning"], text: "there is no primary"),
-        Case(title: "semi-sync is off", seen: { $0.facts["db1"]!.waitsForACK = false }, alerts: ["primary_semi_sync"], text: "can be lost"),
+        Case(title: "semi-sync is off", seen: { $0["db1"].facts!.waitsForACK = false }, alerts: ["primary_semi_sync"], text: "can be lost"),
         Case(
-            title: "another replica acknowledges", seen: { $0.facts["db1"]!.semiSyncReplicas = 2 }, alerts: ["primary_semi_sync"],
+            title: "another replica acknowledges", seen: { $0["db1"].facts!.semiSyncReplicas = 2 }, alerts: ["primary_semi_sync"],
             text: "another"),
         Case(
-            title: "semi-sync has timed out", seen: { $0.facts["db1"]!.hasStoppedWaiting = true }, alerts: ["primary_semi_sync"],
+            title: "semi-sync has timed out", seen: { $0["db1"].facts!.hasStoppedWaiting = true }, alerts: ["primary_semi_sync"],
             text: "stopped"),
         Case(
             title: "the old plugin has a short timeout",
-            seen: { $0.facts["db1"]!.variables = ["rpl_semi_sync_master_enabled": "ON", "rpl_semi_sync_master_timeout": "1000"] },
+            seen: { $0["db1"].facts!.variables = ["rpl_semi_sync_master_enabled": "ON", "rpl_semi_sync_master_timeout": "1000"] },
             alerts: ["primary_semi_sync"], text: "rpl_semi_sync_master_timeout is 1000"),
         Case(
-            title: "the primary is offline", seen: { $0.facts["db1"]!.isOffline = true }, alerts: ["primary_closed"],
+            title: "the primary is offline", seen: { $0["db1"].facts!.isOffline = true }, alerts: ["primary_closed"],
             text: "offline_mode = OFF"),
         Case(
             title: "a commit takes a moment",
@@ -101,10 +103,10 @@ import Testing
             title: "a backup locks the primary", seen: { last("db1", 5, &$0) { $0.isLocked = true } }, alerts: ["primary_stuck"],
             text: "read lock"),
         Case(
-            title: "the primary is full", seen: { $0.facts["db1"]!.hasFreeConnection = false }, alerts: ["server_login"],
+            title: "the primary is full", seen: { $0["db1"].facts!.hasFreeConnection = false }, alerts: ["server_login"],
             text: "no free connection"),
         Case(
-            title: "the primary logs only some databases", seen: { $0.facts["db1"]!.binlogFilters = ["binlog_ignore_db": "a"] },
+            title: "the primary logs only some databases", seen: { $0["db1"].facts!.binlogFilters = ["binlog_ignore_db": "a"] },
             alerts: ["server_settings"], text: "Remove binlog_ignore_db from the my.cnf of db1, and restart it. Its replicas lack"),
         Case(
             title: "three primaries were replaced",
@@ -120,10 +122,10 @@ import Testing
 
     private static let replicas: [Case] = [
         Case(
-            title: "a server has not answered yet", seen: { $0.facts["db3"] = nil }, alerts: ["server_unknown"],
+            title: "a server has not answered yet", seen: { $0["db3"].facts = nil }, alerts: ["server_unknown"],
             text: "db3 has not answered n1"),
         Case(
-            title: "a replica is delayed", seen: { $0.facts["db2"]!.channels[0].delaySeconds = 60 }, alerts: ["server_unsuitable"],
+            title: "a replica is delayed", seen: { $0["db2"].facts!.channels[0].delaySeconds = 60 }, alerts: ["server_unsuitable"],
             text: "SOURCE_DELAY = 0"),
         Case(
             title: "a delayed replica is never to be the primary",
@@ -131,18 +133,19 @@ import Testing
                 var server = settings.failover["db3"]!
                 server.priority = 0
                 settings.register(server, at: 1)
-            }, seen: { $0.facts["db3"]!.channels[0].delaySeconds = 60 }, alerts: []),
+            }, seen: { $0["db3"].facts!.channels[0].delaySeconds = 60 }, alerts: []),
         Case(
-            title: "an applier is stopped", seen: { $0.facts["db2"]!.channels[0].isApplying = false }, alerts: ["server_replication"],
+            title: "an applier is stopped", seen: { $0["db2"].facts!.channels[0].isApplying = false }, alerts: ["server_replication"],
             text: "Run on db2: START REPLICA."),
         Case(
-            title: "a replica is writable", seen: { $0.facts["db2"]!.isReadOnly = false }, alerts: ["server_writable"],
+            title: "a replica is writable", seen: { $0["db2"].facts!.isReadOnly = false }, alerts: ["server_writable"],
             text: "super_read_only = ON"),
         Case(
-            title: "two have one server_id", seen: { $0.serverIDs = ["db1": 1, "db2": 2, "db3": 2] }, alerts: ["server_id"],
+            title: "two have one server_id", seen: { ($0["db1"].serverID, $0["db2"].serverID, $0["db3"].serverID) = (1, 2, 2) },
+            alerts: ["server_id"],
             text: "Run on db3"),
         Case(
-            title: "a server was restored from another one's backup", seen: { $0.facts["db3"]!.serverUUID = "other" },
+            title: "a server was restored from another one's backup", seen: { $0["db3"].facts!.serverUUID = "other" },
             alerts: ["server_other"],
             text: "servers remove db3"),
         Case(
@@ -159,13 +162,13 @@ import Testing
             alerts: ["server_returning"], text: "db1"),
         Case(
             title: "a replica has saved its binlog_format",
-            seen: { $0.facts["db2"]!.persisted = ["binlog_format": "ROW", "super_read_only": "ON"] },
+            seen: { $0["db2"].facts!.persisted = ["binlog_format": "ROW", "super_read_only": "ON"] },
             alerts: ["server_settings"], text: "RESET PERSIST IF EXISTS binlog_format"),
         Case(
             title: "a former primary lets nobody in", change: { ServerSamples.replace(&$0) },
             seen: { view in
                 ServerSamples.replaced(&view)
-                view.facts["db1"] = nil
+                view["db1"].facts = nil
             }, silent: ["db1"], alerts: ["server_unsuitable"], text: "end db1 with SIGKILL"),
         Case(
             title: "a former primary waits for a person",
@@ -186,8 +189,8 @@ import Testing
         let overview = ServerSamples.overview(
             { _ in },
             seen: { view in
-                view.facts["db2"]!.binlogFilters = ["binlog_ignore_db": "a"]
-                view.facts["db2"]!.channels = [ReplicationChannel(name: "")]
+                view["db2"].facts!.binlogFilters = ["binlog_ignore_db": "a"]
+                view["db2"].facts!.channels = [ReplicationChannel(name: "")]
             })
         let hints = overview.alerts.map(\.hint).joined()
         #expect(hints.contains("Remove binlog_ignore_db") && !hints.contains("--from-primary"), "\(hints)")
@@ -213,8 +216,8 @@ import Testing
             let overview = ServerSamples.overview(
                 { _ = $0.setStanding(.fenced, of: "db2") },
                 seen: {
-                    $0.facts["db2"]!.isReadOnly = isReadOnly
-                    $0.facts["db2"]!.waitsForACK = waits
+                    $0["db2"].facts!.isReadOnly = isReadOnly
+                    $0["db2"].facts!.waitsForACK = waits
                 },
                 reported: { $0.problems["db2"] = "the server sends nothing" })
             #expect(overview.alerts.contains { $0.hint.contains("end db2 with SIGKILL") } == isAdvised)
@@ -230,13 +233,13 @@ import Testing
     }
 
     @Test func `advice is listed at its server, and is no alert`() {
-        let overview = ServerSamples.overview(seen: { $0.facts["db2"]!.variables["performance_schema"] = "OFF" })
+        let overview = ServerSamples.overview(seen: { $0["db2"].facts!.variables["performance_schema"] = "OFF" })
         #expect(
             overview.alerts.isEmpty && overview.answer.servers[1].problems.first?.hasPrefix("advice: performance_schema is OFF") == true)
     }
 
     @Test func `a replica that is not registered must not have the server_id of the primary`() {
-        var overview = ServerSamples.overview(seen: { $0.serverIDs = ["db1": 1] })
+        var overview = ServerSamples.overview(seen: { $0["db1"].serverID = 1 })
         func codes(serverUUID: String?) -> [String] {
             overview.cluster.own.replicas = [
                 ReplicaStatus(
@@ -254,9 +257,9 @@ import Testing
         let overview = ServerSamples.overview {
             _ = $0.closePrimary(of: 1, because: .silence, at: 1) && $0.choosePrimary("db2", of: 2, at: 1)
         } seen: {
-            $0.facts["db1"] = nil
-            $0.facts["db2"]!.isReadOnly = false
-            $0.facts["db2"]!.executed = ServerSamples.set(applied).union(ServerSamples.set("db2:1-3"))
+            $0["db1"].facts = nil
+            $0["db2"].facts!.isReadOnly = false
+            $0["db2"].facts!.executed = ServerSamples.set(applied).union(ServerSamples.set("db2:1-3"))
         }
         #expect(overview.decision.next == .wait(for: "db2 to become read-only"))
         let alert = try #require(overview.alerts.first { $0.has(.serverWritable) })

@@ -12,7 +12,7 @@ import Testing
 /// What is reported to people and load balancers about the registered servers.
 @Suite struct ServerOverviewTests {
     @Test func `each server has a role, and the nodes that reach it`() throws {
-        var answer = ServerSamples.overview(seen: { $0.facts["db3"] = nil }, reported: { $0.silent = ["db3"] }).answer
+        var answer = ServerSamples.overview(seen: { $0["db3"].facts = nil }, reported: { $0.silent = ["db3"] }).answer
         #expect(answer.servers.map(\.role) == [.primary, .replica, .gone])
         #expect(answer.servers.map(\.reachedBy) == [["n1", "n2"], ["n1", "n2"], []])
         #expect(answer.primary == PrimaryAnswer(server: "db1", address: "db1:3306", epoch: 1, step: .open) && answer.waitsFor == nil)
@@ -21,7 +21,7 @@ import Testing
     }
 
     @Test func `a URL with options is one word of the command in a hint`() throws {
-        let overview = ServerSamples.overview(seen: { $0.facts["db3"] = nil }, reported: { $0.silent = ["db3"] })
+        let overview = ServerSamples.overview(seen: { $0["db3"].facts = nil }, reported: { $0.silent = ["db3"] })
         var server = try #require(overview.settings["db3"])
         server.url = "mysql://k@db3:3306?ssl-mode=verify-identity&ssl-ca=/etc/ca.pem"
         let hint = try #require(overview.alerts(about: server).first).hint
@@ -29,7 +29,7 @@ import Testing
     }
 
     @Test func `a client pairs a problem with its alert by code and subject, or by the words of an older node`() {
-        let overview = ServerSamples.overview(seen: { $0.facts["db3"] = nil }, reported: { $0.silent = ["db3"] })
+        let overview = ServerSamples.overview(seen: { $0["db3"].facts = nil }, reported: { $0.silent = ["db3"] })
         var server = overview.answer.servers[2]
         #expect(server.problemCodes == ["server_unsuitable"])
         #expect(server.problems(besides: []).count == 1)
@@ -51,8 +51,8 @@ import Testing
 
     @Test func `transactions are compared with the log`() {
         let overview = ServerSamples.overview(seen: { view in
-            view.facts["db2"]!.executed = ServerSamples.set("db1:1-8,db2:1")
-            view.facts["db2"]!.channels[0].lagSeconds = 3
+            view["db2"].facts!.executed = ServerSamples.set("db1:1-8,db2:1")
+            view["db2"].facts!.channels[0].lagSeconds = 3
         })
         let server = overview.answer.servers[1]
         #expect(server.missingGTIDSet == "\(ServerSamples.set("db1:9-10"))" && server.surplusGTIDSet == "\(ServerSamples.set("db2:1"))")
@@ -62,8 +62,8 @@ import Testing
 
     @Test func `a primary that came back without its last transactions shows which ones`() {
         let overview = ServerSamples.overview(seen: { view in
-            (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
-            view.facts["db1"]!.executed = ServerSamples.set("db1:1-9")
+            (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
+            view["db1"].facts!.executed = ServerSamples.set("db1:1-9")
         })
         #expect(overview.answer.servers[0].problems.first?.hasPrefix("it has lost transactions: \(ServerSamples.set("db1:10")).") == true)
     }
@@ -71,7 +71,7 @@ import Testing
     @Test func `transactions that a running primary has lost are shown as soon as nothing is pulled from it`() {
         func problems(isBarred: Bool) -> [String] {
             ServerSamples.overview(seen: { view in
-                view.facts["db1"]!.executed = ServerSamples.set("db1:1-9")
+                view["db1"].facts!.executed = ServerSamples.set("db1:1-9")
                 view.isBarred = isBarred
             }).answer.servers[0].problems
         }
@@ -81,7 +81,7 @@ import Testing
     }
 
     @Test func `a person who registers the primary need not switch semi-synchronous replication on`() {
-        var overview = ServerSamples.overview(seen: { $0.facts["db1"]!.waitsForACK = false })
+        var overview = ServerSamples.overview(seen: { $0["db1"].facts!.waitsForACK = false })
         #expect(overview.answer.servers[0].problems.count == 1)
         overview.added = "db1"
         #expect(overview.answer.servers[0].problems.isEmpty)
@@ -170,9 +170,9 @@ import Testing
         #expect(refusal(FailoverRequest()) == nil && refusal(FailoverRequest(to: "db3")) == nil)
         #expect(refusal(FailoverRequest(to: "db9")) == "unknown_server: no server 'db9' is registered")
         let behind: (inout FailoverDecision.View) -> Void = { view in
-            view.facts["db2"]!.executed = ServerSamples.set("db1:1-8")
-            view.facts["db2"]!.channels[0].lagSeconds = 60
-            view.facts["db3"] = nil
+            view["db2"].facts!.executed = ServerSamples.set("db1:1-8")
+            view["db2"].facts!.channels[0].lagSeconds = 60
+            view["db3"].facts = nil
         }
         let reasons = "no_candidate: no server can take the place of db1: db2: it is 60 s behind; db3: it does not answer"
         #expect(refusal(FailoverRequest(), seen: behind) == reasons)
@@ -183,7 +183,7 @@ import Testing
                 FailoverRequest(),
                 seen: { view in
                     behind(&view)
-                    view.facts["db1"] = nil
+                    view["db1"].facts = nil
                 }) == nil)
         #expect(refusal(FailoverRequest(to: "db3", force: true), seen: behind)?.hasSuffix("db3: it does not answer") == true)
         #expect(

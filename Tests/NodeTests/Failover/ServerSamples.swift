@@ -51,8 +51,8 @@ enum ServerSamples {
 
     /// The state of the servers after ``replace(_:)``, if db1 has restarted.
     static func replaced(_ view: inout FailoverDecision.View) {
-        (view.facts["db2"]!.isReadOnly, view.facts["db2"]!.waitsForACK, view.facts["db2"]!.channels) = (false, true, [ReplicationChannel()])
-        (view.facts["db1"]!.isReadOnly, view.facts["db1"]!.waitsForACK) = (true, false)
+        (view["db2"].facts!.isReadOnly, view["db2"].facts!.waitsForACK, view["db2"].facts!.channels) = (false, true, [ReplicationChannel()])
+        (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
     }
 
     /// What n1 knows. n1 and n2 reach all servers, and n3 has not reported.
@@ -61,10 +61,10 @@ enum ServerSamples {
         reported: (inout FailoverReport) -> Void = { _ in }
     ) -> ServerOverview {
         var view = FailoverDecision.View(settings: settings(change).failover, log: set("db1:1-10"), required: set("db1:1-10"))
-        for name in names { view.facts[name] = facts(name) }
+        for name in names { view[name].facts = facts(name) }
         (view.now, view.isPulling) = (10_000, true)
         seen(&view)
-        for name in view.facts.keys { view.facts[name]?.checkRequirements() }
+        for name in view.allFacts.keys { view[name].facts?.checkRequirements() }
         var own = ClusterFixture.report("n1", role: .leader)
         var failover = FailoverReport()
         reported(&failover)

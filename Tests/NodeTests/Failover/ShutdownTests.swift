@@ -56,9 +56,9 @@ import Testing
 
     @Test(arguments: [false, true]) func `the alert names the risk, and only force replaces the primary`(isAutomatic: Bool) throws {
         let overview = ServerSamples.overview(
-            { $0.failover.isAutomatic = isAutomatic }, seen: { ($0.facts["db1"], $0.isPrimarySilent, $0.lossRisk) = (nil, true, Self.risk) }
+            { $0.failover.isAutomatic = isAutomatic }, seen: { ($0["db1"].facts, $0.isPrimarySilent, $0.lossRisk) = (nil, true, Self.risk) }
         )
-        #expect(overview.decision.next == .wait(for: ""))
+        #expect(overview.decision.next == .idle)
         let alert = try #require(overview.alerts.first { $0.has(.primaryGone) })
         #expect(alert.message.contains(Self.risk) && alert.hint.hasPrefix("Start db1 again.") && alert.hint.hasSuffix("failover --force."))
         #expect(throws: AdminError.self) { try overview.check(FailoverRequest(to: "db2", force: nil)) }

@@ -86,17 +86,17 @@ struct SilentHostTests {
         func next(source: String, starved: Int = 0, _ change: (inout ReplicationChannel) -> Void = { _ in }) -> FailoverDecision.Action {
             ServerSamples.overview(seen: { view in
                 view.sources = ReplicaSources(serving: [Self.node("n1"), Self.node("n2")], lost: [Self.node("n3")])
-                view.facts["db2"]!.executed = ServerSamples.set("db1:1-9")
-                view.facts["db2"]!.channels[0].source = Self.node(source)
-                change(&view.facts["db2"]!.channels[0])
+                view["db2"].facts!.executed = ServerSamples.set("db1:1-9")
+                view["db2"].facts!.channels[0].source = Self.node(source)
+                change(&view["db2"].facts!.channels[0])
                 for second in 0...starved {
-                    view.progress["db2", default: .init()].take(
-                        view.facts["db2"]!, log: .init(required: view.log), at: Self.time(second * 1000))
+                    view["db2"].progress.take(
+                        view["db2"].facts!, log: .init(required: view.log), at: Self.time(second * 1000))
                 }
             }).decision.next
         }
         let (stays, toLeader) = (
-            FailoverDecision.Action.wait(for: ""), FailoverDecision.Action.perform(.receive(from: Self.node("n1")), on: "db2")
+            FailoverDecision.Action.idle, FailoverDecision.Action.perform(.receive(from: Self.node("n1")), on: "db2")
         )
         #expect(next(source: "n3") == toLeader && next(source: "n3") { $0.isReceiving = false } == stays)
         #expect(next(source: "n2", starved: 4) == stays && next(source: "n2", starved: 5) == toLeader)
@@ -132,16 +132,16 @@ struct SilentHostTests {
     @Test func `a node with an old log sends clients to its primary only while it sees that there is no other one`() {
         func check(of name: String, age: Double, _ seen: (inout FailoverDecision.View) -> Void = { _ in }) -> HealthCheck {
             let view = ServerSamples.overview(seen: seen).view
-            var check = HealthCheck(settings: view.settings, log: view.log, answer: .init(facts: view.facts[name]!, askedAt: .now()))
-            (check.logAgeSeconds, check.allFacts) = (age, view.facts)
+            var check = HealthCheck(settings: view.settings, log: view.log, answer: .init(facts: view[name].facts!, askedAt: .now()))
+            (check.logAgeSeconds, check.allFacts) = (age, view.allFacts)
             return check
         }
         #expect(check(of: "db1", age: 60).reasonNotToWrite(to: "db1") == nil)
-        #expect(check(of: "db1", age: 2) { $0.facts["db2"] = nil }.reasonNotToWrite(to: "db1") == nil)
-        #expect(check(of: "db1", age: 3) { $0.facts["db2"] = nil }.reasonNotToWrite(to: "db1") != nil)
-        #expect(check(of: "db1", age: 3) { $0.facts["db2"]!.isReadOnly = false }.reasonNotToWrite(to: "db1") != nil)
+        #expect(check(of: "db1", age: 2) { $0["db2"].facts = nil }.reasonNotToWrite(to: "db1") == nil)
+        #expect(check(of: "db1", age: 3) { $0["db2"].facts = nil }.reasonNotToWrite(to: "db1") != nil)
+        #expect(check(of: "db1", age: 3) { $0["db2"].facts!.isReadOnly = false }.reasonNotToWrite(to: "db1") != nil)
         #expect(check(of: "db2", age: 60).reasonNotToRead(from: "db2", maxLag: 5) == nil)
-        let cutOff = check(of: "db2", age: 60) { $0.facts["db1"] = nil }
+        let cutOff = check(of: "db2", age: 60) { $0["db1"].facts = nil }
         #expect([5, 100, nil].map { cutOff.reasonNotToRead(from: "db2", maxLag: $0) == nil } == [false, true, true])
     }
 

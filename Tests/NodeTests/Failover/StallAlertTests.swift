@@ -13,10 +13,10 @@ import Testing
 @Suite struct StallAlertTests {
     @Test func `commits that wait behind a large transaction are reported, and the primary does not count as stuck`() {
         var overview = ServerSamples.overview(seen: { view in
-            (view.facts["db1"]!.isAwaitingACK, view.facts["db1"]!.owned) = (true, ServerSamples.set("db1:11"))
+            (view["db1"].facts!.isAwaitingACK, view["db1"].facts!.owned) = (true, ServerSamples.set("db1:11"))
             for second in 0...8 {
-                view.progress["db1", default: .init()].take(
-                    view.facts["db1"]!, log: LogMoment(required: view.required, index: UInt64(second)),
+                view["db1"].progress.take(
+                    view["db1"].facts!, log: LogMoment(required: view.required, index: UInt64(second)),
                     at: .uptimeNanoseconds(0) + .seconds(Int64(second)))
             }
         })
@@ -25,7 +25,7 @@ import Testing
         overview.openRun?.lastOffset = 48_000_000
         #expect(overview.alerts.map(\.code) == ["large_transaction"])
         #expect(overview.alerts.first?.message.hasSuffix("a1:11, of which 48 MB are stored") == true)
-        #expect(overview.view.progress["db1"]?.reasonForWaiting == nil)
+        #expect(overview.view["db1"].progress.reasonForWaiting == nil)
     }
 
     @Test func `a node without a standby is reported while commits wait for the cluster`() {
@@ -49,7 +49,7 @@ import Testing
 
     @Test(arguments: [true, false]) func `a follower that is behind shows a surplus only if commits do not wait`(waits: Bool) {
         var overview = ServerSamples.overview(seen: {
-            ($0.facts["db1"]!.executed, $0.facts["db1"]!.waitsForACK) = (ServerSamples.set("db1:1-11"), waits)
+            ($0["db1"].facts!.executed, $0["db1"].facts!.waitsForACK) = (ServerSamples.set("db1:1-11"), waits)
         })
         var leader = ClusterFixture.report("n2", role: .leader)
         leader.upstream.state = .running
@@ -59,7 +59,7 @@ import Testing
 
     @Test func `a node that may have missed a failover advises neither to close the new primary nor to open the former one`() {
         var overview = ServerSamples.overview(seen: {
-            ($0.facts["db1"]!.isReadOnly, $0.facts["db2"]!.isReadOnly, $0.facts["db2"]!.channels) = (true, false, [])
+            ($0["db1"].facts!.isReadOnly, $0["db2"].facts!.isReadOnly, $0["db2"].facts!.channels) = (true, false, [])
         })
         func withSQL() -> Set<String> { Set(overview.alerts.filter { $0.hint.contains("Run on") }.map(\.code)) }
         #expect(withSQL().isSuperset(of: ["primary_closed", "server_writable"]))
@@ -98,7 +98,7 @@ import Testing
     @Test func `a chosen server whose replication has stopped without an error is reported`() {
         let overview = ServerSamples.overview(
             { _ = $0.closePrimary(of: 1, because: .request, at: 1) && $0.choosePrimary("db2", of: 2, at: 1) },
-            seen: { ($0.facts["db2"]!.executed, $0.facts["db2"]!.channels[0].isApplying) = (ServerSamples.set("db1:1-9"), false) })
+            seen: { ($0["db2"].facts!.executed, $0["db2"].facts!.channels[0].isApplying) = (ServerSamples.set("db1:1-9"), false) })
         #expect(overview.alerts.contains { $0.has(.serverReplication) && $0.subject == "db2" })
     }
 
@@ -109,7 +109,7 @@ import Testing
     @Test func `the history says why a change was given up, and who has read what is undone`() {
         var view = ServerSamples.overview().view
         (view.isOwnStep, view.leavingWait) = (true, "db2 to have everything")
-        view.formerReaders["db1"] = [DirectReader(serverID: 7, serverUUID: ServerSamples.uuid("db7"))]
+        view["db1"].formerReaders = [DirectReader(serverID: 7, serverUUID: ServerSamples.uuid("db7"))]
         let decision = FailoverDecision(view)
         #expect(decision.event(for: .keep)?.message.hasSuffix("it has waited too long for db2 to have everything") == true)
         #expect(
@@ -120,7 +120,7 @@ import Testing
     @Test func `a replica that lacks skipped transactions is not told to start its replication`() {
         let overview = ServerSamples.overview(seen: { view in
             view.log.formUnion(ServerSamples.set("db3:1-50"))
-            (view.facts["db2"]!.channels[0].isReceiving, view.facts["db2"]!.channels[0].receiverError) = (false, "purged")
+            (view["db2"].facts!.channels[0].isReceiving, view["db2"].facts!.channels[0].receiverError) = (false, "purged")
         })
         #expect(overview.alerts.first { $0.subject == "db2" }?.hint.contains("SET GLOBAL gtid_purged = '+") == true)
     }

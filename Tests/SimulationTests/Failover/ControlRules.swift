@@ -33,12 +33,13 @@ struct ControlRules {
             if settings[name]?.isLeaving == true, task != .endEarlierTask { return "\(name) is being given back: \(task.name)" }
             if task == .fence && standing == .fenced || task == .endEarlierTask { return nil }
             // It comes before the fence.
-            if case .skip = task, view.facts[name]?.isOpen == true { return nil }
+            if case .skip = task, view[name].facts?.isOpen == true { return nil }
             if isInMaintenance(name), primary.step != .leaving || primary.server != name {
                 return "\(name) is in maintenance: \(task.name)"
             }
             let isReturning = task.owner(at: name) == primary.former && standing != .member
-            if isReturning, settings.maintenance.contains(where: { $0.server.isEmpty && $0.since <= primary.since }) { return nil }
+            let isRest: Bool = if case .enableEvents = task { true } else { isReturning }
+            if isRest, settings.maintenance.contains(where: { $0.server.isEmpty && $0.since <= primary.since }) { return nil }
             return isInMaintenance("") && primary.step == .open && !isFinishing ? "the cluster is in maintenance: \(task.name)" : nil
         case .change(.close(let cause, _, _, _, let hasCrashed)) where cause.isAutomatic:
             if isInMaintenance("") || isInMaintenance(primary.server) { return "the primary is replaced in maintenance" }
@@ -55,7 +56,7 @@ struct ControlRules {
             return count >= settings.policy.maxPerHour ? "the primary is replaced after \(count) changes within an hour" : nil
         case .change(.choose(let name)):
             // Its clients write there already.
-            if view.facts[name].map(FailoverDecision(view).isBypassed) == true { return nil }
+            if view[name].facts.map(FailoverDecision(view).isBypassed) == true { return nil }
             if settings[name]?.isLeaving == true { return "\(name) is chosen while it is being given back" }
             if primary.cause == .adoption, name != primary.target { return "\(name) is chosen while \(primary.target) is adopted" }
             if primary.cause.isAutomatic, !settings.policy.crossesZones, name != primary.target, let zone = settings[primary.former]?.zone,
@@ -66,7 +67,7 @@ struct ControlRules {
             if name == primary.former, view.plannedAge != nil { return nil }
             return isInMaintenance(name) ? "\(name) is chosen in maintenance" : primary.step == .closed ? zoneViolation(name, primary) : nil
         case .wait(for: "the end of the maintenance"):
-            let isClosed = !isOpened && view.facts[primary.server]?.isYetToBeOpened == true
+            let isClosed = !isOpened && view[primary.server].facts?.isYetToBeOpened == true
             return isFinishing && isClosed ? "a new primary stays closed because of maintenance" : nil
         default: return nil
         }
@@ -78,8 +79,8 @@ struct ControlRules {
             return nil
         }
         let decision = FailoverDecision(view)
-        let better = decision.candidates(besides: view.failed).first {
-            settings[$0]?.zone == zone && view.facts[$0]?.executed == view.log && view.facts[$0]?.hasBackupLock == false
+        let better = decision.candidates(besides: decision.failedCandidates).first {
+            settings[$0]?.zone == zone && view[$0].facts?.executed == view.log && view[$0].facts?.hasLock == false
                 && decision.twin(of: $0) == nil
         }
         return better.map { "\(name) is chosen, although \($0) is in the zone \(zone)" }
@@ -98,30 +99,23 @@ struct ControlRules {
 
 extension FailoverSabotage {
     /// Hides from the leader what a person has decided.
-    func falsify(_ view: inout FailoverDecision.View) {
+    func falsify(_ settings: inout ClusterSettings, at now: UInt64) {
         switch self {
-        case .ignoresClusterMaintenance: view.settings.endMaintenance { [now = view.now] in $0.server.isEmpty && now < $0.until }
-        case .ignoresServerMaintenance: view.settings.endMaintenance { [now = view.now] in !$0.server.isEmpty && now < $0.until }
+        case .ignoresClusterMaintenance: settings.failover.endMaintenance { $0.server.isEmpty && now < $0.until }
+        case .ignoresServerMaintenance: settings.failover.endMaintenance { !$0.server.isEmpty && now < $0.until }
         case .stopsChangeInMaintenance, .keepsMaintenance:
-            for var maintenance in view.settings.maintenance {
+            for var maintenance in settings.failover.maintenance {
                 if self == .keepsMaintenance { maintenance.until = .max } else { maintenance.epoch = .max }
-                view.settings.begin(maintenance)
+                settings.failover.begin(maintenance)
             }
         case .ignoresZones:
-            var settings = ClusterSettings(segmentSize: 0)
-            settings.failover = view.settings
-            for var server in view.settings.servers {
+            for var server in settings.failover.servers {
                 server.zone = ""
                 settings.register(server, at: 0)
             }
-            view.settings = settings.failover
-        case .ignoresLeaving:
-            var settings = ClusterSettings(segmentSize: 0)
-            settings.failover = view.settings
-            for server in view.settings.servers { _ = settings.setLeaving(false, of: server.name) }
-            view.settings = settings.failover
-        case .crossesZones: view.settings.policy.crossesZones = true
-        case .ignoresHourlyLimit: view.settings.policy.maxPerHour = 60
+        case .ignoresLeaving: for server in settings.failover.servers { _ = settings.setLeaving(false, of: server.name) }
+        case .crossesZones: settings.failover.policy.crossesZones = true
+        case .ignoresHourlyLimit: settings.failover.policy.maxPerHour = 60
         default: break
         }
     }

@@ -2,6 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import NodeFailover
+
 /// Changes of the primary under faults, one run for each seed. `KINGBUS_SEED=N` repeats one and prints what happened.
 @Suite(.enabled(if: runsAllTests)) struct FailoverSimulationTests {
     private static let environment = ProcessInfo.processInfo.environment
@@ -11,6 +13,11 @@ import Testing
     private static let count = environment["KINGBUS_SEEDS"].flatMap { UInt64($0) } ?? (isLong ? 20_000 : 300)
     /// The number of seeds with which a mutant must be found.
     private static let mutantSeeds: UInt64 = 300
+
+    private static let rules: [String] = [
+        ClusterRules.names, StepRules.names, BypassRules.names, BypassedPrimaryRules.names, PrimaryRules.names, SwitchoverRules.names,
+        ChoiceRules.names, PromotionRules.names, CatchUpRules.names, ServerRules.names, ReplicaRules.names, RejoinRules.names,
+    ].flatMap(\.self)
 
     @Test func `no commit that a client was told about is lost when the primary changes`() {
         var totals = FailoverSimulation.Totals()
@@ -26,6 +33,7 @@ import Testing
             totals.crashes += simulation.totals.crashes
             totals.bypasses += simulation.totals.bypasses
             totals.maintenances += simulation.totals.maintenances
+            totals.rules.formUnion(simulation.totals.rules)
             if Self.seed != nil { print(simulation.text.joined(separator: "\n")) }
             if let violation {
                 Issue.record("KINGBUS_SEED=\(seed): \(violation)\n\(simulation.text.suffix(60).joined(separator: "\n"))")
@@ -36,6 +44,7 @@ import Testing
             "\(totals.changes) changes of the primary, \(totals.kills) killed servers, \(totals.undone) undone, \(totals.reported) commits reported"
         )
         print("\(totals.adoptions) adoptions, \(totals.maintenances) maintenances, \(totals.bypasses) bypasses, \(totals.crashes) crashes")
+        if Self.seed == nil, Self.first == 1, Self.count >= 300 { #expect(Self.rules.filter { !totals.rules.contains($0) } == []) }
     }
 
     @Test(.enabled(if: SimulationTests.runsMutants), arguments: FailoverSabotage.allCases)
@@ -48,4 +57,8 @@ import Testing
         }
         Issue.record("\(sabotage) is not seen with any seed")
     }
+}
+
+extension RuleList {
+    fileprivate static var names: [String] { rules.map(\.name) }
 }

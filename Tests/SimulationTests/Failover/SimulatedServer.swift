@@ -1,6 +1,7 @@
 import Common
 import LogFormat
 import MySQLClient
+import MySQLWire
 
 @testable import NodeFailover
 
@@ -29,6 +30,8 @@ final class SimulatedServer {
     private var items: [Item] = []
     private(set) var rows: Set<Int> = []
     private(set) var executed = GTIDSet()
+    /// The GTIDs that it has from a copy of the data.
+    private var purged = GTIDSet()
     private var lastNumber: UInt64 = 0
 
     var isRunning = true
@@ -43,6 +46,20 @@ final class SimulatedServer {
     private(set) var isOffline = false
     var isReplicating = false
     var hasBackupLock = false
+    /// The node from which it replicates.
+    private(set) var source = FailoverSimulation.nodes[1]
+    var isLocked = false
+    var hasLockedTable = false
+    var hasStalledDisk = false
+    var refusesLogins = false
+    var hasTornRelayLog = false
+    var hasOldPassword = false
+    var lacksSavedSetting = false
+    /// Whether its one scheduled event is enabled; nil if it has none.
+    var hasEnabledEvent: Bool?
+    /// Whether it has been a replica since its channel was last reset.
+    private var hasPosition = false
+    private(set) var hasResetGTIDs = false
     /// The session that holds the lock of tasks.
     var lockHolder: Int?
     /// Increases whenever all sessions are ended.
@@ -104,11 +121,15 @@ final class SimulatedServer {
     var resets: Bool { isReachable ? !isRunning : isRejected }
     var refuses: Bool { resets || isReachable && isShuttingDown }
 
+    var canApply: Bool { !isLocked && !hasLockedTable && !hasTornRelayLog && !hasOldPassword && !hasStalledDisk && !waitsForACK }
+    /// The GTIDs that it has, also those that wait.
+    var logged: GTIDSet { executed.union(waiting) }
+
     var facts: ObservedServer {
         var facts = ObservedServer()
         facts.serverUUID = "\(uuid)"
         facts.serverID = UInt32(serverID + 1)
-        (facts.executed, facts.startedAt) = (executed, startNumber)
+        (facts.executed, facts.purged, facts.startedAt) = (executed, purged, startNumber)
         if isUnsynced { facts.variables["innodb_flush_log_at_trx_commit"] = "2" }
         if !isReadOnly { facts.owned = waiting }
         facts.isReadOnly = isReadOnly
@@ -116,21 +137,46 @@ final class SimulatedServer {
         facts.isOffline = isOffline
         (facts.waitsForACK, facts.hasSavedSwitch, facts.bypass) = (waitsForACK, hasSavedSwitch && !waitsForACK, mark)
         facts.hasBackupLock = hasBackupLock && isReadOnly
-        var channel = ReplicationChannel()
-        channel.isReceiving = isReplicating
-        channel.isApplying = isReplicating
-        channel.lagSeconds = isReplicating ? 0 : nil
-        if hasFilter { channel.filters = ["replicate_ignore_db": "shop"] }
         facts.channels = [channel]
         if hasFilter { facts.checkRequirements() }
+        facts.isLocked = isLocked
+        if hasStalledDisk, !isReadOnly { facts.slowCommits = [1] }
+        if savesStart, startsStopped { facts.variables["skip_replica_start"] = "ON" }
+        if lacksSavedSetting { facts.persisted = ["super_read_only": "ON"] }
+        if let hasEnabledEvent, facts.isOpen {
+            var events = ServerEvents()
+            if hasEnabledEvent { events.enabled = [Self.event] } else { events.disabledByReplication = [Self.event] }
+            facts.events = events
+        }
+        facts.grants = Self.grants
         return facts
+    }
+
+    private static let event = ScheduledEvents.Name(database: "shop", name: "cleanup")
+    private static let grants = Grants(["GRANT RELOAD ON *.* TO `kingbus`@`%`"])
+
+    private var channel: ReplicationChannel {
+        var channel = ReplicationChannel()
+        (channel.source, channel.user, channel.hasPosition) = (source, ClusterSettings.serverUser, hasPosition)
+        if hasFilter { channel.filters = ["replicate_ignore_db": "shop"] }
+        guard isReplicating else { return channel }
+        (channel.isReceiving, channel.isConnected, channel.isApplying) = (!hasOldPassword, !hasOldPassword, !hasTornRelayLog)
+        channel.lagSeconds = isLocked || hasLockedTable || waitsForACK ? 2 : hasOldPassword || hasTornRelayLog ? nil : 0
+        if hasOldPassword { (channel.receiverErrorCode, channel.receiverError) = (.accessDenied, "Access denied") }
+        if hasTornRelayLog {
+            (channel.applierErrorCode, channel.applierError) = (ErrorCode(rawValue: 13121), "Relay log read failure")
+            channel.retrieved = GTIDSet()
+        }
+        return channel
     }
 
     // MARK: - Clients
 
     /// A client commits a row, if it can write.
     func commit(row: Int) {
-        guard isRunning, !isReadOnly, !isOffline else { return }
+        guard isRunning, !isReadOnly, !isOffline, !hasStalledDisk else { return }
+        // All clients wait for their first commit after the reset.
+        guard !hasResetGTIDs || items.isEmpty else { return }
         write(row)
     }
 
@@ -216,6 +262,7 @@ final class SimulatedServer {
     func replicate(from log: [Transaction], limit: Int) {
         let end = items.count + limit
         var isAfterGap = false
+        hasPosition = hasEnabledEvent != nil
         for var transaction in log where items.count < end && !executed.contains(transaction.gtid) {
             guard transaction.serverID != serverID else {
                 if transaction.row != nil { skipped.insert(transaction.gtid) }
@@ -262,6 +309,28 @@ final class SimulatedServer {
         shutDown()
     }
 
+    /// A crash after which the disk lacks the last commit that it had confirmed, and all later ones.
+    func crashLosingTail() {
+        // Without syncs it is suspect anyway, and what it has recovered at its start is on the disk.
+        guard !isTampered, !isUnsynced, !isReadOnly, let last = items.lastIndex(where: { !$0.isWaiting }),
+            items[last].transaction.gtid.source == uuid, !purged.contains(items[last].transaction.gtid)
+        else { return kill() }
+        let lost = items[last].transaction
+        items.removeSubrange(last...)
+        executed = executed.subtracting([lost].reduce(into: GTIDSet()) { $0.insert($1.gtid) })
+        if let row = lost.row { rows.remove(row) }
+        lastNumber = 0
+        kill()
+    }
+
+    /// RESET BINARY LOGS AND GTIDS, which waits for the commits that are under way.
+    func resetGTIDs() {
+        guard waiting.isEmpty else { return }
+        (items, executed, purged, lastNumber, hasResetGTIDs) = ([], GTIDSet(), GTIDSet(), 0, true)
+    }
+
+    func switchWaitingOn() { waitsForACK = true }
+
     /// A clean shutdown reports all waiting commits.
     func shutDown() {
         (isRunning, waitsForACK) = (false, false)
@@ -291,6 +360,8 @@ final class SimulatedServer {
     /// Starts again as a read-only replica. What waited for an ACK is committed then.
     func restart() {
         (isRunning, hasBackupLock, lockHolder, runCount) = (true, false, nil, runCount + 1)
+        (isLocked, hasLockedTable) = (false, false)
+        if lacksSavedSetting { startsStopped = false }
         for index in items.indices { items[index].hasClient = false }
         endWaiting(through: items.count - 1, reports: false)
         (isReadOnly, waitsForACK, isOffline, isReplicating, isTampered) = (true, false, false, !(savesStart && startsStopped), false)
@@ -314,17 +385,18 @@ final class SimulatedServer {
         if isBypassing { restart() }
         (items, rows, executed, hasDDL, hasFilter, reportedAlone) = ([], [], GTIDSet(), false, false, [])
         (serverID, skipped, hasGap, isOutOfOrder) = (number, GTIDSet(), false, false)
-        (bypassed, hasSkipped, lostRows) = (GTIDSet(), false, [])
+        (bypassed, hasSkipped, lostRows, hasResetGTIDs) = (GTIDSet(), false, [], false)
         for transaction in log {
             items.append(Item(transaction: transaction, isWaiting: false, hasClient: false))
             execute(transaction)
         }
+        purged = executed
     }
 
     // MARK: - Tasks
 
     /// Does what `ServerTask.perform(at:)` does at a real server.
-    func perform(_ task: ServerTask, answeredAt: UInt64?, _ sabotage: FailoverSabotage?) -> ServerTask.Outcome {
+    func perform(_ task: ServerTask, log: [Transaction], answeredAt: UInt64?, _ sabotage: FailoverSabotage?) -> ServerTask.Outcome {
         func failed(_ reason: String, needsPerson: Bool = false) -> ServerTask.Outcome {
             ServerTask.Outcome(failure: ServerTaskError(reason: reason, needsPerson: needsPerson))
         }
@@ -337,21 +409,26 @@ final class SimulatedServer {
         case .removeMark: mark = nil
         case .restoreWaiting:
             if !isReadOnly || !hasSavedSwitch { (waitsForACK, isTampered, isBypassing) = (sabotage != .opensWithoutACKs, false, false) }
-        case .endEarlierTask, .restorePrimary, .resetChannel, .enableEvents, .renewLogin, .refetchRelayLog: break
+        case .endEarlierTask: break
+        case .restorePrimary: lacksSavedSetting = false
+        case .resetChannel: hasPosition = false
+        case .enableEvents: hasEnabledEvent = true
+        case .renewLogin: hasOldPassword = false
+        case .refetchRelayLog: (hasTornRelayLog, isReplicating) = (false, true)
         case .findCrash(let last, _):
             return ServerTask.Outcome(hasCrashed: lastCrash >= last.startedAt && sabotage != .trustsUnsyncedServer)
         case .skip(let gtids):
             guard gtids.intersection(executed.union(waiting)).isEmpty else { return failed("it has some of these GTIDs") }
             executed.formUnion(gtids)
-        case .endLocks: hasBackupLock = false
+        case .endLocks: (hasBackupLock, isLocked, hasLockedTable) = (false, false, false)
         case .restoreReplica: if isReadOnly { waitsForACK = false }
         case .makeReadOnly: isReadOnly = true
-        case .receive: isReplicating = true
+        case .receive(let node): (isReplicating, source, hasOldPassword) = (true, node, false)
         case .endReplication:
-            guard !hasBackupLock else { return failed("a backup runs") }
+            guard !hasBackupLock, !isLocked else { return failed("a backup runs") }
             (isReplicating, startsStopped) = (false, true)
         case .fence:
-            (hasBackupLock, runCount) = (false, runCount + 1)
+            (hasBackupLock, isLocked, hasLockedTable, runCount) = (false, false, false, runCount + 1)
             let unreported = sabotage == .fenceProvesAll ? waiting.union(executed) : waiting
             if sabotage != .endsWaitingFirst { for index in items.indices { items[index].hasClient = false } }
             endWaiting(through: items.count - 1, reports: true)
@@ -372,7 +449,13 @@ final class SimulatedServer {
         case .cover(let gtids, _):
             guard !isReadOnly else { return failed("\(name) is read-only") }
             cover(gtids)
-        case .replicate: (isReplicating, isOffline, startsStopped) = (true, false, false)
+        case .replicate(let lost):
+            guard lost.isEmpty || !hasResetGTIDs else { return failed("it has the rows already", needsPerson: true) }
+            for transaction in log where lost.contains(transaction.gtid) && !executed.contains(transaction.gtid) {
+                items.append(Item(transaction: transaction, isWaiting: false, hasClient: false))
+                execute(transaction)
+            }
+            (isReplicating, isOffline, startsStopped) = (true, false, false)
         }
         return ServerTask.Outcome()
     }

@@ -33,7 +33,7 @@ package struct Adoption: Sendable {
         guard view.featureLevel >= .five else { throw .membersTooOld }
         let decision = FailoverDecision(view)
         guard view.settings.maintenance(of: server.name, at: view.now) == nil else { throw .unsuitable("it is in maintenance") }
-        guard let facts = decision.facts[server.name] else {
+        guard let facts = decision.changeable(server.name) else {
             throw .unsuitable(decision.reasonNotToChoose(server) ?? "it does not answer")
         }
         guard decision.isPromotedByHand(server.name) else { throw .notPromoted }

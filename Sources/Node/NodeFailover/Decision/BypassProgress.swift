@@ -39,7 +39,7 @@ struct BypassProgress: Hashable, Sendable {
             self = BypassProgress()
             (marks, markSeenAt) = (seen, now)
         }
-        current = Set(answers.filter { view.facts[$0] != nil && view.running[$0] == nil && !$1.hasTask && $1.askedAt > markSeenAt }.keys)
+        current = Set(answers.filter { view[$0].facts != nil && view[$0].task == nil && !$1.hasTask && $1.askedAt > markSeenAt }.keys)
         (hasCaughtUp, isComplete) = (false, false)
         if let name = view.settings.openPrimary?.name, current.contains(name), let answer = answers[name] { take(answer, view, at: now) }
         if !view.isPulling || now - caughtUpAt > Self.maxPause { steadySince = nil }

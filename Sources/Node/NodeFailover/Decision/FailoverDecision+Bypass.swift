@@ -11,32 +11,9 @@ extension FailoverDecision {
     /// A bypass ends by itself after the cluster has kept up for this long, in seconds.
     package static let steadySeconds: Double = 60
 
-    /// The next step that a bypass requires. If it is nil, the usual rules decide.
-    func followBypass(_ primary: PrimaryStep) -> Action? {
-        guard !view.bypasses.isEmpty else { return nil }
-        if case let failed = view.bypasses.filter(isAbandoned), !failed.isEmpty { return end(failed) }
-        let new = view.bypasses.filter { bypass in
-            !view.recordedBypasses.contains(bypass.id) && server(of: bypass).flatMap { observed($0.name) }?.bypass?.record.id == bypass.id
-        }
-        if !new.isEmpty { return .change(.bypasses(new)) }
-        if let action = returnToBypassed(primary) { return action }
-        switch primary.step {
-        case .open: return nil
-        case .closed, .chosen: return waitForPerson
-        case .leaving:
-            guard view.bypassProgress.current.contains(primary.server), let old = facts[primary.server] else {
-                return .wait(for: primary.server)
-            }
-            if view.hasBypassedCommits(of: old) { return end(view.bypasses) }
-            // Giving up would open it beside the server of the bypass.
-            let staysClosed = old.isReadOnly && !old.isYetToBeOpened && view.bypasses.contains { $0.primaryUUID != old.serverUUID }
-            return staysClosed ? waitForPerson : giveUp(at: primary.server, old)
-        }
-    }
+    func end(_ bypasses: [BypassRecord]) -> Action { .change(.bypasses(bypasses.map { $0.at(.ended) })) }
 
-    private func end(_ bypasses: [BypassRecord]) -> Action { .change(.bypasses(bypasses.map { $0.at(.ended) })) }
-
-    private var waitForPerson: Action {
+    var waitForBypassed: Action {
         reconcileReplicas() ?? .wait(for: "the server of the bypass, or for kingbus-ctl failover --to NAME --force")
     }
 
@@ -45,61 +22,15 @@ extension FailoverDecision {
         view.settings.servers.first { $0.serverUUID == bypass.primaryUUID }
     }
 
-    /// Whether its command has ended before it marked the primary, or a later one has replaced the mark.
-    private func isAbandoned(_ bypass: BypassRecord) -> Bool {
-        guard let name = server(of: bypass)?.name else { return true }
-        return view.bypassProgress.current.contains(name) && observed(name).map { $0.bypass?.record.id != bypass.id } == true
-    }
-
     /// Whether the server has the mark of a bypass that has not ended.
-    private func isMarked(_ facts: ObservedServer) -> Bool { view.bypasses.contains { $0.id == facts.bypass?.record.id } }
+    func isMarked(_ facts: ObservedServer) -> Bool { view.bypasses.contains { $0.id == facts.bypass?.record.id } }
 
     /// Whether the server is the primary of a bypass that has not ended.
     func isBypassed(_ facts: ObservedServer) -> Bool { isMarked(facts) && facts.wasBypassed }
 
-    /// The next step back to a former primary whose bypass came before another server was opened; nil if there is none.
-    private func returnToBypassed(_ primary: PrimaryStep) -> Action? {
-        let open = view.settings.openPrimary?.name
-        let bypassed = view.settings.servers.first { server in
-            guard server.name != open, let facts = facts[server.name], view.running[server.name] == nil else { return false }
-            return isBypassed(facts) && !facts.isReplicating && [.member, .left, .fenced].contains(server.standing)
-                && server.surplus.isEmpty
-                && view.required.isSubset(of: facts.executed) && view.forgotten(by: server.name).isEmpty
-        }
-        guard let name = bypassed?.name, writableServers(besides: [name]).isEmpty else { return nil }
-        if let open { return observed(open).map(isMarked) == true ? .change(.close(.request, target: name)) : nil }
-        guard primary.step == .chosen, primary.server == name else { return .change(.choose(name)) }
-        // A planned change has made it read-only, and the bypass has ended before its last statement. At the open primary, that would look like
-        // a person's decision.
-        guard let facts = facts[name], facts.isReadOnly, !facts.isYetToBeOpened else { return .change(.open(name)) }
-        return view.backingOff.contains(name) ? .wait(for: name) : .perform(.open, on: name)
-    }
-
-    /// The next step at the open primary; nil if there is nothing to do.
-    func keepBypassed(_ name: String, _ facts: ObservedServer) -> Action? {
-        let progress = view.bypassProgress
-        if facts.isYetToBeOpened {
-            guard isBypassed(facts) else { return waitForPerson }
-            // Otherwise a person has made it read-only.
-            if facts.hasSavedSwitch { return closeOthers(besides: name) ?? .perform(.openWithoutWaiting, on: name) }
-        }
-        if progress.isComplete {
-            // The command may still be at work at a server that does not answer.
-            let over = view.bypasses.filter { $0.step == .ending || server(of: $0).map { progress.current.contains($0.name) } == true }
-                // While this primary is read-only, the server of another bypass may have the clients.
-                .filter { $0.primaryUUID == facts.serverUUID || !facts.isReadOnly }
-            return over.isEmpty ? nil : end(over)
-        }
-        let isDue = view.bypasses.allSatisfy {
-            $0.step == .ending || facts.time ?? view.now >= $0.until && progress.steadySeconds >= Self.steadySeconds
-        }
-        let isWanted = !facts.waitsWithoutLimit && progress.hasCaughtUp && (isDue || facts.waitsForACK)
-        return isWanted && !view.restored.contains(name) ? .perform(.restoreWaiting, on: name) : nil
-    }
-
     /// The task that removes the mark of a bypass that has ended; nil if there is none.
     func removeMark(at name: String, _ facts: ObservedServer) -> Action? {
-        facts.bypass == nil || isMarked(facts) || view.restored.contains(name) ? nil : .perform(.removeMark, on: name)
+        facts.bypass == nil || isMarked(facts) || view[name].wasRestored ? nil : .perform(.removeMark, on: name)
     }
 
     /// The event for the history; nil unless the primary shows the mark of one of these bypasses.

@@ -15,6 +15,9 @@ extension FailoverDecision {
         return ordered(allowed.filter { !excluded.contains($0.name) && reasonNotToChoose($0) == nil })
     }
 
+    /// The servers at which a task has failed in this epoch while they were chosen.
+    var failedCandidates: Set<String> { view.names(where: \.hasFailed) }
+
     /// The servers that could replace the open primary without a person, the best one first.
     package var automaticCandidates: [String] {
         candidates(besides: primaryName).filter { view.settings[$0].flatMap(zoneToStayIn) == nil }
@@ -37,21 +40,23 @@ extension FailoverDecision {
 
     /// Whether making this server the primary is an adoption.
     package func wouldAdopt(_ name: String) -> Bool {
-        guard let server = view.settings[name], let facts = facts[name], name != view.settings.openPrimary?.name else { return false }
+        guard let server = view.settings[name], let facts = changeable(name), name != view.settings.openPrimary?.name else { return false }
         return isAdopted(server, facts, isNamed: true)
     }
 
+    func hasEverything(_ name: String) -> Bool { view.required.isSubset(of: changeable(name)?.executed ?? GTIDSet()) }
+
     /// Whether a server has everything, or can be expected to have it within seconds.
     package func isNear(_ name: String) -> Bool {
-        guard let facts = facts[name] else { return false }
-        let lag = max(view.progress[name]?.behindSeconds ?? 0, facts.channel?.lagSeconds ?? 0)
+        guard let facts = changeable(name) else { return false }
+        let lag = max(view[name].progress.behindSeconds, facts.channel?.lagSeconds ?? 0)
         return lag <= Self.nearSeconds || view.required.isSubset(of: facts.executed)
     }
 
     /// The name of another server with the same `server_id`; nil if there is none.
     package func twin(of name: String) -> String? {
-        guard let id = view.serverIDs[name] else { return nil }
-        return view.settings.servers.first { $0.name != name && view.serverIDs[$0.name] == id }?.name
+        guard let id = view[name].serverID else { return nil }
+        return view.settings.servers.first { $0.name != name && view[$0.name].serverID == id }?.name
     }
 
     /// Why a server cannot become the primary now; nil if it can. A server that lacks transactions can become the primary, because it gets them from
@@ -60,7 +65,7 @@ extension FailoverDecision {
     /// - Parameter isNamed: whether a person names it with `failover --force`.
     package func reasonNotToChoose(_ server: RegisteredServer, isNamed: Bool = false) -> String? {
         if let reason = reasonNotToOpen(server, isNamed: isNamed) { return reason }
-        guard let facts = facts[server.name], !isAdopted(server, facts, isNamed: isNamed) else { return nil }
+        guard let facts = changeable(server.name), !isAdopted(server, facts, isNamed: isNamed) else { return nil }
         guard server.standing == .member || !facts.isOpen else { return Self.notBack }
         if view.settings.openPrimary == nil, let primary = view.settings.primary, primary.cause.isAutomatic, !isNamed,
             primary.target != server.name, let reason = zoneToStayIn(server)
@@ -80,18 +85,22 @@ extension FailoverDecision {
         guard server.priority > 0 else { return "its priority is 0" }
         guard view.maintenance(of: server.name) == nil else { return "it is in maintenance" }
         guard !server.isLeaving else { return "it is being given back" }
-        guard let facts = facts[server.name] else {
-            return view.facts[server.name].flatMap(server.reasonToLeaveAlone) ?? "it does not answer"
+        guard let facts = changeable(server.name) else {
+            return view[server.name].facts.flatMap(server.reasonToLeaveAlone) ?? "it does not answer"
         }
         if let reason = server.reasonToSuspect(facts) { return reason }
         if let obstacle = facts.obstacles.first { return obstacle.problem }
         guard facts.areBinlogFiltersKnown else { return "its commits are slow, so its binlog filters are not known" }
-        if isAdopted(server, facts, isNamed: isNamed) { return reasonNotToAdopt(server, facts) }
-        guard lostTransactions(of: server, facts).isEmpty, view.forgotten(by: server.name).isEmpty else {
+        return isAdopted(server, facts, isNamed: isNamed) ? reasonNotToAdopt(server, facts) : reasonInTransactions(of: server, facts)
+    }
+
+    /// Why the transactions of a server keep it from becoming the primary; nil if they do not.
+    private func reasonInTransactions(of server: RegisteredServer, _ facts: ObservedServer) -> String? {
+        guard lostTransactions(of: server, facts).isEmpty, view[server.name].progress.forgotten.isEmpty else {
             return "it has lost transactions that it committed itself"
         }
         // At a replica, only transactions that change no data are expendable.
-        let harmless = server.standing == .member ? view.evidence[server.name]?.expendable : nil
+        let harmless = server.standing == .member ? view[server.name].evidence.expendable : nil
         let surplus = facts.executed.subtracting(view.log).subtracting(harmless ?? GTIDSet())
         guard surplus.isEmpty || canReturn(server, facts) else {
             return "it has transactions that the cluster does not have: \(surplus.brief)"
@@ -101,7 +110,7 @@ extension FailoverDecision {
             return "the GTIDs of transactions that it has undone are not used yet: \(server.surplus.subtracting(view.log).brief)"
         }
         guard server.standing != .held else { return "it waits for a person" }
-        guard view.progress[server.name]?.gap.isEmpty != false else { return "it has skipped transactions" }
+        guard view[server.name].progress.gap.isEmpty else { return "it has skipped transactions" }
         if let twin = twin(of: server.name), let uuid = view.settings[twin]?.serverUUID,
             !view.required.subtracting(facts.executed).committed(at: uuid).isEmpty
         {
@@ -120,7 +129,7 @@ extension FailoverDecision {
     private func reasonNotToAdopt(_ server: RegisteredServer, _ facts: ObservedServer) -> String? {
         // It may lack rows, although it has their GTIDs.
         guard server.standing != .held || server.isHeldForOwnTransactions else { return "it waits for a person" }
-        guard view.progress[server.name]?.gap.isEmpty != false else { return "it has skipped transactions" }
+        guard view[server.name].progress.gap.isEmpty else { return "it has skipped transactions" }
         let purged = facts.purged.subtracting(view.log)
         return purged.isEmpty ? nil : "its binary log no longer has transactions that the cluster needs: \(purged.brief)"
     }

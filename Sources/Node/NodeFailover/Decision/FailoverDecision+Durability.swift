@@ -14,13 +14,13 @@ extension FailoverDecision {
             case .suspect: break
             case .synced: if present != .synced { return change(to: present) }
             case .unsynced(let last) where last.startedAt == run.startedAt:
-                if present == .synced, view.progress[server.name]?.syncs.coverEarlierCommits == true { return change(to: .synced) }
+                if present == .synced, view[server.name].progress.syncs.coverEarlierCommits { return change(to: .synced) }
             case .unsynced(let last):
                 let check = ServerTask.findCrash(after: last, before: run.startedAt)
-                if let found = view.crashChecks[server.name], found.task == check {
+                if let found = view[server.name].crashCheck, found.task == check {
                     return change(to: found.hasCrashed ? .suspect : present)
                 }
-                if view.running[server.name] == nil, !view.backingOff.contains(server.name) { return .perform(check, on: server.name) }
+                if view[server.name].isReady { return .perform(check, on: server.name) }
             }
         }
         return nil
@@ -37,7 +37,7 @@ extension FailoverDecision {
     /// Nil unless ``canRefetchRelayLog(_:)``. It is done once after a start: if the error returns, it has another cause.
     func refetchRelayLog(at name: String, _ facts: ObservedServer) -> Action? {
         let run = facts.startedAt ?? 0
-        guard canRefetchRelayLog(facts), facts.isReadOnly, !view.restored.contains(name), view.evidence[name]?.refetchedRun != run else {
+        guard canRefetchRelayLog(facts), facts.isReadOnly, !view[name].wasRestored, view[name].evidence.refetchedRun != run else {
             return nil
         }
         return .perform(.refetchRelayLog(inRun: run), on: name)

@@ -15,7 +15,8 @@ extension FailoverDecision {
     }
 
     private var eventsOfPrimary: (epoch: UInt64, events: ServerEvents)? {
-        guard let primary = view.settings.openPrimary, let epoch = view.settings.primary?.epoch, let events = facts[primary.name]?.events
+        guard let primary = view.settings.openPrimary, let epoch = view.settings.primary?.epoch,
+            let events = changeable(primary.name)?.events
         else { return nil }
         return (epoch, events)
     }
@@ -36,7 +37,7 @@ extension FailoverDecision {
         if let action = rememberEvents() { return action }
         // Without a connection, each attempt would leave a session that waits for its ACK.
         guard view.settings.policy.enablesEvents, view.isPulling, !view.areEventsBackingOff, let name = view.settings.openPrimary?.name,
-            facts[name]?.isReadOnly == false, view.running[name] == nil
+            changeable(name)?.isReadOnly == false, view[name].task == nil
         else { return nil }
         let known = Set(view.settings.scheduledEvents.names)
         let wanted = stoppedEvents.filter(known.contains)

@@ -18,8 +18,8 @@ extension FailoverDecision {
 
     /// The most important one first.
     private func criteria(of server: RegisteredServer) -> [Criterion] {
-        let oldest = self.facts.values.map(\.releaseSeries).min() ?? ServerVersion(0, 0, 0)
-        let facts = self.facts[server.name] ?? ObservedServer()
+        let oldest = view.servers.keys.compactMap { changeable($0)?.releaseSeries }.min() ?? ServerVersion(0, 0, 0)
+        let facts = changeable(server.name) ?? ObservedServer()
         let zone = primaryZone
         return [
             Criterion(isWorse: server.name != view.settings.primary?.target, "it was asked for", "it was not asked for"),
@@ -65,9 +65,9 @@ extension FailoverDecision {
 
     /// Why a server comes before all other candidates, as a clause.
     package func reasonToPrefer(_ name: String, besides excluded: Set<String>) -> String {
-        let lock = facts[name]?.lock.map { "; a failover ends the session that has \($0) there" } ?? ""
+        let lock = changeable(name)?.lock.map { "; a failover ends the session that has \($0) there" } ?? ""
         if name == view.settings.primary?.target { return "it was asked for" + lock }
-        if facts[name].map(isBypassed) == true { return "a bypass has let its commits go on" }
+        if changeable(name).map(isBypassed) == true { return "a bypass has let its commits go on" }
         if name == wayBack { return "the planned change has not ended in time" }
         guard let rival = candidates(besides: excluded.union([name])).first else {
             let slow = candidates(besides: [name]).first { $0 != view.settings.openPrimary?.name }
@@ -86,7 +86,8 @@ extension FailoverDecision {
             let reason = !view.bypasses.isEmpty ? "a bypass has begun" : view.isOwnStep ? wait : "the leader has changed"
             return HistoryEvent(.cancelled, "the change was given up, because \(reason)", subject: view.settings.primary?.server ?? "")
         case .standing(.undoing, let name, _, let surplus, _):
-            guard let readers = view.formerReaders[name], !readers.isEmpty else { return nil }
+            let readers = view[name].formerReaders
+            guard !readers.isEmpty else { return nil }
             let names = readers.map(\.name).joined(separator: ", ")
             return HistoryEvent(
                 .server, "\(names) read from \(name), and may keep the transactions that are undone there: \(surplus)", subject: name)
@@ -97,7 +98,7 @@ extension FailoverDecision {
     private func event(forChoiceOf name: String) -> HistoryEvent? {
         guard let primary = view.settings.primary else { return nil }
         let givenUp = primary.step == .chosen && primary.server != name ? [primary.server] : []
-        let reason = reasonToPrefer(name, besides: view.failed.union(givenUp))
+        let reason = reasonToPrefer(name, besides: failedCandidates.union(givenUp))
         let fault = givenUp.compactMap { other in view.settings[other].flatMap { reasonNotToOpen($0) }.map { "; \(other): \($0)" } }
             .joined()
         return HistoryEvent(

@@ -15,40 +15,12 @@ extension FailoverDecision {
     /// Why a planned change must not go to a server, as a clause; nil if it may. The command, its dry run and the leader all ask this.
     package func reasonNotToSwitch(to server: RegisteredServer) -> String? {
         if let reason = reasonNotToChoose(server) ?? obstacleToOpening(server.name) { return reason }
-        guard let facts = facts[server.name] else { return nil }
+        guard let facts = changeable(server.name) else { return nil }
         // The server would never get the missing transactions, and writers would wait for it.
         if let channel = facts.channel, !channel.isReceiving {
             return "it does not receive transactions" + (channel.error.isEmpty ? "" : ": \(channel.error)")
         }
-        return view.refusing.contains(server.name) ? "it does not let Kingbus log in" : facts.lock.map { "it has \($0)" }
-    }
-
-    func leave(_ primary: PrimaryStep) -> Action {
-        let name = primary.server
-        guard let old = facts[name] else {
-            // The hook has not allowed the change, so only the rules of an automatic one can.
-            if view.waitsForHook { return (view.isPrimaryOverdue ? replace(because: .silence) : nil) ?? .wait(for: name) }
-            // Only a person who adds --force accepts a loss.
-            return (view.isPrimarySilent && view.lossRisk == nil ? replace(because: .request) : nil) ?? .wait(for: name)
-        }
-        if let wait = waitForTask(of: name) { return wait }
-        // Give up a change that another leader began: it may be old. The person who requested the change can request it again.
-        guard view.isOwnStep, view.stepAge < Self.leavingTimeout, !view.backingOff.contains(name) else { return giveUp(at: name, old) }
-        if view.waitsForHook { return .wait(for: "the hook before-change") }
-        // If the person named a server, only that one can be the next primary.
-        let wanted = view.settings.servers.filter { $0.name != name && (primary.target.isEmpty || $0.name == primary.target) }
-        let candidates = ordered(wanted.filter { reasonNotToSwitch(to: $0) == nil })
-        guard !candidates.isEmpty else {
-            let reason = wanted.count == 1 ? reasonNotToSwitch(to: wanted[0]) : obstacleToOpening(nil)
-            let subject = primary.target.isEmpty ? Self.anyCandidate : "\(primary.target), which cannot become the primary now"
-            return .wait(for: subject + (reason.map { " (\($0))" } ?? ""))
-        }
-        guard old.isSuperReadOnly else { return .perform(.makeReadOnly, on: name) }
-        guard old.executed.isSubset(of: view.log) else { return .wait(for: "the last transactions of \(name)") }
-        guard !candidates.contains(where: hasEverything) else {
-            return rememberEvents() ?? .change(.close(.request, answeredAt: view.answeredAt))
-        }
-        return .wait(for: "\(candidates.joined(separator: " or ")) to have everything")
+        return view[server.name].refusesLogin ? "it does not let Kingbus log in" : facts.lock.map { "it has \($0)" }
     }
 
     func giveUp(at name: String, _ old: ObservedServer) -> Action {
@@ -63,15 +35,5 @@ extension FailoverDecision {
     /// The former primary, if a planned change has closed it and is overdue.
     var wayBack: String? {
         view.plannedAge.flatMap { (Self.leavingTimeout..<Self.returnTimeout).contains($0) ? view.settings.primary?.former : nil }
-    }
-
-    /// The next step on the way back, if the change would only wait; otherwise `action`.
-    func goBack(insteadOf action: Action) -> Action {
-        guard case .wait = action, !view.waitsForHook, let primary = view.settings.primary, let name = wayBack,
-            let former = view.settings[name], !view.failed.contains(name), serversWithClients.isEmpty
-        else { return action }
-        // A chosen server that accepts writes may have clients.
-        if primary.step == .chosen, primary.server == name || isPromotedByHand(primary.server) { return action }
-        return reasonNotToChoose(former) == nil ? .change(.choose(name)) : fenceFormerPrimary ?? action
     }
 }

@@ -23,7 +23,7 @@ extension FailoverDecision {
     func renewLogin(_ server: RegisteredServer, _ facts: ObservedServer) -> Action? {
         // MySQL stops the receiver after a refused login.
         guard let channel = facts.channel, channel.user == ClusterSettings.serverUser, !channel.isConnected,
-            channel.receiverErrorCode == .accessDenied, !view.restored.contains(server.name)
+            channel.receiverErrorCode == .accessDenied, !view[server.name].wasRestored
         else { return nil }
         return .perform(.renewLogin, on: server.name)
     }
@@ -35,12 +35,12 @@ extension FailoverDecision {
             let first = view.sources.serving.first
         else { return nil }
         guard channel.isReceiving else {
-            return view.unmoved.contains(server.name) ? .perform(.receive(from: first), on: server.name) : nil
+            return view[server.name].isUnmoved ? .perform(.receive(from: first), on: server.name) : nil
         }
         if view.sources.lost.contains(channel.source) { return .perform(.receive(from: first), on: server.name) }
         // The link between the replica and its node may be broken.
         guard let place = view.sources.serving.firstIndex(of: channel.source), twin(of: server.name) == nil,
-            view.progress[server.name]?.starvedSeconds ?? 0 >= ServerProgress.stuckSeconds
+            view[server.name].progress.starvedSeconds >= ServerProgress.stuckSeconds
         else { return nil }
         // One very large event looks the same while it arrives, and each move begins it again. So a connected replica is moved only once.
         let next = channel.isConnected ? first : view.sources.serving[(place + 1) % view.sources.serving.count]

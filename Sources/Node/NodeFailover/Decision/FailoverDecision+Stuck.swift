@@ -8,8 +8,8 @@ extension FailoverDecision {
     /// Whether the primary has waited for its disk for as long as the settings allow.
     package var isPrimaryStuck: Bool {
         guard let limit = view.settings.policy.stuckSeconds, let name = view.settings.openPrimary?.name,
-            facts[name] != nil || view.unsettled[name] != nil
+            changeable(name) != nil || view[name].unsettledFacts != nil
         else { return false }
-        return view.progress[name]?.diskSeconds ?? 0 >= limit
+        return view[name].progress.diskSeconds >= limit
     }
 }

@@ -23,7 +23,7 @@ struct FailoverStatus: Sendable {
     /// Notes the next action, and forgets old failures.
     mutating func decided(_ action: FailoverDecision.Action, at now: NIODeadline) {
         waitsFor = action.waitsFor
-        let time = action == .wait(for: "") ? Self.settledTime : Self.failureTime
+        let time = action == .idle ? Self.settledTime : Self.failureTime
         failures = failures.filter { now - $0.value.at < time }
     }
 

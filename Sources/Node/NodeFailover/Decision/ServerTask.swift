@@ -56,7 +56,7 @@ enum ServerTask: Hashable, Sendable {
     struct Outcome: Hashable, Sendable {
         /// Nil if it was carried out.
         var failure: ServerTaskError?
-        /// See ``FailoverDecision/Evidence/expendable``. A task that fails may have proved that, too.
+        /// See ``ServerRecord/Evidence/expendable``. A task that fails may have proved that, too.
         var expendable = GTIDSet()
         /// What ``findCrash(after:before:)`` has found.
         var hasCrashed = false

@@ -112,13 +112,13 @@ extension ServerOverview {
                 hint: "kingbus-ctl servers list shows how far that is.")
         }
         // Its clients may take it for the primary. An adoption would then leave out the covered transactions.
-        guard view.facts[name]?.isReadOnly != false else {
+        guard view[name].facts?.isReadOnly != false else {
             throw AdminError(
                 .conflict, code: .serverWritable, message: "\(name) accepts writes",
                 hint: "If it is meant to be the primary, make it so with kingbus-ctl servers adopt \(name). "
                     + "Run on \(name): SET GLOBAL super_read_only = ON.")
         }
-        guard let primary = settings.openPrimary, settings.primary?.step == .open, view.facts[primary.name]?.isReadOnly == false,
+        guard let primary = settings.openPrimary, settings.primary?.step == .open, view[primary.name].facts?.isReadOnly == false,
             view.isPulling
         else {
             throw AdminError(

@@ -79,8 +79,8 @@ struct ServersAPI: ServersBackend {
         logger.notice(
             "a MySQL server was registered", metadata: ["name": "\(admission.server.name)", "address": "\(admission.server.address)"])
         var overview = observer.serverOverview()
-        overview.view.facts[admission.server.name] = facts
-        overview.view.serverIDs[admission.server.name] = facts?.serverID
+        overview.view[admission.server.name].facts = facts
+        overview.view[admission.server.name].serverID = facts?.serverID
         overview.added = admission.server.name
         return overview.answer
     }

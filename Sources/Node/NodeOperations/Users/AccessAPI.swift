@@ -144,7 +144,7 @@ struct AccessAPI: AccessBackend {
         }
         let view = failover.view()
         let others = settings.failover.servers.filter { $0.name != primary.name }
-        let tended = others.filter { $0.standing == .member && !$0.isLeaving && view.facts[$0.name] != nil }
+        let tended = others.filter { $0.standing == .member && !$0.isLeaving && view[$0.name].facts != nil }
         let changed = await names(of: tended) { (try? await failover.renewLogin(at: $0)) != nil }
         return RotationAnswer(accounts: [ClusterSettings.serverUser], behind: others.map(\.name).filter { !changed.contains($0) })
     }

@@ -27,7 +27,7 @@ extension ServerOverview {
 
     func alerts(about server: RegisteredServer) -> [ServerAlert] {
         guard !server.isLeaving else { return [leaving(server)] }
-        guard view.facts[server.name]?.hasUnfinishedCopy != true else {
+        guard view[server.name].facts?.hasUnfinishedCopy != true else {
             return [
                 ServerAlert(
                     code: .serverOther, predicate: "is left alone by Kingbus: a copy of the data to it has not ended",
@@ -52,7 +52,7 @@ extension ServerOverview {
         guard !alert.hint.isEmpty, cluster.mayHaveMissedChange(from: settings.openPrimary?.name) else { return false }
         let opened = settings.servers.filter { other in
             !isPrimary(other) && [.member, .held].contains(other.standing)
-                && view.facts[other.name].map { !$0.isReadOnly && !$0.isReplicating } == true
+                && view[other.name].facts.map { !$0.isReadOnly && !$0.isReplicating } == true
         }
         return isPrimary(server) ? alert.code == .primaryClosed || !opened.isEmpty : opened.contains { $0.name == server.name }
     }
@@ -77,8 +77,8 @@ extension ServerOverview {
         guard view.maintenance(of: server.name) == nil else {
             return (alertsInMaintenance(about: server) + [isolated(server), suspect(server)]).compactMap(\.self)
         }
-        var alerts = [held(server), login(server), refusal(server), isolated(server), weakLink(server, view.facts[server.name])]
-        guard let facts = view.facts[server.name] else { return (alerts + [unknown(server), suspect(server)]).compactMap(\.self) }
+        var alerts = [held(server), login(server), refusal(server), isolated(server), weakLink(server, view[server.name].facts)]
+        guard let facts = view[server.name].facts else { return (alerts + [unknown(server), suspect(server)]).compactMap(\.self) }
         if let alert = other(server, facts) { return [alert] }
         // The hints about its transactions and its replication would not help.
         if let alert = suspect(server) {
@@ -108,7 +108,7 @@ extension ServerOverview {
 
     /// Maintenance does not hide that clients cannot write, or that their commits can be lost.
     private func alertsInMaintenance(about server: RegisteredServer) -> [ServerAlert?] {
-        guard let facts = view.facts[server.name] else { return isPrimary(server) ? [login(server), unknown(server)] : [] }
+        guard let facts = view[server.name].facts else { return isPrimary(server) ? [login(server), unknown(server)] : [] }
         if let alert = other(server, facts) { return isPrimary(server) ? [alert] : [] }
         return (isPrimary(server) ? [writes(server, facts), waiting(server, facts)] : [writable(server, facts)]) + [
             waitingPackage(server, facts)
@@ -177,7 +177,7 @@ extension ServerOverview {
     /// Why clients cannot commit at the primary.
     private func writes(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         let name = server.name
-        if case let forgotten = view.forgotten(by: name), !forgotten.isEmpty {
+        if case let forgotten = view[name].progress.forgotten, !forgotten.isEmpty {
             return ServerAlert(
                 code: .primaryClosed, predicate: "has lost transactions, as by RESET BINARY LOGS AND GTIDS: \(forgotten.brief)",
                 hint: "Its commits cannot be stored. Make another server the primary with kingbus-ctl failover --force.")
@@ -269,7 +269,7 @@ extension ServerOverview {
         let name = server.name
         let reason = server.reason.hasSuffix(".") ? String(server.reason.dropLast()) : server.reason
         // A person who lets it rejoin gives these up, whatever it was held for.
-        let surplus = view.facts[name]?.executed.subtracting(view.log).subtracting(server.surplus) ?? GTIDSet()
+        let surplus = view[name].facts?.executed.subtracting(view.log).subtracting(server.surplus) ?? GTIDSet()
         let first = surplus.isEmpty ? "" : "Repeat on the primary what is needed of \(surplus.brief) before that server loses it. "
         // A stored reason may name this command already, and the alert should not repeat it.
         var steps = [reason.contains("servers rejoin") ? String(first.dropLast()) : first + "Run kingbus-ctl servers rejoin \(name)."]
@@ -284,12 +284,12 @@ extension ServerOverview {
     private func login(_ server: RegisteredServer) -> ServerAlert? {
         let name = server.name
         guard name != added, let error = loginFailures[name] else {
-            if server.standing == .member, settings.primary?.server != name, view.facts[name]?.isOffline == true {
+            if server.standing == .member, settings.primary?.server != name, view[name].facts?.isOffline == true {
                 return ServerAlert(
                     code: .serverLogin, predicate: "is in offline mode, and accepts no clients",
                     hint: Remedy(["SET GLOBAL offline_mode = OFF"]).hint(at: name))
             }
-            guard view.facts[name]?.hasFreeConnection == false else { return nil }
+            guard view[name].facts?.hasFreeConnection == false else { return nil }
             return ServerAlert(code: .serverLogin, predicate: "has no free connection for clients", hint: Self.fullHint(name))
         }
         let hint =
@@ -298,7 +298,7 @@ extension ServerOverview {
                 "Run kingbus-ctl servers add \(name) \(ShellText.word(server.url)) --password-file FILE."
                     + (server.standing == .member
                         ? "" : " If the password was changed while it was away, it has the old one until it replicates.")
-                    + (isPrimary(server) || view.facts[name] != nil ? "" : " " + Self.successor(server))
+                    + (isPrimary(server) || view[name].facts != nil ? "" : " " + Self.successor(server))
             case .refused(.tooManyConnections): Self.fullHint(name)
             case .refused(.hostBlocked):
                 Remedy(["SET PERSIST max_connect_errors = 1000000", "TRUNCATE performance_schema.host_cache"]).hint(at: name)
@@ -356,7 +356,7 @@ extension ServerOverview {
     private func serverID(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         // Only one of the two has to change.
         guard let twin = decision.twin(of: server.name), !isPrimary(server),
-            twin == settings.openPrimary?.name || twin < server.name || view.facts[twin] == nil
+            twin == settings.openPrimary?.name || twin < server.name || view[twin].facts == nil
         else { return nil }
         return ServerAlert(
             code: .serverID, predicate: "has the server_id of \(twin), so each one skips the other's transactions",
@@ -377,7 +377,7 @@ extension ServerOverview {
             findings.append(Finding(name, "it waits for ACKs before it applies a transaction", Remedy(["SET PERSIST \(name) = OFF"])))
         }
         let lowerCase = "lower_case_table_names"
-        if let own = facts[lowerCase], let wanted = settings.openPrimary.flatMap({ view.facts[$0.name]?[lowerCase] }), own != wanted {
+        if let own = facts[lowerCase], let wanted = settings.openPrimary.flatMap({ view[$0.name].facts?[lowerCase] }), own != wanted {
             findings.append(
                 Finding(lowerCase, is: own, Remedy(remark: "Set the server up again with \(lowerCase)=\(wanted), as the primary has it.")))
         }
@@ -471,7 +471,8 @@ extension ServerOverview {
                 predicate: "does not \(what) transactions" + (channel.error.isEmpty ? "" : ": \(channel.error)"), hint: hint,
                 needsCopy: !channel.applierError.isEmpty)
         }
-        guard let progress = view.progress[name], channel.delaySeconds == 0, let lag = progress.lagSeconds(of: facts, behind: view.required)
+        let progress = view[name].progress
+        guard channel.delaySeconds == 0, let lag = progress.lagSeconds(of: facts, behind: view.required)
         else {
             return nil
         }
@@ -512,7 +513,7 @@ extension ServerOverview {
     /// MySQL stops a replica whose source has its number. With Kingbus in between, the replica drops these transactions without an error.
     private var readerAlerts: [AlertAnswer] {
         var owners = settings.servers.compactMap { server in
-            view.serverIDs[server.name].map { (name: server.name, serverID: $0, serverUUID: server.serverUUID) }
+            view[server.name].serverID.map { (name: server.name, serverID: $0, serverUUID: server.serverUUID) }
         }
         if settings.servers.isEmpty, let id = cluster.upstream.serverID, let uuid = cluster.upstream.serverUUID {
             owners = [("the upstream", id, uuid)]

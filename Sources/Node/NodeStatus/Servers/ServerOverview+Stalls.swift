@@ -9,7 +9,7 @@ import NodeFailover
 extension ServerOverview {
     /// Why commits do not end at a primary that is open for writes.
     func stall(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
-        let progress = view.progress[server.name] ?? ServerProgress()
+        let progress = view[server.name].progress
         let lockOut = facts.waitingAccountChange.map { "; nobody can log in there, because a \($0) is among them" } ?? ""
         func stuck(_ reason: String, _ hint: String) -> ServerAlert {
             ServerAlert(code: .primaryStuck, predicate: "is the primary, and its clients wait: \(reason)\(lockOut)", hint: hint)
@@ -82,7 +82,7 @@ extension ServerOverview {
 
     /// Automatic failover is on, and would not happen. The limit of changes and a maintenance have their own messages.
     var pausedFailover: AlertAnswer? {
-        guard settings.isAutomatic, let primary = settings.openPrimary, let facts = view.facts[primary.name], primary.name != added,
+        guard settings.isAutomatic, let primary = settings.openPrimary, let facts = view[primary.name].facts, primary.name != added,
             view.bypasses.isEmpty, !isFailoverInMaintenance, settings.mayChangeAutomatically(at: view.now)
         else { return nil }
         var view = view
@@ -97,7 +97,7 @@ extension ServerOverview {
 
     var bypass: AlertAnswer? {
         guard let bypass = view.bypasses.last, let server = decision.server(of: bypass) else { return nil }
-        let now = view.facts[server.name]?.time ?? view.now
+        let now = view[server.name].facts?.time ?? view.now
         let end =
             settings.maintenanceOfPrimary(at: view.now) != nil
             ? "It can end only after the maintenance."

@@ -5,7 +5,7 @@ import NodeFailover
 /// The alert about a server that may lack rows after a crash without syncs.
 extension ServerOverview {
     func suspect(_ server: RegisteredServer) -> ServerAlert? {
-        guard server.mayLackRows(view.facts[server.name]) else { return nil }
+        guard server.mayLackRows(view[server.name].facts) else { return nil }
         guard server.durability == .suspect else {
             return ServerAlert(
                 code: .serverSuspect,
@@ -22,7 +22,7 @@ extension ServerOverview {
                 : "No other server can take its place now, which \(Self.clone(server)) needs. \(accept)"
         } else {
             let primary = settings.openPrimary.flatMap { $0.durability == .suspect && !hasCandidate ? $0.name : nil }
-            let delay = view.facts[server.name]?.channel?.delaySeconds ?? 0
+            let delay = view[server.name].facts?.channel?.delaySeconds ?? 0
             hint =
                 (primary.map { "First decide about the primary \($0), because no server can give a copy. " } ?? "")
                 + (delay > 0 ? "Stop its replication, and set SOURCE_DELAY = 0 there until it has a copy. " : "")

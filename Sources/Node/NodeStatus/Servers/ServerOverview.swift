@@ -39,8 +39,8 @@ package struct ServerOverview: Sendable {
             var status = status(server)
             status.zone = server.zone.isEmpty ? nil : server.zone
             status.url = server.url
-            status.replicationTLS = isPrimary(server) ? nil : view.facts[server.name]?.channel?.tls.link.description
-            status.isSuspect = server.mayLackRows(view.facts[server.name]) ? true : nil
+            status.replicationTLS = isPrimary(server) ? nil : view[server.name].facts?.channel?.tls.link.description
+            status.isSuspect = server.mayLackRows(view[server.name].facts) ? true : nil
             status.isCandidate = successors.contains(server.name)
             status.choice = isPrimary(server) ? nil : zoneChoice(of: server) ?? choice(of: server, next: successors.first)
             return status
@@ -56,7 +56,7 @@ package struct ServerOverview: Sendable {
     }
 
     private func status(_ server: RegisteredServer) -> ServerStatus {
-        let facts = view.facts[server.name]
+        let facts = view[server.name].facts
         let reachedBy = cluster.members(reaching: server.name)
         // The primary executes a transaction only after the log has it.
         let log = isPrimary(server) && facts?.isReadOnly == false && !view.isBarred ? GTIDSet() : view.log
@@ -77,7 +77,7 @@ package struct ServerOverview: Sendable {
     private func surplus(of server: RegisteredServer, _ facts: ObservedServer) -> GTIDSet {
         let surplus = facts.executed.subtracting(view.log)
         guard cluster.leader != cluster.own.name, cluster.upstream.state == .running, view.bypasses.isEmpty,
-            server.standing == .member, let primary = settings.openPrimary, let seen = view.facts[primary.name], seen.waitsForACK,
+            server.standing == .member, let primary = settings.openPrimary, let seen = view[primary.name].facts, seen.waitsForACK,
             seen.weaknesses.isEmpty
         else { return surplus }
         return surplus.subtracting(surplus.committed(at: primary.serverUUID))
@@ -89,7 +89,7 @@ package struct ServerOverview: Sendable {
     func role(of server: RegisteredServer) -> Requirement.Role { server.priority > 0 || isPrimary(server) ? .primary : .registered }
 
     private func lagSeconds(of name: String, behind log: GTIDSet) -> UInt64? {
-        view.facts[name].flatMap { (view.progress[name] ?? ServerProgress()).lagSeconds(of: $0, behind: log) }
+        view[name].facts.flatMap { (view[name].progress).lagSeconds(of: $0, behind: log) }
     }
 
     /// The alerts about a server with their hints, a failure that they do not name, and advice.
@@ -107,7 +107,7 @@ package struct ServerOverview: Sendable {
                     "advice: its user has some privileges only through a role. If commits wait while accounts are changed, Kingbus may replace "
                         + "this server. Grant the role's privileges to the user itself, and then restart one node after the other."))
         }
-        let advice = view.facts[server.name]?.findings(for: role(of: server), .advice) ?? []
+        let advice = view[server.name].facts?.findings(for: role(of: server), .advice) ?? []
         return problems
             + advice.map {
                 let sentences: [String] = ["advice: \($0.problem).", $0.meaning, $0.remedy.hint(at: server.name)]
@@ -141,9 +141,9 @@ package struct ServerOverview: Sendable {
                 .conflict, code: .changeInProgress, message: "the primary is being replaced with \(rival) already",
                 hint: "kingbus-ctl history shows who has asked for that. Try again when it has ended.")
         }
-        if settings.openPrimary != nil, request.force != true, !view.isPrimarySilent, decision.facts[primary.server] == nil,
-            view.maintenance(of: primary.server) == nil || view.facts[primary.server] == nil,
-            loginFailures[primary.server] != nil || view.facts[primary.server] != nil
+        if settings.openPrimary != nil, request.force != true, !view.isPrimarySilent, decision.changeable(primary.server) == nil,
+            view.maintenance(of: primary.server) == nil || view[primary.server].facts == nil,
+            loginFailures[primary.server] != nil || view[primary.server].facts != nil
         {
             throw AdminError(
                 .conflict, code: .serverRefuses, message: "Kingbus cannot make \(primary.server) read-only",
@@ -174,7 +174,7 @@ package struct ServerOverview: Sendable {
 
     private func checkBypass(_ request: FailoverRequest) throws(AdminError) {
         guard !view.bypasses.isEmpty, request.force != true else { return }
-        if let old = settings.openPrimary.flatMap({ view.facts[$0.name] }), view.hasBypassedCommits(of: old) { return }
+        if let old = settings.openPrimary.flatMap({ view[$0.name].facts }), view.hasBypassedCommits(of: old) { return }
         throw .bypassRunning
     }
 
@@ -183,7 +183,7 @@ package struct ServerOverview: Sendable {
         if let reason = decision.reasonNotToChoose(server, isNamed: isForced && isNamed) { return reason }
         guard let primary = settings.openPrimary else { return nil }
         // If the primary is lost, its clients wait anyway.
-        guard !isForced, view.facts[primary.name] != nil else { return decision.obstacleToOpening(server.name) }
+        guard !isForced, view[primary.name].facts != nil else { return decision.obstacleToOpening(server.name) }
         if let reason = decision.reasonNotToSwitch(to: server) { return reason }
         guard let lag = lagSeconds(of: server.name, behind: view.log), lag > Self.maxLag else { return nil }
         return "it is \(lag) s behind"
@@ -196,7 +196,7 @@ package struct ServerOverview: Sendable {
         guard primary.step == .chosen, let name = request.to, name != primary.server, !decision.isPromotedByHand(name),
             cluster.failover.problems[primary.server] == nil, let chosen = settings[primary.server],
             decision.reasonNotToChoose(chosen) == nil,
-            view.facts[chosen.name].map({ view.required.isSubset(of: $0.executed) }) == true
+            view[chosen.name].facts.map({ view.required.isSubset(of: $0.executed) }) == true
         else { return nil }
         return chosen.name
     }

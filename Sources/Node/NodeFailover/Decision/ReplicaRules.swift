@@ -1,0 +1,95 @@
+import Common
+import LogFormat
+import MySQLClient
+import NodeBase
+import NodeUpstream
+
+/// The rules for each server beside the primary that responds and has no task. They select the rules for its ``ServerRecord/State``.
+struct ServerRules: ServerRuleList {
+    static let rules: [Rule<Self>] = [
+        Rule("hold a server whose task needs an operator", \.hold),
+        Rule("back off after a failed task") { $0.record.isBackingOff ? .idle : nil },
+        Rule("tend a replica", \.tendReplica),
+        Rule("let a former primary rejoin", \.rejoin),
+    ]
+
+    let decision: FailoverDecision
+    let server: RegisteredServer
+    let facts: ObservedServer
+
+    /// A task has found errant transactions that a client may have seen, or that cannot be rolled back. While there is no primary, nothing is
+    /// held: this server may have to become the primary again.
+    private var hold: Action? {
+        guard let reason = record.evidence.reasonToHold, view.settings.openPrimary != nil else { return nil }
+        return decision.hold(server, facts, reason, cause: record.evidence.holdCause)
+    }
+
+    private var tendReplica: Action? {
+        record.state == .replica ? ReplicaRules(decision: decision, server: server, facts: facts).action : nil
+    }
+
+    private var rejoin: Action? { record.state == .replica ? nil : RejoinRules(decision, server, facts).action }
+}
+
+/// The rules for a replica.
+struct ReplicaRules: ServerRuleList {
+    static let rules: [Rule<Self>] = [
+        Rule("hold a replica that has skipped transactions", \.holdForGap),
+        Rule("hold a replica with a filter", \.holdForFilter),
+        Rule("examine and cover a replica's errant transactions", \.coverErrant),
+        Rule("examine a candidate's own transactions", \.examine),
+        Rule("make a replica read-only", \.makeReadOnly),
+        Rule("fetch a replica's relay log again", \.refetchRelayLog),
+        Rule("move a replica to another node") { $0.decision.move($0.server, $0.facts) },
+        Rule("renew a replica's password") { $0.decision.renewLogin($0.server, $0.facts) },
+        Rule("remove a replica's mark of a bypass") { $0.decision.removeMark(at: $0.name, $0.facts) },
+        Rule("restore a replica's settings", \.restore),
+    ]
+
+    let decision: FailoverDecision
+    let server: RegisteredServer
+    let facts: ObservedServer
+
+    /// The replica had the `server_id` of a primary, and has ignored its transactions. If it got them now, they would overwrite newer rows.
+    private var holdForGap: Action? {
+        let gap = record.progress.gap
+        return gap.isEmpty ? nil : holdForCopy("it has skipped transactions, and applied later ones: \(gap.brief)")
+    }
+
+    /// With a replication filter, the replica gets all GTIDs, but not all rows. It must never become the primary.
+    private var holdForFilter: Action? {
+        guard server.priority > 0, case let filters = facts.filters, !filters.isEmpty else { return nil }
+        return decision.hold(server, facts, "it may have left out changes, because \(filters.problems). \(filters.hint(at: name))")
+    }
+
+    /// Cron has run FLUSH PRIVILEGES, which gets a GTID in spite of `super_read_only`. Or somebody has written rows, and the replica is held.
+    private var coverErrant: Action? {
+        guard let primary = view.settings.openPrimary.flatMap({ decision.changeable($0.name) }) else { return nil }
+        // After a restore of the cluster, replicas have transactions of the primary that the log has yet to get again.
+        let errant = facts.executed.subtracting(view.log).subtracting(primary.executed)
+        guard !errant.isEmpty else { return nil }
+        // A replica that reads from the primary itself can be ahead of the primary's last response.
+        if facts.channel?.sourceUUID == primary.serverUUID, errant == errant.committed(at: primary.serverUUID) { return nil }
+        return decision.prove(errant, at: server, unprovedReason: FailoverDecision.writtenToReplica) ?? decision.cover(errant, of: server)
+            ?? .idle
+    }
+
+    /// The primary has failed before it could cover such a FLUSH. The replica can become the primary if these transactions change no data.
+    private var examine: Action? {
+        view.settings.openPrimary == nil || view.isPrimarySilent ? decision.examineOwnTransactions(of: server) : nil
+    }
+
+    /// A playbook has set `read_only` by an inventory in which this server is still the primary.
+    private var makeReadOnly: Action? {
+        !facts.isReadOnly && server.priority > 0 && !decision.isPromotedByHand(name) ? perform(.makeReadOnly) : nil
+    }
+
+    /// A power cut has torn the relay log. A replica that may lack rows keeps it, because it must not apply anything.
+    private var refetchRelayLog: Action? { server.mayLackRows(facts) ? nil : decision.refetchRelayLog(at: name, facts) }
+
+    /// Somebody has run RESET PERSIST, so that the replica would start writable. Or its applier would wait for ACKs that nobody sends.
+    private var restore: Action? {
+        guard facts.isReadOnly, !record.wasRestored else { return nil }
+        return !facts.startsReadOnly || facts.waitsForACK ? perform(.restoreReplica) : nil
+    }
+}

@@ -1,0 +1,55 @@
+import Common
+import LogFormat
+import MySQLClient
+
+/// The rules for a primary that responds, and that an operator wants to replace. It is closed only if another server can be promoted at once.
+struct SwitchoverRules: ServerRuleList {
+    static let rules: [Rule<Self>] = [
+        Rule("wait for the old primary's task") { $0.decision.waitForTask(of: $0.name) },
+        Rule("give up the switchover", \.giveUp),
+        Rule("wait for the hook before-change") { $0.view.waitsForHook ? .wait(for: "the hook before-change") : nil },
+        Rule("wait for a target of the switchover", \.waitForTarget),
+        Rule("make the old primary read-only") { $0.facts.isSuperReadOnly ? nil : $0.perform(.makeReadOnly) },
+        Rule("wait for the old primary's last transactions", \.waitForLog),
+        Rule("wait for a target to catch up", \.waitForCatchUp),
+        Rule("close the old primary", \.close),
+    ]
+
+    let decision: FailoverDecision
+    let primary: PrimaryStep
+    let server: RegisteredServer
+    let facts: ObservedServer
+
+    /// If the operator has named a server, only that one can be the next primary.
+    private var wanted: [RegisteredServer] {
+        view.settings.servers.filter { $0.name != name && (primary.target.isEmpty || $0.name == primary.target) }
+    }
+
+    private var targets: [String] { decision.ordered(wanted.filter { decision.reasonNotToSwitch(to: $0) == nil }) }
+
+    /// Writers have waited too long, or a long statement keeps the primary from becoming read-only. A switchover that another leader began
+    /// may be old, so it is given up, too. The operator can request it again.
+    private var giveUp: Action? {
+        let isInTime = view.isOwnStep && view.stepAge < FailoverDecision.leavingTimeout
+        return isInTime && !record.isBackingOff ? nil : decision.giveUp(at: name, facts)
+    }
+
+    /// A backup has begun at the target since the request, or its replication has stopped. Writers go on meanwhile.
+    private var waitForTarget: Action? {
+        guard targets.isEmpty else { return nil }
+        let reason = wanted.count == 1 ? decision.reasonNotToSwitch(to: wanted[0]) : decision.obstacleToOpening(nil)
+        let subject = primary.target.isEmpty ? FailoverDecision.anyCandidate : "\(primary.target), which cannot become the primary now"
+        return .wait(for: subject + (reason.map { " (\($0))" } ?? ""))
+    }
+
+    /// The log accepts no transaction of a closed primary, so these would be errant.
+    private var waitForLog: Action? { facts.executed.isSubset(of: view.log) ? nil : .wait(for: "the last transactions of \(name)") }
+
+    /// While the target lags, the switchover can still be given up at once.
+    private var waitForCatchUp: Action? {
+        targets.contains(where: decision.hasEverything) ? nil : .wait(for: "\(targets.joined(separator: " or ")) to have everything")
+    }
+
+    /// An operator may have disabled a scheduled event just before, so the log gets their list first.
+    private var close: Action? { decision.rememberEvents() ?? .change(.close(.request, answeredAt: view.answeredAt)) }
+}
