@@ -218,6 +218,22 @@ import Testing
         #expect(probe(nil).reasonNotToWrite(to: "db9") == "it is not registered")
     }
 
+    @Test func `the lag of a replica is not known while the primary confirms commits that the log lacks`() {
+        var overview = ServerSamples.overview(seen: { $0["db1"].facts?.executed = ServerSamples.set("db1:1-20") })
+        func reason() -> String? {
+            var check = probe(ServerSamples.facts("db2"))
+            check.allFacts = overview.view.allFacts
+            return check.reasonNotToRead(from: "db2", maxLag: 5)
+        }
+        // The log of a follower is a moment behind.
+        #expect(reason() == nil && overview.answer.servers.map(\.lagSeconds) == [0, 0, 0])
+        overview.view["db1"].facts?.waitsForACK = false
+        #expect(reason()?.hasPrefix("its lag is not known") == true && overview.answer.servers.map(\.lagSeconds) == [0, nil, nil])
+        overview.view["db1"].facts = nil
+        overview.view["db2"].facts?.bypass = BypassMark(BypassRecord(id: 1, primaryUUID: ServerSamples.uuid("db1")))
+        #expect(reason()?.hasPrefix("its lag is not known") == true)
+    }
+
     @Test func `clients read from replicas that are not too far behind, and never from a former primary`() {
         var facts = ServerSamples.facts("db2")
         #expect(probe(facts).reasonNotToRead(from: "db2", maxLag: 0) == nil)

@@ -57,6 +57,7 @@ package struct HealthCheck: Sendable {
         guard facts.channel?.isApplying == true else { return "it does not replicate" }
         guard answer.progress.gap.isEmpty else { return "it has skipped transactions" }
         guard let maxLag else { return nil }
+        guard !settings.isAhead(of: log, allFacts) else { return "its lag is not known, because the primary commits without the cluster" }
         guard let lag = answer.progress.lagSeconds(of: facts, behind: log) else { return "its lag is not known" }
         guard lag <= maxLag else { return "it is \(lag) s behind" }
         guard logAgeSeconds >= max(LogMoment.currentSeconds, Double(maxLag)) else { return nil }
@@ -75,6 +76,19 @@ package struct HealthCheck: Sendable {
     }
 
     private static let unknown = "it is not registered"
+}
+
+extension FailoverSettings {
+    /// Whether clients may have seen commits that the log lacks, as in a bypass. Lag is measured against the log, so it is not known then.
+    ///
+    /// - Parameter allFacts: the last answers of the servers that answer, by name.
+    package func isAhead(of log: GTIDSet, _ allFacts: [String: ObservedServer]) -> Bool {
+        let ended = Set(bypasses.filter { $0.step == .ended }.map(\.id))
+        let isBypassed =
+            bypasses.contains { $0.step != .ended } || allFacts.values.contains { $0.bypass.map { !ended.contains($0.record.id) } == true }
+        guard let primary = openPrimary.flatMap({ allFacts[$0.name] }), !primary.isReadOnly else { return isBypassed }
+        return (isBypassed || !primary.waitsWithoutLimit) && !primary.isStored(in: log)
+    }
 }
 
 extension RegisteredServer {
