@@ -21,7 +21,7 @@ private struct Listener {
         knowledge.take(answer, to: query ?? self.query, from: node, hasLeader: hasLeader, at: now)
     }
 
-    mutating func lose(_ nodes: String...) { for node in nodes { _ = knowledge.noteFailure(of: node, reason: "refused") } }
+    mutating func lose(_ nodes: String...) { for node in nodes { _ = knowledge.noteFailure(of: node, reason: "refused", at: now) } }
 
     /// The server's name, or why the client waits.
     func way(_ kind: ClientKind = .writer, readers: [String: Int] = [:], avoided: Set<String> = []) -> String {
@@ -48,6 +48,31 @@ extension RoutingAnswer {
 @Suite struct ClusterKnowledgeTests {
     private let closed = "the primary is closed, and the next one is not open yet"
     private let saved = KnownPrimary(RoutingAnswer(.open, "db1", epoch: 4), after: nil)
+
+    @Test(arguments: [false, true]) func `without a leader between two primaries, clients go to the former one`(hasSurvivor: Bool) {
+        var proxy = Listener()
+        proxy.hear(.init(.open, "db1", epoch: 1))
+        var (overruled, change) = (proxy, RoutingAnswer(.closed, epoch: 2))
+        overruled.hear(change, hasLeader: false)
+        overruled.now = overruled.now + .minutes(1)
+        #expect(overruled.way() == closed)
+        change.mayUseFormer = true
+        proxy.hear(change)
+        proxy.now = proxy.now + .minutes(1)
+        #expect(proxy.way() == closed)
+        proxy.lose("n1", "n2", "n3")
+        if hasSurvivor { proxy.hear(.init(.chosen, epoch: 2, index: 21), from: "n2", hasLeader: false) }
+        #expect(proxy.way().hasPrefix(closed))
+        proxy.now = proxy.now + ClusterKnowledge.leaderlessTime
+        #expect(proxy.way() == "db1" && proxy.knowledge.primary?.former?.name == "db1")
+        proxy.hear(.init(.closed, epoch: 2))
+        #expect(proxy.way() == closed)
+        // Another server has been the primary in between.
+        (change.primary.epoch, change.index) = (3, 30)
+        proxy.hear(change, hasLeader: false)
+        proxy.now = proxy.now + .minutes(1)
+        #expect(proxy.way() == closed)
+    }
 
     @Test func `writers wait from the closing of a primary until a node has seen the next one writable`() {
         var proxy = Listener()

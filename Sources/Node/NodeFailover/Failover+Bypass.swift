@@ -13,13 +13,14 @@ extension Failover {
     {
         let state = consensus.committed.snapshot.state
         let settings = state.settings.failover
-        let known = BypassPlan.Knowledge(
+        var known = BypassPlan.Knowledge(
             primaryUUID: settings.openPrimary?.serverUUID,
             closedUUIDs: Set(settings.servers.filter { $0.standing != .member }.map(\.serverUUID)),
             required: state.requiredOfServers, unsyncedUUIDs: Set(settings.servers.filter { $0.durability != .synced }.map(\.serverUUID)))
+        if consensus.currentRole.leader == nil { known.interruptedUUID = settings.interruptedPrimary?.serverUUID }
         let targets = settings.servers.map { bypassTarget($0, isNeeded: $0.priority > 0 || $0.serverUUID == known.primaryUUID) }
         let result: Result<BypassPlan, BypassRefusal> = await withCheckedContinuation { continuation in
-            WorkerThread {
+            WorkerThread { [known] in
                 // The next request needs the connections, so the run must have ended before the answer.
                 func run() throws(BypassRefusal) -> BypassPlan {
                     let run = BypassRun(targets)

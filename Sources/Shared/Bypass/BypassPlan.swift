@@ -35,6 +35,9 @@ package struct BypassPlan: Sendable {
         package var required: GTIDSet
         /// The `server_uuid` of each server that has run without syncs, or is suspect.
         package var unsyncedUUIDs: Set<String>
+        /// The `server_uuid` of the primary that was closed last, if the cluster has lost its leader before it opened another one. If all
+        /// candidates answer, they show whether that is still true, as they do without any node. Then it does not count as closed.
+        package var interruptedUUID: String?
 
         package init(
             primaryUUID: String? = nil, closedUUIDs: Set<String> = [], required: GTIDSet = GTIDSet(), unsyncedUUIDs: Set<String> = []
@@ -58,6 +61,8 @@ package struct BypassPlan: Sendable {
 
     /// - Parameter isForced: whether a person accepts what cannot be checked. It never overrides a sign that the primary was replaced.
     package init(_ servers: [Server], known: Knowledge, isForced: Bool) throws(BypassRefusal) {
+        var known = known
+        if let uuid = known.interruptedUUID, Self.isStillPrimary(uuid, among: servers) { known.closedUUIDs.remove(uuid) }
         let answers = servers.compactMap { server in (try? server.facts.get()).map { (server: server, facts: $0) } }
         let (server, facts) = try Self.findPrimary(among: answers, of: servers, known: known, isForced: isForced)
         let rest = answers.filter { $0.facts.serverUUID != facts.serverUUID }
@@ -90,6 +95,14 @@ package struct BypassPlan: Sendable {
             warnings.append("\(reason); if it is opened, two servers report commits")
         }
         describe()
+    }
+
+    /// Whether all candidates answer, and show that no other one is about to take this server's place.
+    private static func isStillPrimary(_ uuid: String, among servers: [Server]) -> Bool {
+        let candidates = servers.filter(\.isCandidate).map { try? $0.facts.get() }
+        guard !candidates.contains(nil) else { return false }
+        return candidates.contains { $0?.serverUUID == uuid && $0?.isReadOnly == false }
+            || candidates.allSatisfy { $0?.serverUUID == uuid || $0?.isReplicating == true }
     }
 
     private static func findPrimary(

@@ -36,6 +36,17 @@ import Testing
         #expect(restarted.contains("db1: open it for writes"))
     }
 
+    @Test func `a primary that was closed before the leader died gets a bypass, if all candidates show that none was opened`() {
+        var known = BypassPlan.Knowledge(closedUUIDs: [Self.uuid(1)])
+        #expect(plan(known: known).hasPrefix("refused: "))
+        known.interruptedUUID = Self.uuid(1)
+        #expect(plan(known: known).contains("db1: mark it, and let its commits go on"))
+        #expect(plan(known: known) { first, second in (first!.isReadOnly, second!.channels) = (true, []) }.contains("db2: open it"))
+        #expect(plan(known: known, isForced: true) { _, second in second = nil }.contains("a node knows that"))
+        #expect(
+            plan(known: known, isForced: true) { _, second in (second!.isReadOnly, second!.channels) = (false, []) }.hasPrefix("refused: "))
+    }
+
     @Test(arguments: ObservedServer.syncVariables) func `a primary that has restarted without syncs is opened only by force`(name: String) {
         func restarted(isForced: Bool) -> String {
             plan(isForced: isForced) { first, _ in (first!.isReadOnly, first!.variables[name]) = (true, "0") }

@@ -22,6 +22,9 @@ struct ClusterKnowledge: Sendable {
 
     /// A new primary is named before it accepts writes. If it answers no node for so long, only the nodes may be cut off from it.
     static let openingTime = TimeAmount.seconds(3)
+    /// If the cluster has no leader for so long between two primaries, clients go to the former one. Its commits wait, unless it has a bypass. An
+    /// election takes less time, and clients would then lose their connections for nothing.
+    static let leaderlessTime = TimeAmount.seconds(10)
 
     private let endpoints: [String]
     private let rules: ReaderRules
@@ -30,6 +33,10 @@ struct ClusterKnowledge: Sendable {
     /// When this process has learned of ``primary``; nil if an earlier one has.
     private var learnedAt: NIODeadline?
     private var observations: [String: Observation] = [:]
+    /// The nodes that knew a leader at their last answer, unless they have failed since.
+    private var led: Set<String> = []
+    /// Since when ``led`` has been empty; nil if it is not, or no node was asked yet.
+    private var leaderlessSince: NIODeadline?
     /// Why the last request has failed, by node.
     private var failures: [String: String] = [:]
     /// The nodes whose first answer clients still wait for. The saved primary, and that of a node without a leader, may have been replaced.
@@ -46,6 +53,7 @@ struct ClusterKnowledge: Sendable {
     mutating func take(_ answer: RoutingAnswer, to query: RoutingQuery, from endpoint: String, hasLeader: Bool, at now: NIODeadline) {
         (failures[endpoint], observations[endpoint]) = (nil, nil)
         awaited.remove(endpoint)
+        note(hasLeader: hasLeader, of: endpoint, at: now)
         let reported = KnownPrimary(answer, after: primary)
         if let known = primary {
             // If another node has reported more since the query, the confirmation is older than that.
@@ -63,10 +71,16 @@ struct ClusterKnowledge: Sendable {
     }
 
     /// - Returns: whether this is the node's first failure since its last answer.
-    mutating func noteFailure(of endpoint: String, reason: String) -> Bool {
+    mutating func noteFailure(of endpoint: String, reason: String, at now: NIODeadline) -> Bool {
+        note(hasLeader: false, of: endpoint, at: now)
         observations[endpoint] = nil
         awaited.remove(endpoint)
         return failures.updateValue(reason, forKey: endpoint) == nil
+    }
+
+    private mutating func note(hasLeader: Bool, of endpoint: String, at now: NIODeadline) {
+        if hasLeader { led.insert(endpoint) } else { led.remove(endpoint) }
+        leaderlessSince = led.isEmpty ? leaderlessSince ?? now : nil
     }
 
     /// Lets clients go on with what is known, although some nodes have neither answered nor failed yet.
@@ -77,6 +91,9 @@ struct ClusterKnowledge: Sendable {
         let silence = failures.count < Set(endpoints).count ? nil : "no node answers: \(endpoints.first.flatMap { failures[$0] } ?? "")"
         guard let primary else { return silence.map { Directions(obstacle: $0) } ?? Directions() }
         guard let server = primary.server else {
+            if let former = primary.former, let leaderlessSince, now - leaderlessSince >= Self.leaderlessTime {
+                return Directions(primary: former, obstacle: nil, replicas: replicas)
+            }
             let reason = primary.isRegistered ? "the primary is closed, and the next one is not open yet" : "no MySQL server is registered"
             return Directions(obstacle: reason + (silence.map { ", and \($0)" } ?? ""), replicas: replicas)
         }

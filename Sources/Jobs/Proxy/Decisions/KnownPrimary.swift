@@ -7,6 +7,8 @@ struct KnownPrimary: Codable, Hashable, Sendable {
     var index: UInt64
     /// Nil from the moment at which a primary is closed until the next one is open.
     var server: Destination?
+    /// While ``server`` is nil: the primary that was closed; nil if that is not known, or clients must not go there.
+    var former: Destination?
     /// False if the cluster has no servers. ``server`` is then the last primary, because the application goes on after `leave`.
     var isRegistered: Bool
 
@@ -17,6 +19,10 @@ struct KnownPrimary: Codable, Hashable, Sendable {
         server = primary.server.flatMap { name in primary.address.map { Destination(name: name, address: $0) } }
         // A higher epoch shows that the last known server was replaced before `leave`. Below feature level 7, the nodes report the epoch 0.
         if !isRegistered, epoch == 0 || epoch == last?.epoch { server = last?.server }
+        // After two epochs, a primary may have been missed.
+        if answer.mayUseFormer == true, let last {
+            former = epoch == last.epoch + 1 ? last.server : epoch == last.epoch ? last.former : nil
+        }
     }
 
     /// Whether both send clients the same way, although they are from different entries of the log.

@@ -115,7 +115,7 @@ final class ClusterFollower: Sendable {
     private func noteFailure(of endpoint: String, _ error: ToolError) -> Bool {
         var (isFirst, isHopeless) = (false, false)
         update { state in
-            isFirst = state.knowledge.noteFailure(of: endpoint, reason: error.message)
+            isFirst = state.knowledge.noteFailure(of: endpoint, reason: error.message, at: .now())
             if error.code == .notPermitted { state.refusing.insert(endpoint) } else { state.refusing.remove(endpoint) }
             isHopeless = state.knowledge.primary == nil && state.refusing.isSuperset(of: client.endpoints)
         }

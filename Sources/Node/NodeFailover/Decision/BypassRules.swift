@@ -8,6 +8,7 @@ struct BypassRules: RuleList {
         Rule("end an abandoned bypass", \.endAbandoned),
         Rule("record a new bypass", \.recordNew),
         Rule("return to the server of a bypass", \.returnToBypassed),
+        Rule("return to the unreachable server of a bypass", \.returnToUnreachable),
         Rule("promote no server during a bypass", \.waitForPerson),
         Rule("end a switchover during a bypass", \.endSwitchover),
     ]
@@ -54,6 +55,25 @@ struct BypassRules: RuleList {
         guard record.state != .primary, record.task == nil, let facts = decision.changeable(server.name) else { return false }
         guard decision.isBypassed(facts), !facts.isReplicating, [.member, .left, .fenced].contains(server.standing) else { return false }
         return server.surplus.isEmpty && view.required.isSubset(of: facts.executed) && record.progress.forgotten.isEmpty
+    }
+
+    /// The same, but the former primary is cut off from the nodes, and only the marks at the other servers show the bypass. Its clients may
+    /// commit, and the proxies must lead to it. Nothing was fenced or rolled back there, so it is as if it had never been closed. If the
+    /// bypass has failed, an operator replaces it with `--force`, as any primary that may have unstored commits.
+    private var returnToUnreachable: Action? {
+        guard let name = [primary.target, primary.former].first(where: isUnreachableWithBypass), primary.step != .leaving,
+            decision.writableServers(besides: [name]).isEmpty
+        else { return nil }
+        guard primary.step == .open else { return .change(view[name].state == .chosen ? .open(name) : .choose(name)) }
+        guard let new = decision.observed(primary.server), new.isYetToBeOpened, decision.isMarked(new), !new.wasBypassed else { return nil }
+        return .change(.close(.request, target: name))
+    }
+
+    private func isUnreachableWithBypass(_ name: String) -> Bool {
+        guard let server = view.settings[name], server.standing == .left, server.surplus.isEmpty, view[name].task == nil,
+            case .none = view[name].answer
+        else { return false }
+        return view.bypasses.allSatisfy { $0.primaryUUID == server.serverUUID }
     }
 
     /// The server of the bypass is out of reach, and may confirm commits to its clients. A second primary would split the data.

@@ -80,3 +80,12 @@ extension BypassRecord {
         "since \(UnixTime.text(since))" + (reason.isEmpty ? "" : ": \(reason)") + (author.isEmpty ? "" : "; by \(author)")
     }
 }
+
+extension FailoverSettings {
+    /// Between two primaries: the former one, if nothing was changed there and its commits still wait. A bypass can go on with it if the
+    /// change cannot end. Nil if an operator has given up commits that it may still confirm.
+    package var interruptedPrimary: RegisteredServer? {
+        guard openPrimary == nil, let former = primary.flatMap({ self[$0.former] }) else { return nil }
+        return former.standing == .left && former.surplus.isEmpty && former.reason.isEmpty ? former : nil
+    }
+}

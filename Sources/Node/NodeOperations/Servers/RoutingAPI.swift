@@ -62,6 +62,7 @@ final class RoutingAPI: RoutingBackend {
             answer.writable = seen.isWritable
             answer.seenMilliseconds = UInt64(clamping: (NIODeadline.now() - seen.askedAt).nanoseconds / 1_000_000)
         }
+        if settings.interruptedPrimary != nil { answer.mayUseFormer = true }
         answer.replicas = settings.servers.compactMap { server in
             failover.lagSeconds(ofReadable: server.name).map {
                 ReadableReplica(name: server.name, address: server.address, zone: server.zone.isEmpty ? nil : server.zone, lagSeconds: $0)

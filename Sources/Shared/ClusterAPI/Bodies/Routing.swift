@@ -13,6 +13,8 @@ package struct RoutingAnswer: APIObject {
     package var writable: Bool?
     @Field("The age of that answer. Null if there is none.")
     package var seenMilliseconds: UInt64?
+    @Field("True between two primaries if clients may go to the former one should the cluster lose its leader. Otherwise null.")
+    package var mayUseFormer: Bool?
     @Field("The replicas that clients can read from, and whose lag is known.")
     package var replicas: [ReadableReplica] = []
     @Field("It changes with the primary, with writable and with the replicas. It is valid only at this node.")
