@@ -297,15 +297,15 @@ let package = Package(
                 "NodeArchive", "NodeBase", "NodeConsensus", "NodeFailover", "NodeOperations", "NodePeers", "NodeResources", "NodeServing",
                 "NodeStatus", "NodeUpstream", "ObjectStore", "Raft", "Terminal", "TestSupport", "kingbus-node", argumentParser, hummingbird,
                 hummingbirdTesting, logging, nioCore, nioEmbedded, nioPosix, nioSSL, lifecycle, yams,
-            ]),
+            ],
+            exclude: ["Failover/Scenarios"]),
         // Whole clusters on simulated disks, networks and clocks.
         tests(
             "SimulationTests",
             [
-                "Archive", "Bypass", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeArchive", "NodeBase",
-                "NodeConsensus",
-                "NodeFailover", "NodePeers", "NodeStatus", "NodeUpstream", "ObjectStore", "Raft", "TestSupport", logging, nioCore,
-                nioEmbedded,
+                "Archive", "Bypass", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeArchive", "NodeBase",
+                "NodeConsensus", "NodeFailover", "NodePeers", "NodeStatus", "NodeUpstream", "ObjectStore", "Proxy", "Raft", "TestSupport",
+                logging, nioCore, nioEmbedded,
             ]),
         // kingbus-ctl, with scripted answers.
         tests(

@@ -570,6 +570,8 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         case .durability(let name, _, .synced): logger.notice("\(name) syncs each commit", metadata: metadata)
         case .durability(let name, _, .unsynced):
             logger.warning("\(name) does not sync each commit, so it is suspect after a crash", metadata: metadata)
+        case .beginReset(let name, _): logger.warning("the binary log of \(name) is to be reset", metadata: metadata)
+        case .endReset(let name): logger.notice("\(name) can become the primary again", metadata: metadata)
         case .standing(.held, let name, _, let reason, _):
             logger.error("\(name) waits for a person: \(reason)", metadata: metadata)
         case .standing(let standing, let name, _, _, _):
@@ -660,6 +662,8 @@ extension FailoverDecision.Change {
         case .events: "events"
         case .durability: "durability"
         case .bypasses: "bypass"
+        case .beginReset: "resetting"
+        case .endReset: "reset"
         case .close: "\(PrimaryStep.Step.closed)"
         case .choose: "\(PrimaryStep.Step.chosen)"
         case .standing(let standing, _, _, _, _): "\(standing)"

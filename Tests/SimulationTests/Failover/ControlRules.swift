@@ -29,6 +29,8 @@ struct ControlRules {
         case .perform(let task, let name):
             // It only reads.
             if case .findCrash = task { return nil }
+            // It ends what a person has asked for.
+            if case .resetBinlog = task { return nil }
             let standing = settings[task.owner(at: name)]?.standing
             if settings[name]?.isLeaving == true, task != .endEarlierTask { return "\(name) is being given back: \(task.name)" }
             if task == .fence && standing == .fenced || task == .endEarlierTask { return nil }

@@ -90,6 +90,8 @@ enum FailoverSabotage: CaseIterable, Sendable {
     case trustsUnsyncedServer
     /// A trimmed server is not given the GTIDs that were cut, so that a write there gets one of them.
     case keepsCutGTIDsFree
+    /// The last server becomes the primary with a binlog that still has the transactions which it has rolled back.
+    case skipsReset
 
     var needsBypass: Bool {
         [

@@ -98,7 +98,7 @@ extension FailoverSimulation {
     }
 
     func restart(_ server: SimulatedServer) {
-        guard !server.isRunning else { return }
+        guard !server.isRunning, !server.isLost else { return }
         let standing = settings.failover[server.name]?.standing
         if standing == .left, settings.failover[server.name]?.reason == "", server.isReachable, settings.failover.openPrimary != nil,
             chance(50)
@@ -124,13 +124,25 @@ extension FailoverSimulation {
         nextRow += 1
     }
 
-    func changeLeader() {
+    /// A new primary never returns after a crash. The former one has often not rejoined by then.
+    func loseSoon(_ name: String) {
+        guard losesServers, let server = server(name), chance(50) else { return }
+        later(draw(0...4_000_000)) { simulation in
+            guard !simulation.isHealed, server.isRunning, simulation.servers.count(where: { !$0.isLost }) > 1 else { return }
+            simulation.note("\(name) is lost")
+            server.kill()
+            server.isLost = true
+        }
+    }
+
+    /// - Parameter time: the longest time without a leader, in microseconds.
+    func changeLeader(within time: UInt64 = 2_000_000) {
         guard hasLeader else { return }
         note("the leader dies, or is paused")
-        hasLeader = false
-        later(draw(50_000...2_000_000)) { simulation in
+        (hasLeader, routedAt) = (false, now)
+        later(draw(50_000...time)) { simulation in
             simulation.term += 1
-            simulation.hasLeader = true
+            (simulation.hasLeader, simulation.routedAt) = (true, simulation.now)
             simulation.isBusy = false
             simulation.memory = FailoverMemory()
             simulation.ownStep = nil
@@ -140,22 +152,26 @@ extension FailoverSimulation {
 
     func requestChange() {
         guard hasLeader, let target = servers.randomElement(using: &random) else { return }
-        let epoch = settings.failover.primary?.epoch ?? 0
-        let (isForced, lossRisk) = (chance(30), lossRisk)
+        let isForced = chance(30)
         // The node refuses a change if no other server can become the primary.
         guard !FailoverDecision(makeView()).candidates(besides: [settings.failover.primary?.server ?? ""]).isEmpty else { return }
+        requestChange(to: target.name, isForced: isForced)
+    }
+
+    func requestChange(to target: String, isForced: Bool) {
+        let (epoch, lossRisk) = (settings.failover.primary?.epoch ?? 0, lossRisk)
         let ended = isForced ? makeView().bypasses.map { $0.at(.ended) } : []
         if !ended.isEmpty { isBypassOverruled = true }
         let isAccepted = commit(by: "ann") { settings in
             settings.note(bypasses: ended)
             return isForced
-                ? FailoverDecision.Change.close(.request, target: target.name, lossRisk: lossRisk, answeredAt: answeredAt).apply(
+                ? FailoverDecision.Change.close(.request, target: target, lossRisk: lossRisk, answeredAt: answeredAt).apply(
                     to: &settings, epoch: epoch, at: wallClock)
-                : settings.leavePrimary(to: target.name, at: wallClock)
+                : settings.leavePrimary(to: target, at: wallClock)
         }
         guard isAccepted else { return }
         if isForced, let name = settings.failover.primary?.former { givenUp.insert(name) }
         ownStep = settings.failover.primary
-        note("a person wants \(target.name)\(isForced ? " at once" : "")")
+        note("a person wants \(target.isEmpty ? "another primary" : target)\(isForced ? " at once" : "")")
     }
 }

@@ -126,6 +126,7 @@ extension FailoverSimulation {
             if server.differences(from: log).allSatisfy({ $0.row == nil }) { fail("\(server.name) is held, and has no rows of its own") }
         }
         settings = next
+        entryCount += 1
         return true
     }
 
@@ -146,12 +147,14 @@ extension FailoverSimulation {
             if case .open(let name) = change {
                 simulation.totals.changes += 1
                 simulation.givenUp.remove(name)
+                simulation.loseSoon(name)
             }
             simulation.note("\(change)")
             if case .choose(let name) = change, let server = simulation.server(name) { simulation.disturb(chosen: server) }
             // People are most likely to ask for it while a failover keeps them waiting.
             if simulation.hasBypasses, simulation.settings.failover.primary?.step != .open || change.isOpening, simulation.chance(25) {
                 simulation.later(simulation.draw(0...300_000)) { $0.bypass() }
+                if simulation.sabotage == nil, simulation.chance(30) { simulation.changeLeader(within: 25_000_000) }
             }
         }
     }

@@ -14,7 +14,7 @@ extension FailoverSimulation {
             hooks = HookSchedule(for: hook)
         }
         if settings.featureLevel >= .five { (settings.failover.policy.stuckSeconds, settings.failover.policy.enablesEvents) = (5, true) }
-        for server in servers { server.hasEnabledEvent = server.number == 0 }
+        for server in servers { (server.hasEnabledEvent, server.failsInReset) = (server.number == 0, chance(50)) }
         later(draw(1_000_000...5_000_000)) { $0.causeMishap() }
     }
 
@@ -27,7 +27,7 @@ extension FailoverSimulation {
     }
 
     private func disturb(primary server: SimulatedServer) {
-        switch draw(0...6) {
+        switch draw(0...8) {
         case 0: set(\.hasStalledDisk, at: server, "has a stalled disk")
         case 1: set(\.refusesLogins, at: server, "refuses logins")
         case 2:
@@ -38,9 +38,10 @@ extension FailoverSimulation {
             note("\(server.name) crashes, and loses the end of its binlog")
             server.crashLosingTail()
             later(draw(200_000...6_000_000)) { $0.restart(server) }
-        case 5 where !hasBypasses && !server.isReadOnly && !server.isTampered:
+        case 5 where !hasBypasses && !server.isReadOnly && !server.isTampered && !executed.committed(at: "\(server.uuid)").isEmpty:
             note("somebody resets the GTIDs of \(server.name)")
             server.resetGTIDs()
+        case 6...7 where hasLeader && settings.failover.primary?.step == .open: requestChange(to: "", isForced: false)
         default:
             // The nodes keep what a server still needs.
             purged = servers.reduce(executed) { $0.intersection($1.executed) }
@@ -61,7 +62,10 @@ extension FailoverSimulation {
             note("a follower is lost")
             lostNodes = [Self.nodes[1]]
             later(draw(1_000_000...20_000_000)) { $0.lostNodes = [] }
-        case 7 where hasLeader && server.lockHolder == nil: changeOnRequest(server)
+        case 7 where hasLeader && server.lockHolder == nil: changeOnRequest(server, for: draw(100_000...3_000_000))
+        case 8 where servers.count > 2 && isReplica(server.name) && !hasBypasses:
+            set(\.hasStalledDisk, at: server, "has a stalled disk")
+            later(1_000_000) { if $0.hasLeader, $0.lossRisk == nil, !$0.isHealed { $0.requestChange(to: server.name, isForced: true) } }
         default: break
         }
     }
@@ -71,15 +75,15 @@ extension FailoverSimulation {
         guard hasMishaps, !isHealed, server.isRunning, settings.failover[server.name]?.standing == .member, server.isReadOnly else {
             return
         }
-        switch draw(0...11) {
+        switch settings.failover.primary?.cause == .request && chance(50) ? 0 : draw(0...11) {
         case 0: set(\.isLocked, at: server, "has a global read lock")
         case 1: set(\.hasLockedTable, at: server, "has a locked table")
         case 2 where server.isReplicating: set(\.hasTornRelayLog, at: server, "has a torn relay log")
         case 3: tamper(with: server)
-        case 4 where settings.featureLevel >= .five:
+        case 4...6 where settings.featureLevel >= .five:
             guard let other = servers.first(where: { $0 !== server && $0.answers && settings.failover[$0.name]?.standing == .member })
             else { return }
-            set(\.refusesLogins, at: server, "refuses logins")
+            changeOnRequest(server, for: 4_000_000)
             promoteByHand(other)
         default: break
         }
@@ -102,12 +106,12 @@ extension FailoverSimulation {
     }
 
     /// A command such as `servers add` holds the lock of tasks.
-    private func changeOnRequest(_ server: SimulatedServer) {
+    private func changeOnRequest(_ server: SimulatedServer, for time: UInt64) {
         let session = nextSession
         nextSession += 1
         server.lockHolder = session
         requests.begin(at: server.name)
-        later(draw(100_000...3_000_000)) { simulation in
+        later(time) { simulation in
             if server.lockHolder == session { server.lockHolder = nil }
             simulation.requests.end(at: server.name, simulation.clock)
         }

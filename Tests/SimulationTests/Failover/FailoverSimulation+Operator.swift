@@ -9,7 +9,7 @@ import NIOCore
 extension FailoverSimulation {
     /// The last member is upgraded, and a person uses what that allows.
     func upgrade() {
-        settings.featureLevel = hasUnsyncedServer ? .eight : chance(80) || hasBypasses ? .seven : .five
+        settings.featureLevel = hasUnsyncedServer || losesServers ? .eight : chance(80) || hasBypasses ? .seven : .five
         let crossesZones = settings.featureLevel < .six || chance(70)
         let (zones, detectSeconds) = (servers.map { _ in ["", "east", "east", "west"][Int(draw(0...3))] }, chance(30) ? draw(4...8) : 3)
         let times: [FailoverPolicy.RefusalTime] = [.usual, .usual, .unset, .never, .after(milliseconds: draw(50...2000))]
@@ -140,6 +140,9 @@ extension FailoverSimulation {
         for server in servers where !server.isRunning { restart(server) }
         // A person reads the alert about a duplicate server_id some time later.
         for server in servers where now > Self.duration + 30_000_000 { server.serverID = server.number }
+        if losesServers || hasMishaps, now > max(Self.duration, reportedAt) + 25_000_000, (now / 1_000_000).isMultiple(of: 5) {
+            followAlerts()
+        }
         let primary = settings.failover.primary
         // Kingbus does not end the writes at a server that a person has made writable. That person reads the status.
         for server in servers where now > Self.duration + 20_000_000 && server.isTampered {
@@ -160,12 +163,12 @@ extension FailoverSimulation {
         for server in servers where settings.failover[server.name]?.standing == .member && primary?.server != server.name {
             if primary?.step == .open, server.executed.isSubset(of: executed) { server.isReplicating = true }
         }
-        for server in servers where settings.failover[server.name]?.durability == .suspect {
+        for server in servers where settings.failover[server.name]?.durability == .suspect && !server.isLost {
             note("\(server.name) gets its rows back, and is accepted")
             server.restoreRows()
             commit(by: "ann") { $0.changeDurability(of: server.name, from: .suspect, to: server.facts.durability ?? .synced) }
         }
-        for server in servers where settings.failover[server.name]?.standing == .held {
+        for server in servers where settings.failover[server.name]?.standing == .held && !server.isLost {
             note("\(server.name) gets a copy")
             if bypassedReplicas.remove(server.name) != nil { isBypassOverruled = true }
             server.clone(log)

@@ -5,6 +5,7 @@ import NIOCore
 import TestSupport
 
 @testable import NodeFailover
+@testable import Proxy
 
 /// One run of MySQL servers whose primary dies, is cut off and is changed on request, with the product's ``FailoverDecision``.
 ///
@@ -86,7 +87,17 @@ final class FailoverSimulation {
     /// The replicas that a person has promoted by hand, and then given a bypass. Kingbus holds them, and a copy overrules the bypass.
     var bypassedReplicas: Set<String> = []
 
+    /// Whether servers can be lost for good in this run.
+    let losesServers: Bool
+
+    var proxy = ClusterKnowledge(endpoints: ["n1"], rules: .init(maxLagSeconds: 5, zone: nil), saved: nil)
+    /// When the proxy last led to the right server, or there was none.
+    var routedAt: UInt64 = 0
+    var entryCount: UInt64 = 0
+
     var nextRow = 1
+    /// When the last commit was reported.
+    var reportedAt: UInt64 = 0
     var isHealed = false
     var reportedAtEnd = 0
     var totals = Totals()
@@ -115,6 +126,7 @@ final class FailoverSimulation {
         hasBypasses = sabotage?.needsBypass ?? seed.isMultiple(of: 3)
         hasUnsyncedServer = sabotage.map { $0 == .trustsUnsyncedServer } ?? (seed % 6 == 1)
         hasMishaps = sabotage == nil && seed % 4 >= 2
+        losesServers = sabotage.map { $0 == .skipsReset } ?? (seed % 5 < 2)
         random = SeededGenerator(seed: seed)
         servers = (0..<Int.random(in: 2...3, using: &random)).map(SimulatedServer.init)
         settings.failover.isAutomatic = true
@@ -133,7 +145,7 @@ final class FailoverSimulation {
         if chance(20) { wallSecond = 10_000 }
         // Otherwise a member runs release 0.4.0, perhaps until some time in the run.
         settings.featureLevel = .four
-        if chance(70) || hasBypasses || hasUnsyncedServer {
+        if chance(70) || hasBypasses || hasUnsyncedServer || losesServers {
             upgrade()
         } else if chance(50) {
             later(draw(0...Self.duration)) { $0.upgrade() }
@@ -151,6 +163,7 @@ final class FailoverSimulation {
         for server in servers { later(0) { $0.feed(server) } }
         later(0) { $0.pull() }
         later(0) { $0.decide() }
+        if sabotage == nil { later(0) { $0.followNodes() } }
         later(100_000) { $0.write() }
         later(draw(1_000_000...6_000_000)) { $0.causeFault() }
         later(draw(1_000_000...40_000_000)) { $0.beginMaintenance() }
@@ -202,6 +215,7 @@ final class FailoverSimulation {
                 let row = server.reported[server.checkedReports]
                 server.checkedReports += 1
                 totals.reported += 1
+                reportedAt = now
                 if isHealed { reportedAtEnd += 1 }
                 guard rows.contains(row) else {
                     return fail("\(server.name) reports row \(row) to its client, and the log does not have it")
@@ -216,8 +230,10 @@ final class FailoverSimulation {
             return "no server is the primary: \(settings.failover.primary.map { "\($0.server) is \($0.step)" } ?? "")"
         }
         guard settings.failover.maintenance.isEmpty else { return "a maintenance has not ended" }
-        guard runningBypasses == 0, servers.allSatisfy({ $0.mark == nil }) else { return "a bypass has not ended" }
-        for server in servers {
+        let remaining = servers.filter { !$0.isLost }
+        guard remaining.contains(where: { $0.name == primary.name }) else { return "the primary \(primary.name) is lost" }
+        guard runningBypasses == 0, remaining.allSatisfy({ $0.mark == nil }) else { return "a bypass has not ended" }
+        for server in remaining {
             guard settings.failover[server.name]?.standing == .member else {
                 return "\(server.name) is \(settings.failover[server.name].map { "\($0.standing)" } ?? "gone")"
             }
@@ -304,7 +320,9 @@ final class FailoverSimulation {
     func feed(_ server: SimulatedServer) {
         later(draw(10_000...100_000)) { $0.feed(server) }
         guard server.answers, server.isReplicating, server.canApply, !lostNodes.contains(server.source) else { return }
-        guard settings.failover[server.name]?.standing == .member || server.executed.isSubset(of: executed) else {
+        let isChosen = settings.failover.primary?.step == .chosen && settings.failover.primary?.server == server.name
+        let undone = settings.failover[server.name].flatMap { isChosen && $0.standing != .left ? $0.surplus : nil } ?? GTIDSet()
+        guard settings.failover[server.name]?.standing == .member || server.executed.subtracting(undone).isSubset(of: executed) else {
             server.isReplicating = false
             return
         }

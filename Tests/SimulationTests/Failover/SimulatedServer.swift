@@ -35,6 +35,8 @@ final class SimulatedServer {
     private var lastNumber: UInt64 = 0
 
     var isRunning = true
+    /// Whether it never starts again.
+    var isLost = false
     /// Whether the cluster can reach it. Its clients can in any case.
     var isReachable = true
     /// Whether a firewall rejects the cluster's packets while it cannot be reached.
@@ -55,6 +57,8 @@ final class SimulatedServer {
     var hasTornRelayLog = false
     var hasOldPassword = false
     var lacksSavedSetting = false
+    /// Whether its next reset of the binlog ends after the first statement.
+    var failsInReset = false
     /// Whether its one scheduled event is enabled; nil if it has none.
     var hasEnabledEvent: Bool?
     /// Whether it has been a replica since its channel was last reset.
@@ -331,6 +335,9 @@ final class SimulatedServer {
 
     func switchWaitingOn() { waitsForACK = true }
 
+    /// A person switches `read_only` off at a primary whose commits wait.
+    func makeWritable() { if waitsForACK { isReadOnly = false } }
+
     /// A clean shutdown reports all waiting commits.
     func shutDown() {
         (isRunning, waitsForACK) = (false, false)
@@ -449,6 +456,13 @@ final class SimulatedServer {
         case .cover(let gtids, _):
             guard !isReadOnly else { return failed("\(name) is read-only") }
             cover(gtids)
+        case .resetBinlog(let seen, let kept, let undone):
+            guard executed == seen else { return failed("its GTIDs have changed") }
+            guard sabotage != .skipsReset else { break }
+            (items, executed, purged, lastNumber, isOffline) = ([], GTIDSet(), GTIDSet(), 0, true)
+            guard !exchange(&failsInReset, with: false) else { return failed("its session was ended") }
+            cover(undone)
+            (executed, purged) = (executed.union(kept), kept)
         case .replicate(let lost):
             guard lost.isEmpty || !hasResetGTIDs else { return failed("it has the rows already", needsPerson: true) }
             for transaction in log where lost.contains(transaction.gtid) && !executed.contains(transaction.gtid) {

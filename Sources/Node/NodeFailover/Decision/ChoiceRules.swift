@@ -12,6 +12,7 @@ struct ChoiceRules: RuleList {
         Rule("choose another server after a failure", \.chooseAfterFailure),
         Rule("promote the chosen server", \.promote),
         Rule("examine the chosen server's own transactions", \.examine),
+        Rule("let a chosen former primary rejoin", \.rejoin),
         Rule("wait for the chosen server", \.wait),
     ]
 
@@ -82,6 +83,12 @@ struct ChoiceRules: RuleList {
 
     /// Cron has run FLUSH at the chosen server. A new leader does not know that the last one has found these transactions harmless.
     private var examine: Action? { view.settings[name].flatMap(decision.examineOwnTransactions) }
+
+    /// A former primary is the last server, and has got an errant transaction or lost one since it was chosen.
+    private var rejoin: Action? {
+        guard let server = view.settings[name], server.standing != .member, record.task == nil, let facts else { return nil }
+        return ServerRules(decision: decision, server: server, facts: facts).action
+    }
 
     /// No other server can become the primary at the moment. A former primary may, once it is fenced.
     private var wait: Action? {

@@ -6,6 +6,7 @@ struct ClusterRules: RuleList {
     static let rules: [Rule<Self>] = [
         Rule("kill the session of an earlier task", \.endEarlierTask),
         Rule("track durability", \.decision.trackDurability),
+        Rule("continue the reset of a binlog", \.decision.continueReset),
         Rule("end an expired maintenance", \.endMaintenance),
         Rule("hold a replica during maintenance", \.holdInMaintenance),
         Rule("resume the maintenance after a change", \.resumeMaintenance),

@@ -89,16 +89,30 @@ extension FailoverDecision {
             return view[server.name].facts.flatMap(server.reasonToLeaveAlone) ?? "it does not answer"
         }
         if let reason = server.reasonToSuspect(facts) { return reason }
+        guard server.keptInReset == nil else { return "its binary log is being reset" }
         if let obstacle = facts.obstacles.first { return obstacle.problem }
         guard facts.areBinlogFiltersKnown else { return "its commits are slow, so its binlog filters are not known" }
-        return isAdopted(server, facts, isNamed: isNamed) ? reasonNotToAdopt(server, facts) : reasonInTransactions(of: server, facts)
+        return isAdopted(server, facts, isNamed: isNamed)
+            ? reasonNotToAdopt(server, facts) : reasonInTransactions(of: server, facts, isNamed: isNamed)
+    }
+
+    /// Why a server that ``needsReset(_:)`` cannot become the primary; nil if it can.
+    private func reasonNotToReset(_ server: RegisteredServer, _ facts: ObservedServer, isNamed: Bool) -> String? {
+        guard facts.grants?.has("RELOAD") != false else {
+            return "its binary log has transactions that it has undone, and Kingbus lacks the privilege RELOAD to reset it"
+        }
+        let isTarget = view.settings.openPrimary == nil && view.settings.primary?.target == server.name
+        if isNamed || isTarget && server.isResetAllowed { return nil }
+        return "its binary log has transactions that it has undone, so only failover --force --to \(server.name) can choose it"
     }
 
     /// Why the transactions of a server keep it from becoming the primary; nil if they do not.
-    private func reasonInTransactions(of server: RegisteredServer, _ facts: ObservedServer) -> String? {
+    private func reasonInTransactions(of server: RegisteredServer, _ facts: ObservedServer, isNamed: Bool) -> String? {
         guard lostTransactions(of: server, facts).isEmpty, view[server.name].progress.forgotten.isEmpty else {
             return "it has lost transactions that it committed itself"
         }
+        if let reason = reasonNotToReplicate(server, facts) { return reason }
+        if needsReset(server) { return reasonNotToReset(server, facts, isNamed: isNamed) }
         // At a replica, only transactions that change no data are expendable.
         let harmless = server.standing == .member ? view[server.name].evidence.expendable : nil
         let surplus = facts.executed.subtracting(view.log).subtracting(harmless ?? GTIDSet())
@@ -109,7 +123,12 @@ extension FailoverDecision {
             // As the primary, it would use these GTIDs for other transactions.
             return "the GTIDs of transactions that it has undone are not used yet: \(server.surplus.subtracting(view.log).brief)"
         }
-        guard server.standing != .held else { return "it waits for a person" }
+        return server.standing == .held ? "it waits for a person" : nil
+    }
+
+    /// Why a server could not get the transactions that it lacks; nil if it could.
+    private func reasonNotToReplicate(_ server: RegisteredServer, _ facts: ObservedServer) -> String? {
+        guard server.standing != .held else { return nil }
         guard view[server.name].progress.gap.isEmpty else { return "it has skipped transactions" }
         if let twin = twin(of: server.name), let uuid = view.settings[twin]?.serverUUID,
             !view.required.subtracting(facts.executed).committed(at: uuid).isEmpty

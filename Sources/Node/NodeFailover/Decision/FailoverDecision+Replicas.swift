@@ -33,6 +33,11 @@ extension FailoverDecision {
         .change(.standing(.held, of: server.name, surplus: undone(at: server, facts), reason: reason, holdCause: cause))
     }
 
+    /// Holds a server for a problem that only a new copy of the data solves.
+    func holdForCopy(_ server: RegisteredServer, _ facts: ObservedServer, _ problem: String) -> Action {
+        hold(server, facts, "\(problem). \(Remedy(needsCopy: true).hint(at: server.name))")
+    }
+
     /// The transactions that are undone at the server, or were cut from its binary log. It may still have those that it was only allowed to cut, or
     /// have used their GTIDs again.
     func undone(at server: RegisteredServer, _ facts: ObservedServer) -> GTIDSet {
@@ -53,9 +58,17 @@ extension FailoverDecision {
 
     /// No server may ever use these GTIDs for other transactions. So the primary commits empty transactions with them.
     func cover(_ gtids: GTIDSet, of server: RegisteredServer) -> Action? {
-        // Without a connection, each attempt would leave a session that waits for its ACK.
-        guard let primary = view.settings.openPrimary, changeable(primary.name)?.isReadOnly == false, view.isPulling else { return nil }
+        guard canCover, let primary = view.settings.openPrimary else { return nil }
         return .perform(.cover(gtids, of: server.name), on: primary.name)
+    }
+
+    /// Without a dump, each attempt would leave a session that waits for its ACK.
+    var canCover: Bool { view.settings.openPrimary.flatMap { changeable($0.name) }?.isReadOnly == false && view.isPulling }
+
+    /// Whether a former primary may have to become the primary again, with all that it has. The chosen server may fail, too.
+    func mayReturn(_ server: RegisteredServer, _ facts: ObservedServer) -> Bool {
+        view.settings.openPrimary == nil && view.required.isSubset(of: facts.executed.union(facts.owned))
+            && server.surplus.isSubset(of: view.log)
     }
 
     static let writtenToReplica = "somebody has written to this replica"

@@ -12,7 +12,9 @@ struct PromotionRules: ServerRuleList {
         Rule("make the other servers read-only") { $0.decision.closeOthers(besides: $0.name) },
         Rule("make the chosen server read-only", \.makeReadOnly),
         Rule("stop replication at the chosen server") { $0.facts.isReplicating ? $0.perform(.endReplication) : nil },
+        Rule("switch semi-synchronous replication off at the chosen server", \.endWaiting),
         Rule("wait for the hook closed", \.waitForHook),
+        Rule("note that the reset of a binlog begins", \.beginReset),
         Rule("name the chosen server as the primary") { .change(.open($0.name)) },
     ]
 
@@ -50,6 +52,17 @@ struct PromotionRules: ServerRuleList {
     private var makeReadOnly: Action? {
         let isAdopted = name == primary.target && decision.isPromotedByHand(name)
         return facts.isReadOnly || isAdopted ? nil : perform(.makeReadOnly)
+    }
+
+    /// Somebody has switched it on at this replica. As the primary, it would look as if an operator had made it read-only, and stay so.
+    private var endWaiting: Action? {
+        guard facts.isReadOnly, !facts.isYetToBeOpened, server.standing == .member, !record.wasRestored else { return nil }
+        return perform(.restoreReplica)
+    }
+
+    /// The last other server was lost before it could cover the GTIDs that this one has rolled back, and an operator has named this one.
+    private var beginReset: Action? {
+        decision.needsReset(server) ? .change(.beginReset(of: name, keeping: facts.executed.subtracting(server.surplus))) : nil
     }
 
     /// The operator's hook powers the former primary off, or moves an address away from it.

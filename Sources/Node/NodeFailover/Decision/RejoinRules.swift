@@ -16,7 +16,7 @@ struct RejoinRules: ServerRuleList {
         Rule("note that the fence begins", \.beginFence),
         Rule("fence a former primary", \.fence),
         // The rollback
-        Rule("roll nothing back without a primary", \.keepSurplus),
+        Rule("roll nothing back at a server that may return", \.keepSurplus),
         Rule("prove that no client saw the errant commits", \.prove),
         Rule("note that the rollback begins", \.beginUndoing),
         Rule("note that a trimmed server needs no rollback", \.endAfterTrim),
@@ -34,7 +34,7 @@ struct RejoinRules: ServerRuleList {
     let decision: FailoverDecision
     let server: RegisteredServer
     let facts: ObservedServer
-    private let state: ServerRecord.State
+    private let state: RegisteredServer.Standing
     /// See ``FailoverDecision/undone(at:_:)``.
     private let undone: GTIDSet
     /// The transactions that only this server has, without those that are undone already.
@@ -44,7 +44,7 @@ struct RejoinRules: ServerRuleList {
         self.decision = decision
         self.server = server
         self.facts = facts
-        state = decision.view[server.name].state
+        state = server.standing
         undone = decision.undone(at: server, facts)
         surplus = facts.executed.subtracting(decision.view.log).subtracting(undone)
     }
@@ -89,8 +89,9 @@ struct RejoinRules: ServerRuleList {
         return isOpen ? perform(.fence) : nil
     }
 
-    /// The chosen server may fail, too. Then this one has to become the primary again, with all that it has.
-    private var keepSurplus: Action? { needsUndoing && view.settings.openPrimary == nil ? .idle : nil }
+    /// The chosen server may fail, too. Then this one has to become the primary again, with all that it has. It cannot if the log has
+    /// transactions of a later primary.
+    private var keepSurplus: Action? { needsUndoing && decision.mayReturn(server, facts) ? .idle : nil }
 
     /// Commits that still waited for their ACK at the crash or the fence were never confirmed. For all others, an operator has to decide;
     /// `servers rejoin` gives a fenced server the reason that says so.

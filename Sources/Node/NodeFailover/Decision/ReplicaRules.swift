@@ -17,18 +17,19 @@ struct ServerRules: ServerRuleList {
     let server: RegisteredServer
     let facts: ObservedServer
 
-    /// A task has found errant transactions that a client may have seen, or that cannot be rolled back. While there is no primary, nothing is
-    /// held: this server may have to become the primary again.
+    /// A task has found errant transactions that a client may have seen, or that cannot be rolled back. While there is no primary, a server that
+    /// may have to become it is not held.
     private var hold: Action? {
-        guard let reason = record.evidence.reasonToHold, view.settings.openPrimary != nil else { return nil }
+        let isNeeded = server.standing == .member ? view.settings.openPrimary == nil : decision.mayReturn(server, facts)
+        guard let reason = record.evidence.reasonToHold, !isNeeded else { return nil }
         return decision.hold(server, facts, reason, cause: record.evidence.holdCause)
     }
 
     private var tendReplica: Action? {
-        record.state == .replica ? ReplicaRules(decision: decision, server: server, facts: facts).action : nil
+        server.standing == .member ? ReplicaRules(decision: decision, server: server, facts: facts).action : nil
     }
 
-    private var rejoin: Action? { record.state == .replica ? nil : RejoinRules(decision, server, facts).action }
+    private var rejoin: Action? { server.standing == .member ? nil : RejoinRules(decision, server, facts).action }
 }
 
 /// The rules for a replica.

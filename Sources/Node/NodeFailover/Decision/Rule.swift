@@ -1,6 +1,5 @@
 import LogFormat
 import MySQLClient
-import NodeBase
 
 /// One named rule of the failover decision.
 struct Rule<Subject>: Sendable {
@@ -49,10 +48,7 @@ extension ServerRuleList {
 
     func perform(_ task: ServerTask) -> Action { .perform(task, on: name) }
 
-    /// Holds the server for a problem that only a new copy of the data solves.
-    func holdForCopy(_ problem: String) -> Action {
-        decision.hold(server, facts, "\(problem). \(Remedy(needsCopy: true).hint(at: name))")
-    }
+    func holdForCopy(_ problem: String) -> Action { decision.holdForCopy(server, facts, problem) }
 }
 
 /// The rules that have applied in a decision. A rule that leads to another list comes after that list's rule.

@@ -121,6 +121,7 @@ struct ServerMemory: Sendable {
         switch task {
         case .undo(let surplus): evidence.undone = surplus
         case .skip(let gtids): evidence.skipped.formUnion(gtids)
+        case .resetBinlog: evidence.isReset = true
         case .refetchRelayLog(let run): evidence.refetchedRun = run
         default: break
         }

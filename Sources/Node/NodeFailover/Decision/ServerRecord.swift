@@ -36,6 +36,8 @@ package struct ServerRecord: Sendable {
         var undone: GTIDSet?
         /// The GTIDs that the server has from ``ServerTask/skip(_:)``.
         var skipped = GTIDSet()
+        /// Whether the last task was a ``BinlogReset``, and has succeeded.
+        var isReset = false
         /// The run of the last ``ServerTask/refetchRelayLog(inRun:)`` that has succeeded.
         var refetchedRun: UInt64?
         /// Why the last task cannot succeed before a person has done something.

@@ -49,6 +49,8 @@ enum ServerTask: Hashable, Sendable {
     /// Replicate from the cluster again, first the transactions that the server committed itself and has lost, and let clients connect as soon
     /// as it has ``ServerTarget/required``.
     case replicate(recovering: GTIDSet)
+    /// Delete the binary log, and commit empty transactions for those that were undone. See ``BinlogReset``.
+    case resetBinlog(from: GTIDSet, keeping: GTIDSet, emptying: GTIDSet)
     /// Enable these scheduled events at the primary, with their definers. If there are many, it enables some of them.
     case enableEvents([ScheduledEvents.Name])
 
@@ -101,6 +103,7 @@ extension ServerTask {
         case .examine: "examine"
         case .undo: "undo"
         case .cover: "cover"
+        case .resetBinlog: "reset binlog"
         case .replicate: "replicate"
         case .enableEvents: "enable events"
         }
@@ -127,6 +130,7 @@ extension ServerTask {
         case .examine(let surplus, _): "send \(surplus.count) transactions that only it has"
         case .undo(let surplus): "undo \(surplus.count) transactions that only it has"
         case .cover: "use the GTIDs of transactions that were undone"
+        case .resetBinlog: "reset its binary log"
         case .replicate: "replicate"
         case .enableEvents: "enable scheduled events"
         }
@@ -147,6 +151,7 @@ extension ServerTask {
         case .findCrash(let last, _): outcome.hasCrashed = try ServerSession(at: target).hasCrashed(since: last)
         case .undo(let surplus): try SurplusUndoing(surplus, at: target).run()
         case .fence: try Fence.run(at: target, unreported: &outcome.expendable)
+        case .resetBinlog(let seen, let kept, let undone): try BinlogReset.run(at: target, from: seen, keeping: kept, emptying: undone)
         case .cover(let gtids, _):
             let session = try ServerSession(at: target)
             try target.confirm()
@@ -158,7 +163,7 @@ extension ServerTask {
     private func perform(in session: ServerSession) throws(ServerTaskError) {
         let target = session.target
         switch self {
-        case .endEarlierTask, .examine, .findCrash, .undo, .fence, .cover: break
+        case .endEarlierTask, .examine, .findCrash, .undo, .fence, .cover, .resetBinlog: break
         case .open: try session.open()
         case .openWithoutWaiting: try session.openWithoutWaiting()
         case .removeMark: for statement in try session.bypassMark()?.removal ?? [] { try session.run(statement) }

@@ -165,7 +165,7 @@ extension ServerSession {
         unreported.formUnion(waiting.subtracting(try gtidSet("gtid_executed")))
     }
 
-    fileprivate func binlogEnd() throws(ServerTaskError) -> BinlogPosition {
+    func binlogEnd() throws(ServerTaskError) -> BinlogPosition {
         do throws(ClientError) { return try connection.binlogEnd() } catch {
             throw ServerTaskError(reason: "the end of its binary log cannot be read: \(error.reason)")
         }

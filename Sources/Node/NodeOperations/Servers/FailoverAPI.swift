@@ -57,9 +57,11 @@ struct FailoverAPI: FailoverBackend {
         try overview.check(request)
         let target = request.to ?? ""
         let adopts = overview.decision.wouldAdopt(target)
+        let resettable = overview.settings[target].flatMap { isForced && overview.decision.needsReset($0) ? $0 : nil }
         let overruled = isForced ? overview.view.bypasses : []
         guard primary.step == .open || primary.step == .leaving else {
             try await commitStep(overruling: overruled) { settings in
+                if let resettable { settings.allowReset(of: resettable) }
                 guard adopts else { return settings.redirectPrimary(to: target, of: primary.epoch) }
                 return settings.adoptPrimary(target, of: primary.epoch, at: UnixTime.now.seconds)
             }
@@ -71,6 +73,7 @@ struct FailoverAPI: FailoverBackend {
         try await commitStep(overruling: overruled) { settings in
             let now = UnixTime.now.seconds
             guard settings.failover.primary?.epoch == primary.epoch else { return false }
+            if let resettable { settings.allowReset(of: resettable) }
             return isForced ? closing.apply(to: &settings, epoch: primary.epoch, at: now) : settings.leavePrimary(to: target, at: now)
         }
         return FailoverAnswer(epoch: primary.epoch)

@@ -172,9 +172,15 @@ package final class MySQLService: Sendable {
         return CutSearch(catalog, snapshot, indexes, archive: { try archive.open(settings, limits: limits) }, isOver: isOver)
     }
 
-    /// Whether a server was the primary and has not been brought back yet. It must not get new events before its surplus is undone.
-    func isFormerPrimary(_ serverUUID: String) -> Bool {
-        committed.snapshot.state.settings.failover.servers.contains { $0.serverUUID == serverUUID && $0.standing != .member }
+    /// Whether a server was the primary and has not been brought back yet. It must not get new events before its surplus is undone. If it is
+    /// chosen after that, it must catch up although no primary has covered these GTIDs.
+    ///
+    /// - Parameter held: the server's transactions.
+    func hasSurplus(_ serverUUID: String, _ held: GTIDSet) -> Bool {
+        let failover = committed.snapshot.state.settings.failover
+        guard let server = failover.servers.first(where: { $0.serverUUID == serverUUID }), server.standing != .member else { return false }
+        let isChosen = failover.primary?.step == .chosen && failover.primary?.server == server.name
+        return !(isChosen && server.standing != .left && committed.contains(held.subtracting(server.surplus)))
     }
 
     /// Call this if a replica has transactions that this node has not applied. The replica is served nevertheless, because the node may only lag. If

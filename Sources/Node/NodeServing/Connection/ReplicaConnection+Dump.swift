@@ -71,7 +71,7 @@ extension ReplicaConnection {
 
     func start(_ stream: ReplicaStream, _ request: ReplicaRequest, _ context: ChannelHandlerContext) {
         if let held = request.held, request.bounds == nil, !service.committed.contains(held) {
-            if service.isFormerPrimary(request.replicaUUID) { return refuse(request, .hasSurplus, context) }
+            if service.hasSurplus(request.replicaUUID, held) { return refuse(request, .hasSurplus, context) }
             service.replicaIsAhead(held, address: client.address)
         }
         // A wrong sequence number in an ACK must not end the dump.

@@ -128,9 +128,19 @@ extension ServerOverview {
         return AlertAnswer(
             code: .noPrimary, subject: AlertSubject.cluster,
             message: "there is no primary: " + (waitsFor.isEmpty ? "it is being replaced" : "waiting for \(waitsFor)"),
-            hint:
-                "If it stays so, the other alerts show why. If another server should be the primary, name it with kingbus-ctl failover --to."
-        )
+            hint: "If it stays so, the other alerts show why. "
+                + (decision.candidateAfterReset.map { "Go on with \(Self.resetCommand(for: $0))" }
+                    ?? "If another server should be the primary, name it with kingbus-ctl failover --to."))
+    }
+
+    /// The command for a server that ``FailoverDecision/needsReset(_:)``, and a sentence about its effect.
+    static func resetCommand(for name: String) -> String {
+        "kingbus-ctl failover --force --to \(name). That deletes the binlog files of \(name), so copy them first if a backup needs them."
+    }
+
+    /// Ends a sentence with the command that replaces the open primary.
+    private func failoverCommand(isForced: Bool) -> String {
+        decision.candidateAfterReset.map(Self.resetCommand) ?? "kingbus-ctl failover\(isForced ? " --force" : "")."
     }
 
     private func gone(_ server: RegisteredServer) -> ServerAlert {
@@ -142,7 +152,7 @@ extension ServerOverview {
             decision.reasonOfLoss ?? decision.reasonNotToReplace ?? leaders
             ?? (decision.automaticCandidates.isEmpty ? Self.noCandidate(decision) : nil)
         let other = view.lossRisk == nil ? "Or make" : "If you accept that loss, make"
-        let force = view.lossRisk == nil ? "" : " --force"
+        let command = failoverCommand(isForced: view.lossRisk != nil)
         // A server that runs and lets nobody in looks the same. The leader's alert has the way out of that.
         let start = cluster.leaderReport?.alerts.contains { $0.has(.upstreamSilent) } == true ? "If it is down, start" : "Start"
         let later = "replaced as the primary after \(settings.policy.detectSeconds) s without an answer"
@@ -152,7 +162,7 @@ extension ServerOverview {
                 + (reason.map { "not replaced as the primary: \($0)" }
                     ?? (view.isPrimaryOverdue ? "being replaced as the primary" : later)),
             hint: reason == nil
-                ? "" : "\(start) \(server.name) again. \(other) another server the primary with kingbus-ctl failover\(force).")
+                ? "" : "\(start) \(server.name) again. \(other) another server the primary with \(command)")
     }
 
     /// Why no server would be chosen without a person, as a clause.
@@ -180,13 +190,13 @@ extension ServerOverview {
         if case let forgotten = view[name].progress.forgotten, !forgotten.isEmpty {
             return ServerAlert(
                 code: .primaryClosed, predicate: "has lost transactions, as by RESET BINARY LOGS AND GTIDS: \(forgotten.brief)",
-                hint: "Its commits cannot be stored. Make another server the primary with kingbus-ctl failover --force.")
+                hint: "Its commits cannot be stored. Make another server the primary with \(failoverCommand(isForced: true))")
         }
         let lost = view.required.subtracting(facts.executed)
         if view.isBarred || facts.isYetToBeOpened, !lost.isEmpty {
             return ServerAlert(
                 code: .primaryClosed, predicate: "has lost transactions: \(lost.brief)\(failure(at: server))",
-                hint: "If it does not get them back by itself, make another server the primary with kingbus-ctl failover --force.")
+                hint: "If it does not get them back by itself, make another server the primary with \(failoverCommand(isForced: true))")
         }
         if facts.isYetToBeOpened || facts.isReadOnly && settings.primary?.step == .leaving {
             let waitsFor = cluster.failover.waitsFor

@@ -69,8 +69,10 @@ extension ServerOverview {
         }
         // A planned change waits until the cluster has everything, unless the primary is silent.
         let lossRisk = settings.openPrimary != nil && (isForced || view.isPrimarySilent) ? view.lossRisk : nil
-        let warning = lossRisk.map { "commits that the primary has reported to clients can be lost: \($0)" }
-        return FailoverPlan(next: next, refusal: refusal, servers: servers, warning: warning)
+        var warnings = lossRisk.map { ["commits that the primary has reported to clients can be lost: \($0)"] } ?? []
+        if let next, settings[next].map(decision.needsReset) == true { warnings.append("the binlog files of \(next) would be deleted") }
+        return FailoverPlan(
+            next: next, refusal: refusal, servers: servers, warning: warnings.isEmpty ? nil : warnings.joined(separator: "; "))
     }
 
     /// Whether a person has accepted that the primary would not be replaced now.

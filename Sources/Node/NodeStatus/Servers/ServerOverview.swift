@@ -89,7 +89,9 @@ package struct ServerOverview: Sendable {
     func role(of server: RegisteredServer) -> Requirement.Role { server.priority > 0 || isPrimary(server) ? .primary : .registered }
 
     private func lagSeconds(of name: String, behind log: GTIDSet) -> UInt64? {
-        view[name].facts.flatMap { (view[name].progress).lagSeconds(of: $0, behind: log) }
+        // The primary has no lag.
+        guard name == settings.openPrimary?.name || !settings.isAhead(of: view.log, view.allFacts) else { return nil }
+        return view[name].facts.flatMap { view[name].progress.lagSeconds(of: $0, behind: log) }
     }
 
     /// The alerts about a server with their hints, a failure that they do not name, and advice.
@@ -153,6 +155,7 @@ package struct ServerOverview: Sendable {
         if let name = request.to {
             guard let server = settings[name] else { throw .unknownServer(name) }
             if decision.wouldAdopt(name), view.featureLevel < .five { throw AdminError(Adoption.Refusal.membersTooOld, at: name) }
+            try checkReset(of: server, request)
             wanted = [server]
         }
         let reasons = wanted.compactMap { server in
@@ -170,6 +173,14 @@ package struct ServerOverview: Sendable {
             hint: wanted.isEmpty
                 ? "Add one with kingbus-ctl servers add."
                 : settings.openPrimary.map { "\($0.name) remains the primary." } ?? "The change goes on as before.")
+    }
+
+    private func checkReset(of server: RegisteredServer, _ request: FailoverRequest) throws(AdminError) {
+        guard request.force != true, decision.needsReset(server), decision.reasonNotToChoose(server, isNamed: true) == nil else { return }
+        throw AdminError(
+            .conflict, code: .noCandidate,
+            message: "\(server.name) has undone transactions, and no primary can commit empty ones with their GTIDs",
+            hint: "If the primary does not return, run \(Self.resetCommand(for: server.name))")
     }
 
     private func checkBypass(_ request: FailoverRequest) throws(AdminError) {

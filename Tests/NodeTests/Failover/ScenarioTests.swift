@@ -1,0 +1,119 @@
+import Common
+import Foundation
+import LogFormat
+import MySQLClient
+import Testing
+
+@testable import NodeFailover
+@testable import NodeStatus
+
+/// The rules of the failover decision, with the scenarios in the folder Scenarios.
+///
+/// A line `== TITLE` begins a scenario at the site of ``ServerSamples``, with automatic failover. Each other line is an event, or the action that
+/// the leader must take next, with the rule that gives it. The step of such an action is written to the log.
+///
+///     db2 has db1:1-8, is read-only      events at a server; see `Scenario.change(_:by:)`
+///     log db1:1-11                       the cluster's transactions
+///     operator forces db2                also: switches to db2, names db2, removes db2, allows the reset of db2
+///     after 4 s                          the age of the current step
+///     -> db2: end replication (stop replication at the chosen server)
+struct ScenarioTests {
+    private static let folder = URL(filePath: #filePath).deletingLastPathComponent().appending(path: "Scenarios")
+
+    @Test(arguments: try FileManager.default.contentsOfDirectory(atPath: folder.path).sorted())
+    func `the leader takes the actions of the scenario`(file: String) throws {
+        let path = Self.folder.appending(path: file).path
+        var scenario = Scenario()
+        for (index, line) in try String(contentsOfFile: path, encoding: .utf8).components(separatedBy: "\n").enumerated() {
+            let place = SourceLocation(fileID: "NodeTests/\(file)", filePath: path, line: index + 1, column: 1)
+            if line.hasPrefix("==") {
+                scenario = Scenario()
+            } else if line.hasPrefix("-> ") {
+                let action = scenario.decide()
+                #expect(action == line.dropFirst(3), sourceLocation: place)
+            } else if !line.isEmpty, !line.hasPrefix("#") {
+                let isKnown = scenario.take(line)
+                try #require(isKnown, "\(line)", sourceLocation: place)
+            }
+        }
+    }
+}
+
+private struct Scenario {
+    private var settings = ServerSamples.settings { ($0.failover.isAutomatic, $0.featureLevel) = (true, .supported) }
+    private var view = ServerSamples.overview().view
+
+    /// - Returns: false if the event is unknown, or does not fit.
+    mutating func take(_ event: String) -> Bool {
+        let words = event.split(separator: " ").map(String.init)
+        let (last, epoch) = (words[words.count - 1], settings.failover.epoch)
+        switch words.dropLast().joined(separator: " ") {
+        case "log": (view.log, view.required) = (ServerSamples.set(last), ServerSamples.set(last))
+        case "operator switches to": return settings.leavePrimary(to: last, at: 1)
+        case "operator forces": return settings.closePrimary(of: epoch, because: .request, to: last, at: 1)
+        case "operator names": return settings.redirectPrimary(to: last, of: epoch)
+        case "operator allows the reset of": if let server = settings.failover[last] { settings.allowReset(of: server) }
+        case "operator removes": return settings.unregister(last)
+        case _ where words[0] == "after": view.stepAge = Double(words[1]) ?? 0
+        default:
+            let predicates = words.dropFirst().joined(separator: " ").components(separatedBy: ", ")
+            return settings.failover[words[0]] != nil && predicates.allSatisfy { change(words[0], by: $0) }
+        }
+        return true
+    }
+
+    private mutating func change(_ name: String, by predicate: String) -> Bool {
+        var facts = view[name].facts ?? ServerSamples.facts(name)
+        let last = String(predicate.split(separator: " ").last ?? "")
+        switch predicate {
+        case "is silent":
+            view[name].facts = nil
+            return true
+        case "has restarted": (facts.isReadOnly, facts.waitsForACK, facts.channels) = (true, false, [ReplicationChannel()])
+        case "is read-only": (facts.isReadOnly, facts.isSuperReadOnly) = (true, true)
+        case "is writable": (facts.isReadOnly, facts.isSuperReadOnly) = (false, false)
+        case "waits for ACKs", "waits for no ACK": facts.waitsForACK = last == "ACKs"
+        case "replicates": facts.channels = ServerSamples.facts("db2").channels
+        case "does not replicate": facts.channels = [ReplicationChannel()]
+        case "runs a backup": facts.hasBackupLock = true
+        case "has no GTIDs": facts.executed = GTIDSet()
+        case "has reset its binlog": view[name].evidence = .init(isReset: true)
+        case "has \(last)": facts.executed = ServerSamples.set(last)
+        case "has never confirmed \(last)": view[name].evidence.expendable = ServerSamples.set(last)
+        case "may have confirmed commits": view[name].evidence.reasonToHold = "they may be reported"
+        case "has rolled back \(last)": view[name].evidence.undone = ServerSamples.set(last)
+        case "has the bypass mark of \(last)": facts.bypass = BypassMark(BypassRecord(id: 1, primaryUUID: ServerSamples.uuid(last)))
+        default: return false
+        }
+        view[name].facts = facts
+        return true
+    }
+
+    /// The next action and its rule, as text.
+    mutating func decide() -> String {
+        let step = settings.failover.primary
+        view.settings = settings.failover
+        view.isPrimarySilent = view[step?.server ?? ""].facts == nil
+        (view.isPulling, view.isOwnStep) = (settings.failover.openPrimary != nil && !view.isPrimarySilent, true)
+        view.take(marks: view.allFacts.values.compactMap(\.bypass))
+        let trace = RuleTrace()
+        let action = FailoverDecision(view, trace: trace).next
+        let text: String
+        switch action {
+        case .idle: return "nothing"
+        case .wait(let reason): text = "wait for \(reason)"
+        case .perform(let task, let name): text = "\(name): \(task.name)"
+        case .change(let change): text = change.apply(to: &settings, epoch: step?.epoch ?? 0, at: view.now) ? describe(change) : "refused"
+        }
+        if settings.failover.primary != step { view.stepAge = 0 }
+        return "\(text) (\(trace.rules(of: action).first ?? ""))"
+    }
+
+    private func describe(_ change: FailoverDecision.Change) -> String {
+        switch change {
+        case .standing(let standing, let name, _, _, _): "log: \(name) is \(standing)"
+        case .close, .choose, .open, .keep: settings.failover.primary.map { "log: \($0.server) is \($0.step)" } ?? ""
+        default: "log: \("\(change)".prefix { $0 != "(" })"
+        }
+    }
+}
