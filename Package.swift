@@ -361,7 +361,7 @@ for target in package.targets where ["Raft", "LogStore", "NodeConsensus", "NodeP
 if let optimised = Context.environment["KINGBUS_OPTIMISED"] {
     let hot = [
         "CChecksums", "Common", "MySQLWire", "LogFormat", "BinlogReader", "Raft", "LogStore", "Archive", "NodeArchive", "NodeFailover",
-        "NodeServing", "NodeUpstream", "TestSupport",
+        "NodeServing", "NodeUpstream", "NodeConsensus", "NodePeers", "NodeStatus", "MySQLClient", "TestSupport", "SimulationTests",
     ]
     let all = package.targets.filter { $0.type == .regular || $0.type == .executable }.map(\.name) + ["SimulationTests"]
     // A change of a job must be tested within two minutes, so these are compiled file by file; see scripts/swiftc.
