@@ -195,11 +195,6 @@ final class Link: Sendable {
     /// The inode of the socket at the other end of a connection; nil if that end is closed.
     private func inode(ofOtherEndOf socket: Int32) -> UInt64? {
         guard let end = SocketAddress(peerOf: socket)?.port else { return nil }
-        for _ in 0..<20 {
-            if let entry = try? SocketTable().entries.first(where: { $0.localPort == end && Int($0.remotePort) == port }) {
-                return entry.inode
-            }
-        }
-        return nil
+        return try? SocketTable.inode(from: end, to: UInt16(port))
     }
 }
