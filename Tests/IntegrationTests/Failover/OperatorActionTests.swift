@@ -194,7 +194,8 @@ extension IntegrationTests {
             try await db2.waitToApply(try await db1.executedGTIDSet())
             try await db2.execute("STOP REPLICA SQL_THREAD")
             try await db1.execute("INSERT INTO safe.t VALUES (1, 0)")
-            try await db2.execute("SET GLOBAL read_only = OFF; INSERT INTO safe.t VALUES (2, 0)")
+            // Kingbus makes a writable replica read-only again unless it has a write of its own, so that comes first.
+            try await db2.execute("SET GLOBAL super_read_only = OFF; INSERT INTO safe.t VALUES (2, 0); SET GLOBAL read_only = OFF")
             try await servers.expectRefusal("servers", "adopt", "db2", because: "lacks transactions that were reported")
             try await db2.execute("START REPLICA SQL_THREAD")
             try await db2.waitToApply(try await db1.executedGTIDSet())
