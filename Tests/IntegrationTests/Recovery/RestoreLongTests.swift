@@ -47,9 +47,10 @@ extension IntegrationTests {
             let shop = try await BackedUpShop()
             let primary = shop.primary
             // With so many rows and transactions, each step takes long enough to be seen.
-            try await primary.execute((5..<23).map { "INSERT INTO shop.visits SELECT id + \(1 << $0) FROM shop.visits;" }.joined())
+            try await primary.execute(
+                (5..<(isLongRun ? 23 : 21)).map { "INSERT INTO shop.visits SELECT id + \(1 << $0) FROM shop.visits;" }.joined())
             let (dump, copy) = (try await shop.dump(), try await shop.copyDataDirectory())
-            try await primary.execute((1...5000).map { "INSERT INTO shop.visits VALUES (-\($0));" }.joined())
+            try await primary.execute((1...(isLongRun ? 5000 : 500)).map { "INSERT INTO shop.visits VALUES (-\($0));" }.joined())
             let wanted = try await primary.query("CHECKSUM TABLE shop.visits")[0][1]
             try await primary.execute("DROP TABLE shop.visits")
             try await shop.waitUntilStored()
