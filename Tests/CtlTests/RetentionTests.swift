@@ -100,6 +100,19 @@ import Testing
         _ = try KingbusCtl.parseAsRoot([group, "remove", "name", "--yes"])
     }
 
+    @Test(arguments: [true, false])
+    func `a confirmed purge has the limit of its plan, unless the node is too old for that`(isOld: Bool) async throws {
+        var (plan, limits) = (PurgeAnswer(), [UInt64?]())
+        plan.firstIndex = 40
+        for isConfirmed in [true, false] {
+            try await plan.carryOut(isConfirmed: isConfirmed) { (limit) async throws(ToolError) in
+                limits.append(limit)
+                if isOld, limit != nil { throw ToolError(.failure, "the body has the unknown key", apiCode: .badRequest) }
+            }
+        }
+        #expect(limits == (isOld ? [40, nil, nil] : [40, nil]))
+    }
+
     @Test func `a purge is repeated until the node has checked the archive, and reports the sums`() async throws {
         func answer(segments: UInt64, firstIndex: UInt64?, unfinished: Bool?) -> PurgeAnswer {
             var answer = PurgeAnswer(

@@ -65,7 +65,10 @@ struct PurgeCommand: CtlCommand {
                     + (plan.exceeded.contains { $0.kind == .archive } ? ", and the archive has a gap" : "") + plan.lossOfBackup)
         else { return .success }
         request.dryRun = false
-        let first = try await client.request(API.purge, request)
+        let first = try await plan.carryOut(isConfirmed: !confirmation.yes) { (limit) async throws(ToolError) in
+            request.belowIndex = limit
+            return try await client.request(API.purge, request)
+        }
         let done = try await first.decoded().finished { () async throws(ToolError) in try await client.call(API.purge, request) }
         if connection.output == .json { try print(result: done) { "" } } else { try print(first) { done.text } }
         return .success
@@ -73,6 +76,20 @@ struct PurgeCommand: CtlCommand {
 }
 
 extension PurgeAnswer {
+    /// Sends the purge for which this is the dry run.
+    ///
+    /// - Parameters:
+    ///   - isConfirmed: whether an operator has confirmed this plan. The log has grown meanwhile, and no more must be purged for that.
+    ///   - purge: gets the ``PurgeRequest/belowIndex``.
+    func carryOut<Reply>(isConfirmed: Bool, _ purge: (UInt64?) async throws(ToolError) -> Reply) async throws(ToolError) -> Reply {
+        guard isConfirmed else { return try await purge(nil) }
+        do throws(ToolError) { return try await purge(firstIndex ?? 0) } catch {
+            // A node before 0.8.0 refuses the limit. It has accepted the rest of the request in the dry run.
+            guard error.has(.badRequest) else { throw error }
+            return try await purge(nil)
+        }
+    }
+
     /// Repeats the purge until it is finished. A node checks the archive only for some seconds in one request.
     ///
     /// - Returns: the last answer, with the sums of all.

@@ -88,6 +88,34 @@ extension IntegrationTests {
             for node in cluster.nodes { try await eventually("one segment") { try await node.segments().count == 1 } }
         }
 
+        @Test("a purge deletes no more than its question has named, although the log has grown since")
+        func asked() async throws {
+            try await cluster.control("retention", "set", "--retain-bytes", "none", "--yes")
+            try await write(megabytes: 3)
+            try await site.waitUntilCommitted()
+            let command = ["purge", "--keep-bytes", "1"]
+            try await eventually("something to purge") { try await cluster.control(command + ["--dry-run"]).hasPrefix("would purge") }
+            let terminal = try PasswordPromptTests.Terminal()
+            let process = try ChildProcess(
+                try Repository.program("kingbus-ctl"), command + ["--admin", cluster.nodes[0].adminURL], standardInput: terminal.path,
+                standardOutput: terminal.path, standardError: terminal.path)
+            var text = ""
+            try await eventually("the question") {
+                text += terminal.output()
+                return text.contains("[y/N]") || !process.isRunning
+            }
+            let named = try #require(text.firstMatch(of: /Purges (\d+) segment/)?.1, "\(text)")
+            try await write(megabytes: 3)
+            try await eventually("more to purge") {
+                let plan = try await cluster.control(command + ["--dry-run"])
+                return plan.hasPrefix("would purge") && !plan.hasPrefix("would purge \(named) ")
+            }
+            terminal.type("y\n")
+            #expect(try await process.exit(within: .seconds(60)) == .code(0))
+            text += terminal.output()
+            #expect(text.contains("purged \(named) segment"), "\(text)")
+        }
+
         @Test("a replica that reads slowly holds the log at all nodes until it has read on")
         func slowReader() async throws {
             let copies = try TemporaryFolder("slow")

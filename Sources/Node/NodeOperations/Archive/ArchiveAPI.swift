@@ -52,7 +52,8 @@ struct ArchiveAPI: ArchiveBackend {
             try operate { operations in
                 var plan = PurgePlan(of: [], purging: 0, holders: [])
                 let purge = try operations.purge(goal, isDryRun: isDryRun) { parts, wanted in
-                    plan = try purger.archivePlan(of: parts, purging: wanted, passesBackup: request.force ?? false)
+                    plan = try purger.archivePlan(
+                        of: parts, purging: wanted, passesBackup: request.force ?? false, below: request.belowIndex)
                     return plan.count
                 }
                 // Replicas can still get what the nodes have.

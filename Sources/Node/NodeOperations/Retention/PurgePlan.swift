@@ -31,9 +31,10 @@ struct PurgePlan: Hashable, Sendable {
     /// - Parameters:
     ///   - parts: the whole log.
     ///   - wanted: how many of the first segments may be purged. It must be less than the number of segments.
-    init(of parts: [LogPart], purging wanted: Int, holders: [LogHolder]) {
+    ///   - limit: the highest ``floor``; nil for any.
+    init(of parts: [LogPart], purging wanted: Int, holders: [LogHolder], below limit: UInt64? = nil) {
         precondition(wanted == 0 || wanted < parts.count)
-        count = wanted
+        count = min(wanted, parts.lastIndex { $0.firstIndex <= limit ?? .max } ?? 0)
         for holder in holders where wanted > 0 && holder.neededIndex < parts[wanted].firstIndex {
             // A connected reader can still read purged files, and continue in the files that are left. For a consumer or member, everything before
             // the first segment is lost already. An archive with a gap begins again at the first segment.

@@ -158,7 +158,8 @@ package struct Purger: Sendable {
         let isDryRun = request.dryRun ?? false
         await hearMembers()
         let isForced = request.force ?? false
-        let plan = try await purgePlan(acceptsGap: isForced, passesBackup: isForced, isDryRun: isDryRun) { parts in
+        let plan = try await purgePlan(acceptsGap: isForced, passesBackup: isForced, isDryRun: isDryRun, below: request.belowIndex) {
+            parts in
             switch goal {
             case .gtidSet(let set): parts.covered(by: set)
             case .bytes(let count): parts.surplus(beyondBytes: count)
@@ -185,12 +186,14 @@ package struct Purger: Sendable {
     /// Which of the oldest archived segments no reader needs. Members get what they lack from each other.
     ///
     /// - Parameter passesBackup: whether segments may be deleted that the proved backup needs; nil if ``BackupHold`` has decided that.
-    func archivePlan(of parts: [LogPart], purging wanted: Int, passesBackup: Bool? = nil) throws(AdminError) -> PurgePlan {
+    func archivePlan(
+        of parts: [LogPart], purging wanted: Int, passesBackup: Bool? = nil, below limit: UInt64? = nil
+    ) throws(AdminError) -> PurgePlan {
         let settings = consensus.committed.snapshot.state.settings
         var holders = try observer.clusterView().archiveHolders(connected: Set(peers.reachable), settings.consumers)
         if let passesBackup, let backup = LogHolder(backupOf: settings.drill, in: parts, isForced: passesBackup) { holders.append(backup) }
         holders += LogHolder.recoveries(settings.recoveryHolds, at: observer.reports.medianClock, isForced: passesBackup == true)
-        var plan = PurgePlan(of: parts, purging: wanted, holders: holders)
+        var plan = PurgePlan(of: parts, purging: wanted, holders: holders, below: limit)
         plan.spareConsumers(from: log.catalog.segments().first?.firstIndex ?? .max)
         return plan
     }
@@ -218,9 +221,11 @@ package struct Purger: Sendable {
     ///   - passesBackup: whether segments may be purged that the proved backup needs; nil if `wanted` decides that.
     ///   - passesConsumers: whether segments may be purged that consumers need within their limits.
     ///   - isDryRun: whether archived segments count as sound if there is no time to check them. The plan must not be carried out then.
+    ///   - limit: see ``PurgeRequest/belowIndex``.
     ///   - wanted: returns how many segments may be purged; may block.
     private func purgePlan(
         acceptsGap: Bool = false, passesBackup: Bool? = nil, passesConsumers: Bool = false, isDryRun: Bool = false,
+        below limit: UInt64? = nil,
         _ wanted: @escaping @Sendable ([LogPart]) -> Int
     ) async throws(AdminError) -> PurgePlan {
         let state = consensus.committed.snapshot.state
@@ -240,7 +245,7 @@ package struct Purger: Sendable {
         let trustsRecord = view.lackingBytes > 0
         let plan = try? await NIOThreadPool.singleton.runIfActive { [holders, archiver = observer.archiver.value] () -> PurgePlan in
             let count = wanted(parts)
-            let plan = PurgePlan(of: parts, purging: count, holders: holders)
+            let plan = PurgePlan(of: parts, purging: count, holders: holders, below: limit)
             guard let archive = state.settings.archive else { return plan }
             // The nodes may have the last copy of a segment, so the store is asked before it is purged.
             let proof =
@@ -248,7 +253,7 @@ package struct Purger: Sendable {
                 ?? ArchiveProof(neededIndex: archive.archivedBelow)
             let needed = isDryRun ? proof.expectedIndex : proof.neededIndex
             var checked = PurgePlan(
-                of: parts, purging: count, holders: holders + [LogHolder(archiveNeeding: needed, acceptsGap: acceptsGap)])
+                of: parts, purging: count, holders: holders + [LogHolder(archiveNeeding: needed, acceptsGap: acceptsGap)], below: limit)
             checked.isUnfinished = needed < proof.expectedIndex && checked.floor != nil
             return checked
         }

@@ -72,6 +72,9 @@ package struct ArchivePurgeRequest: RequestParameters {
     /// Releases before 0.6.0 refuse the key.
     @Field("Whether to delete segments that the proved backup needs, too.")
     package var force: Bool?
+    /// Releases before 0.8.0 refuse the key.
+    @Field("Purge no file from this entry on. With the first_index of a dry run, no more is purged than that run has shown.")
+    package var belowIndex: UInt64?
 
     package init() {}
 

@@ -49,6 +49,9 @@ package struct PurgeRequest: RequestParameters {
     /// Releases before 0.5.0 refuse the key.
     @Field("Whether to purge files that the proved backup needs, and files that are not archived. The archive then has a gap.")
     package var force: Bool?
+    /// Releases before 0.8.0 refuse the key.
+    @Field("Purge no file from this entry on. With the first_index of a dry run, no more is purged than that run has shown.")
+    package var belowIndex: UInt64?
 
     package init() {}
 
