@@ -46,8 +46,9 @@ package struct ApplyJob: PlannedJob {
             dialogue.report(links)
         }
         try dialogue.print(result: JSONResult(changed: !changes.isEmpty, changes: changes, warnings: plan.warnings)) {
-            "\(name): "
-                + (changes.isEmpty ? "nothing was changed\n" : "\(Wording.count(UInt64(changes.count), "change", "changes")) made\n")
+            let done = changes.isEmpty ? "nothing was changed" : "\(Wording.count(UInt64(changes.count), "change", "changes")) made"
+            let silent = plan.silentMembers.isEmpty ? "" : "; no answer from \(Wording.list(plan.silentMembers))"
+            return "\(name): \(done)\(silent)\n"
         }
     }
 

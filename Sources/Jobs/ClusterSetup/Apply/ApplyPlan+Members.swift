@@ -33,6 +33,7 @@ extension ApplyPlan {
                         "\(address) is not the address of a member, and no node answers there; install its bundle, and start it")
                 } else if let member, error.isTemporary || !member.reachable {
                     warnings.append("node \(member.name) does not answer; if it has lost its data, start it, and run the command again")
+                    silentMembers.append(member.name)
                 }
                 guard member == nil, additions.last?.peer != NodeAddress(admin: address, among: addresses).map({ "\($0.peer)" }) else {
                     continue

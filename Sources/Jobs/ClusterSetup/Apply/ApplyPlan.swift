@@ -18,6 +18,8 @@ struct ApplyPlan {
     var warnings: [String] = []
     /// Whether a node or a registered server could not be compared with the file.
     var isIncomplete: Bool = false
+    /// The members that do not answer. Their entries are as the file describes them, but they may have lost their data.
+    var silentMembers: [String] = []
     var addsServer: Bool = false
     /// Whether the replicas need other nodes or other TLS afterwards.
     var changesChannels: Bool = false
