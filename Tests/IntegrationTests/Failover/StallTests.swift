@@ -60,6 +60,20 @@ extension IntegrationTests {
             try await site.waitToPrint("servers", "list") { !$0.contains("only through a role") }
         }
 
+        @Test("a replica that tries no other node by itself gets one from the leader")
+        func singleSource() async throws {
+            let site = try await Site.forFailover()
+            let replica = site["db2"]
+            try await replica.execute(
+                "STOP REPLICA; CHANGE REPLICATION SOURCE TO SOURCE_CONNECTION_AUTO_FAILOVER = 0, SOURCE_RETRY_COUNT = 1; START REPLICA")
+            try await site.settleServers()
+            let port = try await replica.value("SELECT PORT FROM performance_schema.replication_connection_configuration")
+            await site.cluster.kill(site.cluster.nodes.filter { "\($0.mysqlPort)" == port }.map(\.name))
+            try #require(site.cluster.running.count == 2)
+            try await site.primary.execute("INSERT INTO safe.t VALUES (1, 0)")
+            try await eventually("the row at db2") { try await replica.value("SELECT COUNT(*) FROM safe.t") == "1" }
+        }
+
         @Test("a primary that has stopped in the middle of its RESET REPLICA comes back by itself")
         func lostRelayLog() async throws {
             let site = try await Site.forFailover()

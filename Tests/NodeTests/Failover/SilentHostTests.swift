@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import LogFormat
 import MySQLClient
+import MySQLWire
 import NIOCore
 import NodeConsensus
 import Testing
@@ -85,7 +86,8 @@ struct SilentHostTests {
     @Test func `a replica is moved away from a node that is gone or sends nothing, unless a person has stopped it`() {
         func next(source: String, starved: Int = 0, _ change: (inout ReplicationChannel) -> Void = { _ in }) -> FailoverDecision.Action {
             ServerSamples.overview(seen: { view in
-                view.sources = ReplicaSources(serving: [Self.node("n1"), Self.node("n2")], lost: [Self.node("n3")])
+                let nodes = ["n1", "n2", "n3"].map(Self.node)
+                view.sources = ReplicaSources(serving: nodes.dropLast(), lost: [nodes[2]], all: nodes)
                 view["db2"].facts!.executed = ServerSamples.set("db1:1-9")
                 view["db2"].facts!.channels[0].source = Self.node(source)
                 change(&view["db2"].facts!.channels[0])
@@ -102,6 +104,11 @@ struct SilentHostTests {
         #expect(next(source: "n2", starved: 4) == stays && next(source: "n2", starved: 5) == toLeader)
         #expect(next(source: "n1", starved: 5) == stays && next(source: "balancer", starved: 5) == stays)
         #expect(next(source: "n1", starved: 5) { $0.isConnected = false } == .perform(.receive(from: Self.node("n2")), on: "db2"))
+        func giveUp(_ channel: inout ReplicationChannel) {
+            (channel.isReceiving, channel.receiverErrorCode) = (false, .init(rawValue: 2003))
+        }
+        #expect(next(source: "n3", giveUp) == toLeader && next(source: "balancer", giveUp) == stays)
+        #expect(next(source: "n1", giveUp) == .perform(.receive(from: Self.node("n2")), on: "db2"))
     }
 
     @Test func `the lag is the age of the oldest missing transaction, from the first answer on`() {

@@ -34,6 +34,11 @@ extension FailoverDecision {
         guard let channel = facts.channel, channel.usesGTIDs, channel.isApplying, facts.isReadOnly, !channel.isRefused,
             let first = view.sources.serving.first
         else { return nil }
+        // A STOP REPLICA IO_THREAD during a failed attempt looks the same. STOP REPLICA does not, because it stops the applier.
+        if channel.hasGivenUp, view.sources.all.contains(channel.source) {
+            let others = view.sources.serving.drop { $0 != channel.source }.dropFirst()
+            return .perform(.receive(from: others.first ?? first), on: server.name)
+        }
         guard channel.isReceiving else {
             return view[server.name].isUnmoved ? .perform(.receive(from: first), on: server.name) : nil
         }

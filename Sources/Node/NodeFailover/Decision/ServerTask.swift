@@ -177,11 +177,14 @@ extension ServerTask {
             guard !ids.isEmpty else { return }
             target.tools.logger.warning("\(target.name): sessions whose locks delay the failover are ended: \(ids.joined(separator: ", "))")
         case .receive(let address):
-            if target.isReceiving, case let channel = try session.defaultChannel(), !channel.isReceiving, channel.error.isEmpty {
+            let channel = try session.defaultChannel()
+            if target.isReceiving, !channel.isReceiving, channel.error.isEmpty {
                 throw ServerTaskError(reason: "somebody has stopped its receiver", isOutdated: true)
             }
             try session.createChannel(target.login)
             try session.receive(from: address, target.login)
+            // It may give up again at once. Only a failure makes the leader pause before the next attempt.
+            if channel.hasGivenUp { try session.waitUntilConnected() }
         case .renewLogin: try session.renew(target.login)
         case .refetchRelayLog: try session.refetchRelayLog()
         case .skip(let gtids): try session.skip(gtids)

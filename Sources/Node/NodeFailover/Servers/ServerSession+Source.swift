@@ -33,7 +33,7 @@ extension ServerSession {
     }
 
     /// - Parameter endsAtTLSError: whether to give up at the first node with which TLS fails.
-    private func waitUntilConnected(endsAtTLSError: Bool = false) throws(ServerTaskError) {
+    func waitUntilConnected(endsAtTLSError: Bool = false) throws(ServerTaskError) {
         let end = ContinuousClock.now + Self.connectTime
         var wasConnected = false
         while true {

@@ -54,6 +54,12 @@ package struct ReplicationChannel: Hashable, Sendable {
     /// Whether the source refuses its password, or its connection without TLS. Trying again does not help then.
     package var isRefused: Bool { receiverErrorCode == .accessDenied || receiverErrorCode == .secureTransportRequired }
 
+    /// Whether the receiver has stopped because it has lost its source. With `SOURCE_CONNECTION_AUTO_FAILOVER = 0`, it tries no other one.
+    package var hasGivenUp: Bool { !isReceiving && receiverErrorCode.map { Self.networkErrors.contains($0.rawValue) } == true }
+
+    /// The errors after which MySQL connects again: `is_network_error` in sql/rpl_replica.cc.
+    private static let networkErrors: Set<UInt16> = [1040, 1053, 1159, 1161, 2002, 2003, 2005, 2006, 2013]
+
     /// Whether the applier has stopped because it cannot read the relay log. MySQL does not sync that log, so a power cut can tear it.
     package var hasTornRelayLog: Bool { !isApplying && applierErrorCode.map { Self.relayLogErrors.contains($0.rawValue) } == true }
 
