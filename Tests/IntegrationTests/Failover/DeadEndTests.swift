@@ -48,6 +48,23 @@ extension IntegrationTests {
             try await site.expectEqualServers()
         }
 
+        @Test("a former primary whose GTIDs were reset is held, although no node has seen that")
+        func unseenReset() async throws {
+            let site = try await Site.forFailover()
+            await site.cluster.kill(NodeCluster.names)
+            try await Self.resetGTIDs(of: site["db1"])
+            await site["db1"].kill()
+            try await site.cluster.startAll()
+            try await site.insist("failover", "--force", "--to", "db2")
+            try await site["db1"].start()
+            try await Judge(of: site).alert("server_held", naming: "its GTIDs may have been reset")
+        }
+
+        private static func resetGTIDs(of server: MySQLServer) async throws {
+            let hasNewWords = try await server.value("SELECT @@version NOT LIKE '8.0.%'") == "1"
+            try await server.execute(hasNewWords ? "RESET BINARY LOGS AND GTIDS" : "RESET MASTER")
+        }
+
         /// Leaves db1 as a crash after the first statement of the reset would.
         private func interruptReset(at site: Site) async throws {
             let leader = try await site.cluster.waitForLeader()
@@ -55,8 +72,7 @@ extension IntegrationTests {
             await site.cluster.kill([stopped])
             _ = try await leader.change("POST", "/v1/failover", #"{"to":"db1","force":true}"#)
             try await eventually("the leader to end") { !leader.isRunning }
-            let hasNewWords = try await site["db1"].value("SELECT @@version NOT LIKE '8.0.%'") == "1"
-            try await site["db1"].execute(hasNewWords ? "RESET BINARY LOGS AND GTIDS" : "RESET MASTER")
+            try await Self.resetGTIDs(of: site["db1"])
             await site["db1"].kill()
             try await site["db1"].start()
             // Cron's FLUSH gets the first GTID again.

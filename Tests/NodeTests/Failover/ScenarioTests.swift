@@ -2,6 +2,7 @@ import Common
 import Foundation
 import LogFormat
 import MySQLClient
+import MySQLWire
 import Testing
 
 @testable import NodeFailover
@@ -75,6 +76,8 @@ private struct Scenario {
         case "waits for ACKs", "waits for no ACK": facts.waitsForACK = last == "ACKs"
         case "replicates": facts.channels = ServerSamples.facts("db2").channels
         case "does not replicate": facts.channels = [ReplicationChannel()]
+        case "starts without replication": facts.variables["skip_replica_start"] = "ON"
+        case "has the applier error \(last)": facts.channels[0].applierErrorCode = UInt16(last).map(ErrorCode.init(rawValue:))
         case "runs a backup": facts.hasBackupLock = true
         case "has no GTIDs": facts.executed = GTIDSet()
         case "has reset its binlog": view[name].evidence = .init(isReset: true)

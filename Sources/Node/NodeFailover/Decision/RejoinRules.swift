@@ -1,6 +1,7 @@
 import Common
 import LogFormat
 import MySQLClient
+import MySQLWire
 import NodeBase
 import NodeUpstream
 
@@ -30,6 +31,9 @@ struct RejoinRules: ServerRuleList {
         Rule("start replication at a former primary", \.replicate),
         Rule("note that a former primary is a replica") { .change(.standing(.member, of: $0.name)) },
     ]
+
+    /// An applier's errors if a database, table, column, index, row or account is not as the transaction expects.
+    private static let conflicts: Set<UInt16> = [1007, 1008, 1032, 1050, 1051, 1060, 1061, 1062, 1146, 1396]
 
     let decision: FailoverDecision
     let server: RegisteredServer
@@ -132,8 +136,12 @@ struct RejoinRules: ServerRuleList {
         return unused.isEmpty ? nil : decision.cover(unused, of: server) ?? .idle
     }
 
-    /// A crash has taken transactions from the middle of its history, or an operator has accepted their loss.
+    /// A crash has taken transactions from the middle of its history, or an operator has accepted their loss. Or its GTIDs were reset
+    /// before a restart of all nodes: it still has the rows, and its applier fails at the first of them.
     private var holdAfterLoss: Action? {
+        if !lost.isEmpty, let channel = facts.channel, Self.conflicts.contains(channel.applierErrorCode?.rawValue ?? 0) {
+            return holdForCopy("it cannot apply transactions that it committed itself, so its GTIDs may have been reset: \(channel.error)")
+        }
         guard !lost.isEmpty, !facts.canGetBack(lost) || !lost.isSubset(of: view.required) else { return nil }
         return holdForCopy("it has lost transactions that it committed itself, and may have later ones: \(lost.brief)")
     }
