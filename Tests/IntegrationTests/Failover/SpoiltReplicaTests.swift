@@ -57,5 +57,33 @@ extension IntegrationTests {
             try await site.expectEqualServers()
             try await site.waitToPrint("status") { $0.hasSuffix("healthy\n") }
         }
+
+        @Test("an interrupted copy is used after a FLUSH there, and is made again after a write")
+        func interruptedCopy() async throws {
+            let site = try await Site.plain(nodes: 1)
+            let (replica, password) = (site["db2"], try site.folder.writePrivate(site.account.password, to: "password"))
+            func addition(_ name: String) -> [String] {
+                ["servers", "add", name, site.url(of: name, user: "kingbus"), "--password-file", password]
+            }
+            try await site.cluster.startAll()
+            for name in site.names { try await site.cluster.insist(addition(name) + ["--yes"]) }
+            try await site.settleServers()
+            let copy = addition("db2") + ["--clone"]
+            let first = try ChildProcess(try Repository.program("kingbus-ctl"), copy + ["--yes", "--admin", site.node.adminURL])
+            try await eventually("the server to end", within: .seconds(240)) { !replica.isRunning }
+            await first.kill()
+            try await replica.start()
+            for (sql, plan) in [
+                ("FLUSH PRIVILEGES", "go on with the copy"),
+                (
+                    "SET GLOBAL super_read_only = OFF; INSERT INTO safe.t VALUES (1, 0); SET GLOBAL super_read_only = ON",
+                    "replace all its data"
+                ),
+            ] {
+                try await replica.execute(sql)
+                let result = try await site.cluster.tryControl(copy + ["--dry-run"])
+                #expect(result.text.contains(plan), "\(result.text)\(result.errors)")
+            }
+        }
     }
 }

@@ -38,8 +38,10 @@ package struct CloneJob: PlannedJob {
         replicaTLS = status.tlsSettings.replicas
         let primary = fromPrimary ? try await client.call(API.servers).primary.address : nil
         let mayGoOn = !fromPrimary || CloneCopy.isBegun(at: found.facts, from: primary ?? "")
+        let isHarmless = state == .complete(isUntouched: false) && mayGoOn ? try await join.acceptsCopy() : false
         switch state {
-        case .complete(isUntouched: true) where mayGoOn, .copying where mayGoOn: changes = ["go on with the copy that was begun"]
+        case .complete(isUntouched: true) where mayGoOn, .complete where isHarmless, .copying where mayGoOn:
+            changes = ["go on with the copy that was begun"]
         case .copying:
             throw ToolError(
                 .failure, "\(name) is getting a copy of another server than the primary",

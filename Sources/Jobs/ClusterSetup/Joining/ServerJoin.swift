@@ -31,6 +31,17 @@ struct ServerJoin {
         return try await client.requestWithRetries(API.prepareServer(addition.name), request).decoded()
     }
 
+    /// Whether the leader would accept a copy that has transactions of its own. It does if they change no data, as after a FLUSH.
+    func acceptsCopy() async throws(ToolError) -> Bool {
+        var request = ServerPreparation(addition)
+        (request.dryRun, request.copied) = (true, true)
+        do throws(ToolError) { try await client.requestWithRetries(API.prepareServer(addition.name), request) } catch {
+            guard !error.isTemporary else { throw error }
+            return false
+        }
+        return true
+    }
+
     /// Prepares the server, and registers it.
     ///
     /// - Parameter isCopy: whether it has just got a copy of the data, and replaces the server with its name.
