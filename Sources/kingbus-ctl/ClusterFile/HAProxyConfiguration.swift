@@ -102,6 +102,8 @@ struct HAProxyConfiguration {
             backend is_primary
                 option httpchk
                 http-check send meth GET uri-lf /v1/servers/%[srv_name]/primary
+                http-check expect status 200
+                http-check set-var(proc.has_primary) bool(true)
                 default-server check inter 300ms fastinter 100ms fall 2 rise 1
             \(lines)
 
@@ -129,12 +131,18 @@ struct HAProxyConfiguration {
             })
     }
 
+    /// Without a primary, the server that is checked last would be the only one that still counts as up.
+    private static let waitForPrimary: String = indented([
+        "acl checked nbsrv(is_primary) le 1", "tcp-request inspect-delay 500ms",
+        "tcp-request content accept if checked { var(proc.has_primary) -m found }", "tcp-request content reject if WAIT_END",
+    ])
+
     private var writers: String {
         """
         # Before its first check, each server counts as the primary. New clients wait for that check.
         listen primary
             bind :3306
-        \(Self.waitForChecks)
+        \(Self.waitForPrimary)
         \(choiceOfPrimary)
             default-server on-marked-down shutdown-sessions
         \(serverLines(tracking: "is_primary"))

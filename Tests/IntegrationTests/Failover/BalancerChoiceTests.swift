@@ -7,7 +7,13 @@ extension IntegrationTests {
     @Suite("HAProxy's choice of the primary", .needsHAProxy)
     struct BalancerChoice {
         @Test("writers reach only the primary while the replicas still count as up", arguments: [true, false])
-        func afterReload(isInDNS: Bool) async throws {
+        func afterReload(isInDNS: Bool) async throws { try await expectWriters(at: "db2", isInDNS: isInDNS) }
+
+        @Test("without a primary, writers do not reach the server that is checked last")
+        func withoutPrimary() async throws { try await expectWriters(at: "", isInDNS: true) }
+
+        /// - Parameter primary: empty if no check has succeeded.
+        private func expectWriters(at primary: String, isInDNS: Bool) async throws {
             let manual = try ManualPage.block(with: "listen primary", in: "reference/load-balancers")
             var writers = String(try #require(manual.firstMatch(of: /listen primary\n( +.+\n)+/)).0)
             let port = FreePort.next()
@@ -23,17 +29,20 @@ extension IntegrationTests {
             }
             let folder = try TemporaryFolder("balancer-choice")
             let log = folder.path("log")
-            _ = try folder.write("global\nmaxconn 50\n" + checks + writers + servers, to: "haproxy.cfg")
+            let global = "global\nmaxconn 50\n" + (primary.isEmpty ? "" : "set-var proc.has_primary bool(true)\n")
+            _ = try folder.write(global + checks + writers + servers, to: "haproxy.cfg")
             let proxy = try ChildProcess(
                 HAProxy.program, ["-db", "-f", folder.path("haproxy.cfg")], standardOutput: log, standardError: log)
 
-            func reachedServer() async throws -> Substring {
+            /// Nil while HAProxy does not listen.
+            func reachedServer() async throws -> Substring? {
                 try #require(proxy.isRunning, "\(folder.text("log"))")
-                let script = #"exec 3<>/dev/tcp/127.0.0.1/\#(port) && printf 'GET / HTTP/1.0\r\n\r\n' >&3 && cat <&3"#
-                return try await Command.run("/bin/bash", ["-c", script]).text.suffix(3)
+                let script = #"exec 3<>/dev/tcp/127.0.0.1/\#(port) || exit 69; printf 'GET / HTTP/1.0\r\n\r\n' >&3 && cat <&3"#
+                let result = try await Command.run("/bin/bash", ["-c", script])
+                return result.status == .code(69) ? nil : result.text.suffix(3)
             }
-            try await eventually("HAProxy to answer") { try await !reachedServer().isEmpty }
-            for _ in 0..<6 { #expect(try await reachedServer() == "db2") }
+            try await eventually("HAProxy to answer") { try await reachedServer() != nil }
+            for _ in 0..<6 { #expect(try await reachedServer() == primary[...]) }
             #expect(proxy.isRunning)
         }
     }

@@ -42,6 +42,8 @@ listen kingbus
 backend is_primary
     option httpchk
     http-check send meth GET uri-lf /v1/servers/%[srv_name]/primary
+    http-check expect status 200
+    http-check set-var(proc.has_primary) bool(true)
     timeout check 2s
     default-server check inter 300ms fastinter 100ms fall 2 rise 1
     {{- range $name, $_ := $servers }}
@@ -51,6 +53,11 @@ backend is_primary
 listen primary
     bind {{ .Values.listenAddress }}:3306
     maxconn {{ $connections }}
+    # Before its first check, each server counts as the primary.
+    acl checked nbsrv(is_primary) le 1
+    tcp-request inspect-delay 500ms
+    tcp-request content accept if checked { var(proc.has_primary) -m found }
+    tcp-request content reject if WAIT_END
     default-server on-marked-down shutdown-sessions
     {{- range $name, $server := $servers }}
     {{- if kindIs "map" $server }}{{ $server = $server.url }}{{ end }}
