@@ -453,6 +453,10 @@ extension Requirement {
             "privileges to undo without triggers", ["REPLICATION_APPLIER"], [.primary: .advice],
             "A former primary waits for a person if undoing its own changes would fire a trigger."),
         privileges(
+            "privileges for the binary log", ["RELOAD"], [.primary: .advice],
+            "At each change of the primary, writers wait until MySQL has scanned a binlog file, and a lost successor may leave no way back."
+        ),
+        privileges(
             "privileges for tagged GTIDs", ["TRANSACTION_GTID_TAG"], from: ServerVersion(8, 3, 0), [.primary: .advice],
             "A former primary with a tagged GTID of its own cannot replicate again. Grant it only if all servers run MySQL 8.3 or newer."),
         // It matters only with a setting of the cluster, so the alerts report it.
