@@ -88,6 +88,10 @@ extension UpstreamFailure {
         "If commits wait, begin with SET sql_log_bin = 0: otherwise the statement waits, too, and nobody can log in. "
         + "If the server is read-only after a restart, runbook-risks.md has the statements."
 
+    /// The same for a wrong password, which an operator may want to set back.
+    package static let passwordCaution: String =
+        "If you set the password at the server instead, begin with SET sql_log_bin = 0: otherwise the statement may wait, and block all logins."
+
     private static let lockOut = "The server may be slow or stand still, or a CREATE USER or GRANT waits for an ACK and blocks all logins."
 
     /// The failure for a login without an answer. Only a connection from before could send that ACK, so further attempts may never help.
@@ -121,7 +125,7 @@ extension UpstreamFailure {
             self = .refused(
                 .upstreamAccessDenied, "the upstream \(endpoint) refuses the login of '\(user)': \(failure.reason)",
                 hint: "Set the right password with kingbus-ctl upstream set URL --password-file FILE. If the account requires a client"
-                    + " certificate, name it in the URL (ssl-cert and ssl-key). \(again)")
+                    + " certificate, name it in the URL (ssl-cert and ssl-key). \(Self.passwordCaution) \(again)")
         } else {
             let remedy =
                 code == .hostBlocked
@@ -160,7 +164,8 @@ extension UpstreamFailure {
         guard errant.isEmpty else {
             return "Kingbus repairs \(primary) if it can. If this alert stays, make another server the primary: kingbus-ctl failover"
         }
-        return "Correct its URL or password: kingbus-ctl servers add \(primary) URL --password-file FILE"
+        let caution = alert == .upstreamAccessDenied ? ". \(Self.passwordCaution)" : ""
+        return "Correct its URL or password: kingbus-ctl servers add \(primary) URL --password-file FILE\(caution)"
     }
 
     /// Whether the remedy is another URL or password.

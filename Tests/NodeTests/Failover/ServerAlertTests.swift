@@ -202,6 +202,13 @@ import Testing
         #expect(overview.alerts.map(\.hint) == ["Run kingbus-ctl servers add db2 mysql://k@db2:3306 --password-file FILE."])
     }
 
+    @Test(arguments: [ErrorCode.accessDenied, .accountLocked])
+    func `each alert about a refused login at the primary names a statement that does not wait`(code: ErrorCode) {
+        var overview = ServerSamples.overview()
+        overview.loginFailures["db1"] = ClientError(.refused(code), at: "db1:3306", "Access denied")
+        #expect(overview.alerts.count == 2 && overview.alerts.allSatisfy { $0.hint.contains("SET sql_log_bin = 0") })
+    }
+
     @Test func `only a former primary that greets nobody is to be killed`() {
         for standing in [RegisteredServer.Standing.member, .left, .fenced] {
             var overview = ServerSamples.overview({ _ = $0.setStanding(standing, of: "db2") })
@@ -228,7 +235,7 @@ import Testing
         var overview = ServerSamples.overview()
         for name in ["db1", "db2"] { overview.loginFailures[name] = ClientError(.refused(.accountLocked), at: name, "Account is locked") }
         #expect(overview.alerts.map(\.code) == ["server_login", "primary_login", "server_login"])
-        #expect(overview.alerts.map { $0.hint.contains("SET sql_log_bin = 0") } == [true, false, false])
+        #expect(overview.alerts.map { $0.hint.contains("SET sql_log_bin = 0") } == [true, true, false])
         #expect(overview.alerts.first?.hint.contains("read-only after a restart") == true)
     }
 

@@ -165,6 +165,7 @@ extension UpstreamTests {
         #expect(lost.hint.contains("upstream set") && lost.hint(forPrimary: "db1").hasSuffix("kingbus-ctl failover"))
         let refused = UpstreamFailure.refused(.upstreamAccessDenied, "", hint: "Set the right password with kingbus-ctl upstream set URL")
         #expect(refused.hint(forPrimary: "db1").contains("kingbus-ctl servers add db1 URL --password-file FILE"))
+        #expect(refused.hint(forPrimary: "db1").contains("SET sql_log_bin = 0"))
         #expect(UpstreamFailure.retry(.upstreamSilent, "").hint(forPrimary: "db1") == "Kingbus keeps trying.")
     }
 }

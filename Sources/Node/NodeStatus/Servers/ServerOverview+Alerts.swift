@@ -308,7 +308,8 @@ extension ServerOverview {
                 "Run kingbus-ctl servers add \(name) \(ShellText.word(server.url)) --password-file FILE."
                     + (server.standing == .member
                         ? "" : " If the password was changed while it was away, it has the old one until it replicates.")
-                    + (isPrimary(server) || view[name].facts != nil ? "" : " " + Self.successor(server))
+                    + (isPrimary(server)
+                        ? " \(UpstreamFailure.passwordCaution)" : view[name].facts != nil ? "" : " \(Self.successor(server))")
             case .refused(.tooManyConnections): Self.fullHint(name)
             case .refused(.hostBlocked):
                 Remedy(["SET PERSIST max_connect_errors = 1000000", "TRUNCATE performance_schema.host_cache"]).hint(at: name)

@@ -4,6 +4,7 @@ import LogFormat
 import MySQLClient
 import NodeBase
 import NodeFailover
+import NodeUpstream
 
 /// Alerts about commits that wait, that will wait after the next step, or that a bypass lets go on.
 extension ServerOverview {
@@ -59,7 +60,7 @@ extension ServerOverview {
         return ServerAlert(
             code: .primaryLogin,
             predicate: "is the primary and refuses Kingbus, so its commits stop when the nodes have used up their open connections",
-            hint: "Restart no node until that is corrected.")
+            hint: "Restart no node until that is corrected. \(UpstreamFailure.accountCaution)")
     }
 
     /// The primary has GTIDs without events, as after the import of a dump.
