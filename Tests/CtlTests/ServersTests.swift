@@ -41,18 +41,26 @@ import Testing
     }
 
     @Test(arguments: [true, false], [true, false])
-    func `a forced failover and a rejoin ask only on a terminal, and not with --yes`(hasTerminal: Bool, yes: Bool) throws {
+    func `a forced failover and a rejoin ask only on a terminal, and not with --yes`(hasTerminal: Bool, yes: Bool) async throws {
         let options: [String] = yes ? ["--yes"] : []
         let dialogue = ScriptedUser(answers: hasTerminal ? ["n", "n"] : nil).dialogue()
         let forced = try FailoverCommand.Now.parse(["--force"] + options)
         let rejoin = try ServersCommand.Rejoin.parse(["db1"] + options)
         let goesOn: Bool = yes || !hasTerminal
-        let changes: Bool = (try? forced.confirm(leaving: "db1", in: dialogue)) != nil
+        let changes: Bool = (try? await forced.confirm(leaving: "db1", in: dialogue) { nil }) != nil
         let rejoins: Bool = (try? rejoin.propose(in: dialogue)) == true
         #expect(changes == goesOn)
         #expect(rejoins == goesOn)
-        let asksIfPlanned = try FailoverCommand.Now.parse(options).confirm(leaving: "db1", in: dialogue)
+        let asksIfPlanned = try await FailoverCommand.Now.parse(options).confirm(leaving: "db1", in: dialogue) { nil }
         #expect(!asksIfPlanned)
+    }
+
+    @Test func `the question of a forced failover has the warning of its dry run`() async throws {
+        let user = ScriptedUser(answers: ["y"])
+        _ = try await FailoverCommand.Now.parse(["--force"]).confirm(leaving: "db2", in: user.dialogue()) {
+            "binlog files would be deleted"
+        }
+        #expect((user.output + user.error).contains("; binlog files would be deleted"))
     }
 
     @Test("a change ends when another server is the primary")

@@ -86,7 +86,8 @@ struct FailoverCommand: AsyncParsableCommand {
                 return outcome
             }
             // The request names the epoch from before the question, so it cannot replace a primary that came in the meantime.
-            if try confirm(leaving: known.server, in: connection.dialogue) { begin = .now }
+            let wasAsked = try await confirm(leaving: known.server, in: connection.dialogue) { try? await plan(client).warning }
+            if wasAsked { begin = .now }
             let deadline = begin + (timeout?.duration ?? .seconds(60))
             let request = FailoverRequest(to: to, force: force ? true : nil, epoch: known.epoch)
             let answer = try await client.request(API.changePrimary, request)
@@ -111,23 +112,31 @@ struct FailoverCommand: AsyncParsableCommand {
 
         /// Asks before a forced change, but only on a terminal, so that scripts need no `--yes`.
         ///
-        /// - Parameter primary: nil if there is none now.
+        /// - Parameters:
+        ///   - primary: nil if there is none now.
+        ///   - warning: returns that of a dry run.
         /// - Returns: whether a person was asked.
         /// - Throws: if that person declines.
-        func confirm(leaving primary: String?, in dialogue: Dialogue) throws(ToolError) -> Bool {
+        func confirm(leaving primary: String?, in dialogue: Dialogue, warning: () async -> String?) async throws(ToolError) -> Bool {
             guard force, !yes, dialogue.canAsk, to == nil || to != primary else { return false }
+            let more = await warning().map { "; \($0)" } ?? ""
             try dialogue.confirm(
                 "Replaces \(primary ?? "the former primary") with \(to ?? "the best server") at once, "
-                    + "without the transactions that the cluster does not have yet")
+                    + "without the transactions that the cluster does not have yet\(more)")
             return true
         }
 
-        private func showPlan(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
+        private func plan(_ client: AdminClient) async throws(ToolError) -> FailoverPlan {
             var request = FailoverRequest(to: to, force: force ? true : nil)
             request.dryRun = true
             guard let plan = try await client.call(API.changePrimary, request).plan else {
                 throw ToolError(.failure, "the answer has no plan")
             }
+            return plan
+        }
+
+        private func showPlan(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
+            let plan = try await plan(client)
             try print(result: plan) { plan.text }
             return plan.next == nil ? .refused : .success
         }
