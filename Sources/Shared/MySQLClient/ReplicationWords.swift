@@ -22,6 +22,8 @@ package struct ReplicationWords: Sendable {
     package var showReplicas: String { hasReplica ? "SHOW REPLICAS" : "SHOW SLAVE HOSTS" }
     package var showStatus: String { hasReplica ? "SHOW REPLICA STATUS" : "SHOW SLAVE STATUS" }
     package var showBinlogStatus: String { hasBinaryLog ? "SHOW BINARY LOG STATUS" : "SHOW MASTER STATUS" }
+    /// Deletes the binlog files, and the GTIDs.
+    package var resetBinlog: String { hasBinaryLog ? "RESET BINARY LOGS AND GTIDS" : "RESET MASTER" }
 
     /// The statement that changes a replica's source.
     ///

@@ -40,7 +40,7 @@ struct ControlRules {
                 return "\(name) is in maintenance: \(task.name)"
             }
             let isReturning = task.owner(at: name) == primary.former && standing != .member
-            let isRest: Bool = if case .enableEvents = task { true } else { isReturning }
+            let isRest: Bool = if case .enableEvents = task { now <= primary.since + 60 } else { isReturning }
             if isRest, settings.maintenance.contains(where: { $0.server.isEmpty && $0.since <= primary.since }) { return nil }
             return isInMaintenance("") && primary.step == .open && !isFinishing ? "the cluster is in maintenance: \(task.name)" : nil
         case .change(.close(let cause, _, _, _, let hasCrashed)) where cause.isAutomatic:

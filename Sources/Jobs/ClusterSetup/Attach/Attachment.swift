@@ -132,7 +132,7 @@ struct Attachment {
             let word = ReplicationWords(of: replica.facts.release).replica
             return advice + "run STOP \(word) there, and then this command again, which prints the statements"
         }
-        let reset = replica.facts.release >= ServerVersion(8, 2, 0) ? "RESET BINARY LOGS AND GTIDS" : "RESET MASTER"
+        let reset = ReplicationWords(of: replica.facts.release).resetBinlog
         return advice + "\(reset); SET GLOBAL gtid_purged = '\(replica.facts.executed.subtracting(own))'"
     }
 

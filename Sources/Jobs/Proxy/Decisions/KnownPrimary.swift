@@ -21,7 +21,7 @@ struct KnownPrimary: Codable, Hashable, Sendable {
         if !isRegistered, epoch == 0 || epoch == last?.epoch { server = last?.server }
         // After two epochs, a primary may have been missed.
         if answer.mayUseFormer == true, let last {
-            former = epoch == last.epoch + 1 ? last.server : epoch == last.epoch ? last.former : nil
+            former = epoch == last.epoch ? last.former : epoch > last.epoch && epoch - last.epoch == 1 ? last.server : nil
         }
     }
 

@@ -5,8 +5,8 @@ import MySQLClient
 /// The way out if the only server that is left has rolled back transactions, and no primary can cover their GTIDs.
 ///
 /// Its binlog still has these transactions with their rows, so the cluster must not pull from it. An operator can name it with `--force`. It
-/// then catches up, its binlog is reset, and it commits empty transactions with these GTIDs, which the cluster pulls. So each GTID has one meaning,
-/// also if the lost primary had begun to cover them and returns.
+/// then catches up, its binlog is reset, and it commits empty transactions with these GTIDs, which the cluster pulls. So each GTID has one meaning.
+/// If the lost primary returns, it has the same empty transactions, or some of them.
 extension FailoverDecision {
     /// Whether a server can become the primary only after a reset of its binlog.
     package func needsReset(_ server: RegisteredServer) -> Bool {

@@ -41,8 +41,7 @@ extension FailoverDecision {
         /// Whether the primary's machine has refused the connections of a majority of the voters for ``FailoverPolicy/crashMilliseconds``, and
         /// no voter that can be reached gets an answer.
         var isPrimaryRefusing = false
-        /// Why the primary may have reported commits that the cluster does not have; nil if there is no reason. It comes from the primary's last
-        /// answer to any node, which may be old.
+        /// Why a failover could lose confirmed commits; nil if it cannot. The source is the primary's last response to any node, which may be old.
         package var lossRisk: String?
         /// The time of that answer, in seconds since 1970 by the primary's clock.
         package var answeredAt: UInt64?

@@ -47,18 +47,23 @@ package struct HealthCheck: Sendable {
             return server.standing == .held ? "it waits for a person" : "it was the primary, and does not replicate again yet"
         }
         guard let answer else { return "it does not answer" }
+        return server.reasonToLeaveAlone(answer.facts) ?? reasonInReplication(answer) ?? maxLag.flatMap { reasonInLag(answer, maxLag: $0) }
+    }
+
+    private func reasonInReplication(_ answer: ServerMonitor.Answer) -> String? {
         let facts = answer.facts
-        if let reason = server.reasonToLeaveAlone(facts) { return reason }
         guard !facts.isOffline else { return "it does not accept clients" }
         guard facts.isReadOnly else { return "it accepts writes" }
         guard facts.executed.committed(at: facts.serverUUID).isSubset(of: log) else {
             return "it has transactions that the cluster does not have"
         }
         guard facts.channel?.isApplying == true else { return "it does not replicate" }
-        guard answer.progress.gap.isEmpty else { return "it has skipped transactions" }
-        guard let maxLag else { return nil }
+        return answer.progress.gap.isEmpty ? nil : "it has skipped transactions"
+    }
+
+    private func reasonInLag(_ answer: ServerMonitor.Answer, maxLag: UInt64) -> String? {
         guard !settings.isAhead(of: log, allFacts) else { return "its lag is not known, because the primary commits without the cluster" }
-        guard let lag = answer.progress.lagSeconds(of: facts, behind: log) else { return "its lag is not known" }
+        guard let lag = answer.progress.lagSeconds(of: answer.facts, behind: log) else { return "its lag is not known" }
         guard lag <= maxLag else { return "it is \(lag) s behind" }
         guard logAgeSeconds >= max(LogMoment.currentSeconds, Double(maxLag)) else { return nil }
         let isLogComplete = isPrimaryUnrivalled && settings.openPrimary.flatMap { allFacts[$0.name] }?.executed.isSubset(of: log) == true

@@ -17,8 +17,8 @@ struct ServerRules: ServerRuleList {
     let server: RegisteredServer
     let facts: ObservedServer
 
-    /// A task has found errant transactions that a client may have seen, or that cannot be rolled back. While there is no primary, a server that
-    /// may have to become it is not held.
+    /// A task has found errant transactions that a client may have seen, or that cannot be rolled back. The hold waits until there is a
+    /// primary, because this server may be the only candidate.
     private var hold: Action? {
         let isNeeded = server.standing == .member ? view.settings.openPrimary == nil : decision.mayReturn(server, facts)
         guard let reason = record.evidence.reasonToHold, !isNeeded else { return nil }

@@ -51,8 +51,9 @@ struct StepRules: RuleList {
         primary.step == .open && facts == nil && view.isPrimaryOverdue ? decision.replace(because: .silence) : nil
     }
 
-    /// The primary's host says that MySQL is gone, so there is no need to wait for its silence. A closed port alone is not enough: a clean
-    /// shutdown closes it while clients still commit. If no candidate has caught up, writers would wait anyway, and the primary may be back first.
+    /// The primary's host refuses connections, so the leader need not wait for the timeout. There are two more conditions:
+    /// - The dump has ended. A clean shutdown closes the port while clients still commit.
+    /// - A candidate has caught up. Otherwise a restart of the primary may be faster.
     private var replaceCrashed: Action? {
         guard primary.step == .open, facts == nil, !view.isPrimaryOverdue else { return nil }
         guard view.isPrimaryRefusing, view.isDumpCut, view.settings.policy.crashMilliseconds != nil else { return nil }

@@ -4,7 +4,7 @@ import MySQLClient
 import MySQLWire
 
 /// Replaces the transactions that a former primary has rolled back with empty ones. MySQL commits no GTID twice, so this deletes the server's
-/// binlog files. The cluster's log has all other transactions.
+/// binlog files. They may have older transactions than the cluster's log, so only an operator can allow that.
 ///
 /// It can be repeated after each statement, and the server stays read-only.
 enum BinlogReset {
@@ -19,12 +19,11 @@ enum BinlogReset {
             try session.removeUndoProgress()
             try session.run("SET SESSION sql_log_bin = ON")
             let words = ReplicationWords(of: ServerVersion(parsing: session.connection.serverVersion))
-            let reset = words.hasBinaryLog ? "RESET BINARY LOGS AND GTIDS" : "RESET MASTER"
             let next = try nextFileNumber(session)
             guard try session.gtidSet("gtid_executed") == seen else {
                 throw ServerTaskError(reason: "its transactions have changed in the meantime", isOutdated: true)
             }
-            try session.run("\(reset) TO \(next)")
+            try session.run("\(words.resetBinlog) TO \(next)")
             try session.cover(undone, within: coverTime)
             try session.run("SET SESSION gtid_next = AUTOMATIC")
             // This comes last. Otherwise a write after a crash would get one of the undone GTIDs, and the next reset would hide it.
@@ -39,6 +38,6 @@ enum BinlogReset {
     /// The numbers go on, so that a position in a deleted file cannot be taken for one in a new file.
     private static func nextFileNumber(_ session: ServerSession) throws(ServerTaskError) -> UInt64 {
         let file = try session.binlogEnd().file
-        return (file.split(separator: ".").last.flatMap { UInt64($0) } ?? 0) + 1
+        return UInt64(file.split(separator: ".").last.flatMap { UInt32($0) } ?? 0) + 1
     }
 }

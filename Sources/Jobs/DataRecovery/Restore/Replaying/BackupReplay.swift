@@ -107,7 +107,7 @@ struct BackupReplay {
             try session.rows("ALTER DATABASE \(SQLText.identifier(database)) COLLATE \(SQLText.identifier(collation))")
         }
         let loaded = try LoadedBackup(self, plan, session)
-        try session.rows(session.release >= ServerVersion(8, 2, 0) ? "RESET BINARY LOGS AND GTIDS" : "RESET MASTER")
+        try session.rows(ReplicationWords(of: session.release).resetBinlog)
         try session.rows("SET GLOBAL gtid_purged = '\(gtids.compactText)'")
         return loaded
     }
