@@ -26,7 +26,7 @@ struct Hint: Hashable, Sendable {
 
     /// In the order in which to do them.
     private(set) var steps: [Step] = []
-    /// The steps of sentences that begin with "If", "Or" or "The command".
+    /// The steps of sentences that begin with "If", "Or", "Go on" or "The command".
     private(set) var alternatives: [Step] = []
 
     init(_ message: String, _ hint: String) {
@@ -37,7 +37,7 @@ struct Hint: Hashable, Sendable {
                 let starts = [sentence.index(sentence.startIndex, offsetBy: 3)] + sentence.ranges(of: ", ").map(\.upperBound)
                 if let step = starts.lazy.compactMap({ Self.step(sentence[$0...]) }).first { alternatives.append(step) }
             } else if let step = Self.step(sentence) {
-                steps.append(step)
+                if sentence.hasPrefix("Go on ") { alternatives.append(step) } else { steps.append(step) }
             }
         }
     }
@@ -51,7 +51,7 @@ struct Hint: Hashable, Sendable {
         if let match = sentence.wholeMatch(of: /[Rr]un (?:on (the primary|\S+)|(there)): (.+)/) {
             return .sql(String(match.3), on: server(match.1 ?? "it"))
         }
-        let leads = /[Rr]un|repeat it:|(?:[Mm]ake another server the primary|End that|Move it to the nodes) with/
+        let leads = /[Rr]un|repeat it:|(?:[Mm]ake another server the primary|Go on|End that|Move it to the nodes) with/
         if let match = sentence.wholeMatch(of: /(.+?) kingbus-ctl (.+)/), match.1.wholeMatch(of: leads) != nil {
             return .control(String(match.2).replacing(", or register it", with: ""))
         }

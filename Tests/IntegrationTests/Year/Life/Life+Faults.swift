@@ -48,6 +48,7 @@ extension Life {
             // This is the length of the faults. The wait for the writes has its own deadline.
             try await Task.sleep(for: Self.hold)
             try await judgeWrites(arePromised: episode.promisesWrites(servers: plan.servers))
+            try await judgeWayOut(in: episode, at: hosts)
             try await judgeMaintenance(in: episode, at: hosts)
             judged.set()
             try await group.waitForAll()
@@ -122,6 +123,15 @@ extension Life {
         site.journal.add("writes go on")
     }
 
+    private func judgeWayOut(in episode: LifePlan.Episode, at hosts: Hosts) async throws {
+        let machines = episode.losses.map { fault in
+            if case .kill(let host, _) = fault { site.machine(of: hosts.server(host)) } else { hosts.machine(fault.failing.first ?? 0) }
+        }
+        let lost = site.servers.filter { machines.contains(site.machine(of: $0)) }
+        guard !lost.isEmpty, lost.count < site.servers.count, site.soundNodes.count >= 2 else { return }
+        try await onCall.bringWritesBack(without: lost)
+    }
+
     private func judgeMaintenance(in episode: LifePlan.Episode, at hosts: Hosts) async throws {
         guard let first = episode.events.first, first.milliseconds == nil, case .maintenance(let host) = first.fault, episode.job == nil,
             !episode.events.contains(where: \.fault.isRequest), let primary = try? await site.report().primary, primary.epoch > hosts.epoch,
@@ -149,6 +159,19 @@ extension Life {
         case .cutOff(let host):
             try await site.network.with([.cutOff(port: hosts.server(host).port)], at: site.machine(of: hosts.server(host))) {
                 if plan.has(.bulk) { application.send(with: YearShop.bulk) }
+                try await body()
+            }
+        case .lostSuccessor:
+            let (former, machine) = (hosts.server(0), site.machine(of: hosts.server(0)))
+            try await site.network.with([.cutOff(port: former.port)], at: machine) {
+                try await eventually("commits to wait") { application.pause > .seconds(1) }
+                await site.mysqld[machine].hold()
+            }
+            try await onCall.bringWritesBack(without: [former])
+            let successor = try await site.roles()[0]
+            try await site.mysqld[site.machine(of: successor)].whileDown {
+                site.mysqld[machine].release()
+                try await onCall.bringWritesBack(without: [successor])
                 try await body()
             }
         case .killedLeader:

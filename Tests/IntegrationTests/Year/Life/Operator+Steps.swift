@@ -15,8 +15,11 @@ extension Operator {
             if sql.contains("SET GLOBAL binlog_format") { server.options.removeAll { $0.contains("binlog_format") } }
         case .configure(let server, let written, let removed):
             try await site.configure(try await find(server, subject), writing: written, removing: removed)
-        // The supervisor starts it.
-        case .start(let server): try await site.waitToAnswer(try await find(server, subject))
+        case .start(let server):
+            let server = try await find(server, subject)
+            guard !lost.contains(where: { $0 === server }) else { throw CommandFailed(description: "\(server.name) is lost") }
+            // The supervisor starts it.
+            try await site.waitToAnswer(server)
         case .kill(let server):
             // The hints ask for it only if nobody can log in. Otherwise a restart would hide a fence that fails.
             let server = try await find(server, subject)

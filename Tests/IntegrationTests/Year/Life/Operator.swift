@@ -12,7 +12,7 @@ actor Operator {
     /// How long one wait may last in all, even if the status keeps changing.
     private static let maxWait = Duration.seconds(isLongRun ? 240 : 600)
     /// How long an alert must stand before the operator follows its steps, or one of its alternatives.
-    private static let reactionTime = (steps: Duration.seconds(3), alternative: Duration.seconds(12).ifQuiet)
+    private static let reactionTime = (steps: Duration.seconds(3), alternative: Duration.seconds(isLongRun ? 12 : 30))
     /// How often the operator follows the same hint.
     private static let maxAttempts = 3
     private static let pollInterval = Duration.milliseconds(700)
@@ -21,6 +21,8 @@ actor Operator {
     let judge: YearJudge
     /// The copies that hints have asked for before `apply` has ended. Only a cluster with a primary can make them.
     var owedCopies: [MySQLServer]? = []
+    /// The servers that cannot be started.
+    private(set) var lost: [MySQLServer] = []
     /// Since when each hint of the present alerts stands.
     private var standing: [Hint: ContinuousClock.Instant] = [:]
     private var attempts: [Hint: Int] = [:]
@@ -94,6 +96,17 @@ actor Operator {
             }
             guard end > .now else { throw Violation(.stuck, "the status keeps changing: \(lastComplaints)") }
         }
+    }
+
+    /// Follows hints until the application commits, although these servers never return.
+    ///
+    /// - Throws: `Violation`.
+    func bringWritesBack(without servers: [MySQLServer]) async throws {
+        let (application, began) = (judge.application, ContinuousClock.now)
+        lost = servers
+        defer { lost = [] }
+        try await followHints { _ in application.hasCommitted(after: began) }
+        site.journal.add("writes go on without \(servers.map(\.name))")
     }
 
     private func objection(since began: ContinuousClock.Instant) async -> Violation? {

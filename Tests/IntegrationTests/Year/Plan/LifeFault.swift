@@ -10,6 +10,8 @@ enum LifeFault: Equatable, Sendable {
     case pausedServer(Int)
     /// No node reaches the server. Clients do.
     case cutOff(Int)
+    /// The primary crashes while commits wait, and its successor is lost before the former primary is back.
+    case lostSuccessor
 
     case killedLeader
     case killedNodes
@@ -50,7 +52,7 @@ enum LifeFault: Equatable, Sendable {
             [host]
         case .oneWay(let from, let to, _): [from, to]
         case .killedLeader, .killedNodes: [0, 1, 2]
-        case .restart, .promotion: [0]
+        case .lostSuccessor, .restart, .promotion: [0]
         case .lostStore, .backupLock, .globalReadLock, .writable, .change, .maintenance: []
         }
     }
@@ -58,7 +60,7 @@ enum LifeFault: Equatable, Sendable {
     /// Whether a server may lose what it knows only in memory.
     var endsServer: Bool {
         switch self {
-        case .kill, .shutDown, .powerLoss, .reboot, .restart, .promotion: true
+        case .kill, .shutDown, .powerLoss, .reboot, .lostSuccessor, .restart, .promotion: true
         default: false
         }
     }

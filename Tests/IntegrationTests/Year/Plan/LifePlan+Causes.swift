@@ -21,7 +21,7 @@ private enum PauseAlerts {
 extension LifeFault {
     fileprivate var alertsOfPause: [String] {
         switch self {
-        case .kill, .shutDown, .pausedServer, .cutOff, .restart, .promotion: PauseAlerts.ofLostServer
+        case .kill, .shutDown, .pausedServer, .cutOff, .lostSuccessor, .restart, .promotion: PauseAlerts.ofLostServer
         case .killedLeader, .killedNodes, .pausedNode: PauseAlerts.ofLostNodes
         case .stalledDisk: PauseAlerts.ofLostNodes + ["disk_stalled"]
         case .lostStore: []

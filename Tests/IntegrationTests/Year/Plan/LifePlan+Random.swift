@@ -36,6 +36,8 @@ extension LifePlan {
         for index in episodes.indices.dropFirst(3) where episodes[index].events.isEmpty {
             episodes[index].sequel = Sequel(fault: episodes[index].person == .ann ? .kill(0) : .killedLeader, waitsForHealth: true)
         }
+        // It comes last, because its way out deletes binlog files that a later job might need.
+        if count > 3, random.oneIn(2) { episodes.append(Episode(events: [Event(fault: .lostSuccessor)])) }
     }
 
     private func episode(job: LifeJob?, using random: inout SeededGenerator) -> Episode {

@@ -102,6 +102,21 @@ extension LifePlan.Episode {
         }
     }
 
+    /// The faults from which a server may never return, if the episode has no other trouble. A sound server and a majority of the nodes are then enough
+    /// for the writes to return.
+    var losses: [LifeFault] {
+        guard !changes.contains(where: \.isLate), job?.keepsFailover ?? true else { return [] }
+        var losses: [LifeFault] = []
+        for event in events {
+            switch event.fault {
+            case .kill(_, nil), .powerLoss: if event.milliseconds == nil { losses.append(event.fault) }
+            case .killedLeader: break
+            default: return []
+            }
+        }
+        return losses
+    }
+
     private var hasSuddenChange: Bool {
         events.contains { if case (.change, .after(..<1500)) = ($0.fault, $0.start) { true } else { false } }
     }
