@@ -18,6 +18,27 @@ import Testing
         }
     }
 
+    @Test func `nothing is written into a folder that was unmounted after the last read`() async throws {
+        try await onThread {
+            let (folder, files) = (try TemporaryFolder(), FileManager.default)
+            let (root, away) = (folder.path("mount"), folder.path("away"))
+            try files.createDirectory(atPath: root, withIntermediateDirectories: false)
+            let store = try openStore("file://" + root)
+            try store.put("a/b", [1])
+            _ = try store.read("a/b", .suffix(1))
+            try files.moveItem(atPath: root, toPath: away)
+            try files.createDirectory(atPath: root, withIntermediateDirectories: false)
+            #expect(try store.names() == [])
+            expectError(.unavailable, "unmounted") { try store.put("a/c", [2]) }
+            #expect(try files.contentsOfDirectory(atPath: root) == [])
+
+            // A file system may have another device number after its next mount.
+            try files.moveItem(atPath: away + "/a", toPath: root + "/a")
+            #expect(try store.names() == ["a/b"])
+            try store.put("a/c", [2])
+        }
+    }
+
     @Test func `files of dead writers are never listed, and are deleted after a day`() async throws {
         try await onThread {
             let folder = try TemporaryFolder()

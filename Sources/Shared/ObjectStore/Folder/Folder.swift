@@ -10,10 +10,37 @@ struct Folder: Sendable {
     /// A file there that has not grown for so long was left by a writer that died. The clocks of the machines may differ.
     static let abandonedSeconds = 24 * 3600
 
+    /// The device and the inode of the root when a read or a listing last found an object; nil if none has.
+    private final class KnownRoot: Sendable {
+        let identity = Mutex<Identity?>(nil)
+    }
+
+    private struct Identity: Equatable {
+        let device: dev_t
+        let inode: ino_t
+    }
+
     let root: String
+    private let known = KnownRoot()
+
+    init(root: String) { self.root = root }
+
+    private var identity: Identity? {
+        var status = stat()
+        return stat(root, &status) == 0 ? Identity(device: status.st_dev, inode: status.st_ino) : nil
+    }
+
+    /// A writer reads an object to see that the file system is mounted. An unmount just after that must not send its upload to the wrong disk.
+    ///
+    /// - Throws: `unavailable` if the root is another directory now, in which no object was found yet.
+    private func checkRoot() throws(StoreError) {
+        guard let seen = known.identity.withLock({ $0 }), let identity, identity != seen else { return }
+        throw StoreError(.unavailable, "the folder \(root) was unmounted or replaced since its last object was read")
+    }
 
     func read(_ name: String, _ range: ObjectRange) throws(StoreError) -> ObjectPart {
         try ObjectNames.check(name)
+        let identity = identity
         let path = root + "/" + name
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { throw failure("read", path) }
@@ -32,6 +59,7 @@ struct Folder: Sendable {
             guard count != 0 else { throw StoreError(.changed, "\(path) became shorter while it was read") }
             if count > 0 { done += count } else if errno != EINTR { throw failure("read", path) }
         }
+        known.identity.withLock { $0 = identity }
         let version = "\(status.st_ino)-\(status.st_size)-\(status.st_mtim.tv_sec).\(status.st_mtim.tv_nsec)"
         return ObjectPart(bytes: bytes, offset: offsets.lowerBound, objectBytes: UInt64(status.st_size), version: version)
     }
@@ -46,6 +74,7 @@ struct Folder: Sendable {
     func list(_ query: ListQuery) throws(StoreError) -> ObjectListing {
         let start = query.prefix.lastIndex(of: "/").map { String(query.prefix[...$0]) } ?? ""
         if !start.isEmpty { try ObjectNames.check(String(start.dropLast())) }
+        let identity = identity
         var listing = ObjectListing()
         var last: String?
         let isComplete = try walk(start, query) { name, status in
@@ -59,6 +88,7 @@ struct Folder: Sendable {
             last = name
             return true
         }
+        if last != nil { known.identity.withLock { $0 = identity } }
         if !isComplete { listing.next = last }
         return listing
     }
@@ -135,6 +165,7 @@ struct Folder: Sendable {
 
     /// Creates the folders of a name below the root, durably, and returns the path of the last one.
     func createFolders(of name: String) throws(StoreError) -> String {
+        try checkRoot()
         var path = root
         for part in name.split(separator: "/").dropLast() {
             let parent = path
