@@ -209,6 +209,14 @@ import Testing
         #expect(overview.alerts.count == 2 && overview.alerts.allSatisfy { $0.hint.contains("SET sql_log_bin = 0") })
     }
 
+    @Test(arguments: [true, false])
+    func `the writes at a held server end before an operator saves its transactions`(isReadOnly: Bool) {
+        let overview = ServerSamples.overview(
+            { _ = $0.setStanding(.held, of: "db2", reason: "somebody has written") }, seen: { $0["db2"].facts!.isReadOnly = isReadOnly })
+        let hint = overview.alerts.first { $0.code == "server_held" }?.hint
+        #expect(hint?.hasPrefix("Run on db2: SET GLOBAL super_read_only = ON. ") == !isReadOnly)
+    }
+
     @Test func `only a former primary that greets nobody is to be killed`() {
         for standing in [RegisteredServer.Standing.member, .left, .fenced] {
             var overview = ServerSamples.overview({ _ = $0.setStanding(standing, of: "db2") })

@@ -283,6 +283,8 @@ extension ServerOverview {
         let first = surplus.isEmpty ? "" : "Repeat on the primary what is needed of \(surplus.brief) before that server loses it. "
         // A stored reason may name this command already, and the alert should not repeat it.
         var steps = [reason.contains("servers rejoin") ? String(first.dropLast()) : first + "Run kingbus-ctl servers rejoin \(name)."]
+        // Otherwise its clients would commit more between the operator's look and the rollback.
+        if view[name].facts?.isReadOnly == false { steps.insert(Remedy(["SET GLOBAL super_read_only = ON"]).hint(at: name), at: 0) }
         if server.isHeldForOwnTransactions {
             steps.insert("See them with kingbus-ctl servers errant \(name).", at: 0)
             steps.append("If they may stay only there, add --cover --force to servers errant: that needs no copy and undoes nothing.")
