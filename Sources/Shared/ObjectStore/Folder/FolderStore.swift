@@ -57,6 +57,8 @@ final class FolderStore: ObjectStore {
     func handle(limits: StoreLimits?) -> any ObjectStore {
         var options = options
         options.limits = limits ?? options.limits
+        // A new handle knows no earlier root, so that an operator can begin again in an empty one.
+        let folder = Folder(root: folder.root)
         return FolderStore(url: url, folder: folder, options: options, cancellation: cancellation.child(), running: running)
     }
 
