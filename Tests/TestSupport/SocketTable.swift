@@ -52,7 +52,7 @@ package struct SocketTable {
         guard write(descriptor, message, message.count) == message.count, read(descriptor, &answer, answer.count) > 0 else {
             throw POSIXError(POSIXErrorCode(rawValue: errno) ?? .EIO)
         }
-        // The inode is the last field of struct inet_diag_msg. If there is no such socket, the answer has another type.
+        // The inode is the last field of struct inet_diag_msg. For a closed socket, the kernel sends NLMSG_ERROR instead.
         return answer.withUnsafeBytes {
             $0.loadUnaligned(fromByteOffset: 4, as: UInt16.self) == byFamily
                 ? UInt64($0.loadUnaligned(fromByteOffset: 84, as: UInt32.self)) : nil
