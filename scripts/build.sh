@@ -27,7 +27,8 @@ copy_sources() {
     cmp --silent scripts/XCTMain.swift "$1/XCTMain.swift" || cp scripts/XCTMain.swift "$1"
 }
 
-# begin_build demo|tests: takes the lock of the build as descriptor 8, and copies the sources to it. It sets scratch to the build's folder.
+# begin_build demo|tests: takes the lock of the build as descriptor 8, and copies the sources to it. It sets scratch to the build's folder,
+# and copied to that of the copy.
 # A demo after the tests keeps their settings, because a change would compile all modules again.
 begin_build() {
     local sources=$cache/sources
@@ -42,6 +43,8 @@ begin_build() {
         flock 8
     fi
     copy_sources "$sources"
+    # shellcheck disable=SC2034 # suites.sh reads it
+    copied=$sources
     unset KINGBUS_OPTIMISED KINGBUS_STRICT KINGBUS_PROGRAMS
     # A demo is strict only if this compiler has built these sources for the tests. So no warning can stop it.
     local bundle=$scratch/debug/kingbusPackageTests.xctest newer=yes

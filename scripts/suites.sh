@@ -12,43 +12,57 @@ kept_runs=20
 omissions='^(skipped|left out): |^[^ ]+ (Test|Suite) .* skipped(\.$|: )'
 
 # begin_results KIND: sets results to the folder of the run. An interrupted run of the same sources and settings is continued, unless it is
-# the default run. Its failures stay, so that no run can pass by repeating them.
+# the default run. Its failures stay, so that no run can pass by repeating them. Skipped suites are tried again.
 begin_results() {
     local folder settings
-    tree=$(fingerprints "${source_parts[@]}" | sort -z | sha256sum | cut -c -12)
+    # Somebody may have changed the checkout during the build.
+    tree=$({ fingerprints Fuzz && cd "$copied" && fingerprints "${source_parts[@]}"; } | sort -z | sha256sum | cut -c -12)
     settings=$(env | grep '^KINGBUS_' | sort | sha256sum | cut -c -6)
     results=$cache/results/$(date -u +%Y%m%dT%H%M%S)-$tree-$1-$settings
     for folder in "$cache"/results/*-"$tree-$1-$settings"; do
         [[ $1 == default* || ! -e $folder/results || -e $folder/ended ]] || results=$folder
     done
-    if [ -e "$results/results" ]; then echo "continuing the run in $results, in which $(wc -l <"$results/results") suites have ended"; fi
+    if [ -e "$results/results" ]; then
+        sed -i '/\tskipped\t/d' "$results/results"
+        echo "continuing the run in $results, in which $(wc -l <"$results/results") suites have ended"
+    fi
     mkdir -p "$results"
     touch "$results/results"
     find "$cache/results" -mindepth 1 -maxdepth 1 ! -path "$results" -print0 | sort -rz | tail -z -n "+$kept_runs" | xargs -0 rm -rf --
 }
 
 # record NAME COMMAND…: runs the command, unless this run has a result for it. Prints its output only if it fails. The exit code 72 means that
-# it cannot run here.
+# it cannot run here; if its output names nothing that is skipped, its last line is the reason.
 record() {
     local name=$1 log=$results/$1.log start=$SECONDS status=0 result=failed
     echo "$name" >>"$results/planned"
     if cut -f 1 "$results/results" | grep -xF -- "$name" >/dev/null; then return; fi
     # An interruption must not erase a failure.
-    if grep -saE '^[^ ]+ Test .* recorded an issue' "$log" >/dev/null; then status=1; else "${@:2}" >"$log" 2>&1 </dev/null || status=$?; fi
+    if has_line '^[^ ]+ Test .* recorded an issue' "$log"; then status=1; else "${@:2}" >"$log" 2>&1 </dev/null || status=$?; fi
     case $status in
-        0) if grep -aE "$omissions" "$log" >/dev/null; then result=partial; else result=passed; fi ;;
-        72) result=skipped ;;
+        0) if has_line "$omissions" "$log"; then result=partial; else result=passed; fi ;;
+        72)
+            result=skipped
+            has_line "$omissions" "$log" || sed -i '$s/^/skipped: /' "$log"
+            ;;
     esac
     printf '%s\t%s\t%d\n' "$name" "$result" $((SECONDS - start)) >>"$results/results"
     if [ "$result" = failed ]; then cat "$log"; fi
     printf '%-7s %5d s  %s\n' "$result" $((SECONDS - start)) "$name"
 }
 
-# run_tests NAME OPTION…: a suite without a test that has passed is skipped.
+# run_tests NAME OPTION…: a suite is skipped if none of its tests has passed, and it says why.
 run_tests() {
-    "${tests[@]}" "${@:2}" || return
-    has_passed_test "$results/$1.log" || return 72
+    local log=$results/$1.log
+    "${tests[@]}" "${@:2}" && has_ended "$log" || return 1
+    has_passed_test "$log" || { has_line "$omissions" "$log" && return 72; }
 }
+
+# has_line PATTERN FILE: tests print bytes that are not UTF-8, too.
+has_line() { LC_ALL=C grep -saqE -- "$1" "$2"; }
+
+# has_ended FILE: whether this output reaches the end of a run. A process can exit with 0 before that.
+has_ended() { has_line '^[^ ]+ Test run with .* passed after' "$1"; }
 
 # has_passed_test FILE: whether this output has one.
 has_passed_test() { grep -aE '^[^ ]+ Test .* passed after' "$1" | grep -av '^[^ ]* Test run with' >/dev/null; }
@@ -57,7 +71,7 @@ has_passed_test() { grep -aE '^[^ ]+ Test .* passed after' "$1" | grep -av '^[^ 
 run_jobs() {
     local job jobs line running=0
     mapfile -t jobs
-    ((${#jobs[@]} == 0)) || printf '%s\n' "${jobs[@]}" | cut -f 1 >>"$results/planned"
+    ((${#jobs[@]} == 0)) || printf '%s\n' "${jobs[@]}" | cut -f 1 >>"$results/planned" || return
     for line in "${jobs[@]}"; do
         IFS=$'\t' read -r -a job <<<"$line"
         if ((running < $1)); then running=$((running + 1)); else wait -n || true; fi
@@ -124,18 +138,19 @@ check_suites() {
     [ -z "$problems" ] || { echo "$problems" >&2 && return 1; }
 }
 
-# notes TITLE PATTERN: prints the matching lines of the suites' output, each with its number.
+# notes TITLE PATTERN: prints the matching lines of the suites' output, each with its number. It sets noted to their count.
 notes() {
     local lines
-    lines=$(cd "$results" && grep -aHE -- "$2" ./*.log | sed -E 's|^\./(.*)\.log:[^[:alpha:]]*|\1: |' | sort) || true
-    printf '%s: %d\n' "$1" "$(grep -c . <<<"$lines" || true)"
+    lines=$(cd "$results" && export LC_ALL=C && grep -aHE -- "$2" ./*.log | sed -E 's|^\./(.*)\.log:[^[:alpha:]]*|\1: |' | sort) || true
+    noted=$(grep -ac . <<<"$lines" || true)
+    printf '%s: %d\n' "$1" "$noted"
     [ -z "$lines" ] || uniq -c <<<"$lines"
 }
 
 # suites_with RESULT FOLDER: prints their names in one line.
 suites_with() { awk -F '\t' -v result="$1" '$2 == result { print $1 }' "$2/results" | paste -sd ' '; }
 
-# Ends the run, and prints what it has found. Fails if a suite has failed, or has no result.
+# Ends the run, and prints what it has found. Fails if a suite has failed, or has no result. It sets caveat for the last line.
 end_results() {
     local folder result failed
     touch "$results/ended"
@@ -146,6 +161,7 @@ end_results() {
     for result in partial skipped; do suites_with "$result" "$results" | sed -n "s/^./$result: &/p"; done
     notes "repeated commands" '^repeated: '
     notes "skipped tests, and parts that are left out" "$omissions"
+    ((noted == 0)) || caveat="; skipped or left out: $noted, as named above"
     for folder in "$cache"/results/*-"$tree"-*; do
         failed=$(suites_with failed "$folder")
         [ -z "$failed" ] || [ "$folder" = "$results" ] || echo "with the same sources, these have failed before: $failed ($folder)"

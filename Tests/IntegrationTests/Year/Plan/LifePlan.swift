@@ -67,7 +67,13 @@ struct LifePlan: Sendable {
     /// Those of ``releases`` that can be started here.
     static func installedReleases() async throws -> [MySQLRelease] {
         var installed: [MySQLRelease] = []
-        for release in releases where try await release.isAvailable { installed.append(release) }
+        for release in releases {
+            if try await release.isAvailable {
+                installed.append(release)
+            } else {
+                leaveOut("lives on \(release)", because: "it is not installed")
+            }
+        }
         return installed
     }
 }
