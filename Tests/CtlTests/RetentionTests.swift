@@ -105,12 +105,28 @@ import Testing
         var (plan, limits) = (PurgeAnswer(), [UInt64?]())
         plan.firstIndex = 40
         for isConfirmed in [true, false] {
-            try await plan.carryOut(isConfirmed: isConfirmed) { (limit) async throws(ToolError) in
+            try await plan.carryOut(isConfirmed: isConfirmed) { () throws(ToolError) in
+                plan
+            } purge: { (limit) async throws(ToolError) in
                 limits.append(limit)
                 if isOld, limit != nil { throw ToolError(.failure, "the body has the unknown key", apiCode: .badRequest) }
             }
         }
         #expect(limits == (isOld ? [40, nil, nil] : [40, nil]))
+    }
+
+    @Test func `a node that knows no limit purges nothing if its plan has grown since the question`() async {
+        var (asked, grown, limits) = (PurgeAnswer(), PurgeAnswer(), [UInt64?]())
+        (asked.firstIndex, grown.firstIndex) = (40, 50)
+        let error = await #expect(throws: ToolError.self) {
+            try await asked.carryOut(isConfirmed: true) { () throws(ToolError) in
+                grown
+            } purge: { (limit) async throws(ToolError) in
+                limits.append(limit)
+                if limit != nil { throw ToolError(.failure, "the body has the unknown key", apiCode: .badRequest) }
+            }
+        }
+        #expect(error?.description.hasPrefix("nothing was purged") == true && limits == [40])
     }
 
     @Test func `a purge is repeated until the node has checked the archive, and reports the sums`() async throws {

@@ -91,9 +91,10 @@ struct ArchiveCommand: AsyncParsableCommand {
             }
             let change = "Deletes \(plan.summary) from the archive; replicas can then no longer get \(Wording.set(plan.purgedGTIDSet))"
             guard try connection.dialogue(with: confirmation).allows(change + plan.lossOfBackup) else { return .success }
-            request.dryRun = false
-            let done = try await plan.carryOut(isConfirmed: !confirmation.yes) { (limit) async throws(ToolError) in
-                request.belowIndex = limit
+            let done = try await plan.carryOut(isConfirmed: !confirmation.yes) { [request] () async throws(ToolError) in
+                try await client.changeArchive(API.purgeArchive, request).decoded()
+            } purge: { (limit) async throws(ToolError) in
+                (request.dryRun, request.belowIndex) = (false, limit)
                 return try await client.changeArchive(API.purgeArchive, request)
             }
             try print(done) { () throws(ToolError) in try done.decoded().text }

@@ -64,9 +64,10 @@ struct PurgeCommand: CtlCommand {
                 "Purges \(plan.summary) on all nodes; replicas can then no longer get \(Wording.set(plan.purgedGTIDSet))"
                     + (plan.exceeded.contains { $0.kind == .archive } ? ", and the archive has a gap" : "") + plan.lossOfBackup)
         else { return .success }
-        request.dryRun = false
-        let first = try await plan.carryOut(isConfirmed: !confirmation.yes) { (limit) async throws(ToolError) in
-            request.belowIndex = limit
+        let first = try await plan.carryOut(isConfirmed: !confirmation.yes) { [request] () async throws(ToolError) in
+            try await client.call(API.purge, request)
+        } purge: { (limit) async throws(ToolError) in
+            (request.dryRun, request.belowIndex) = (false, limit)
             return try await client.request(API.purge, request)
         }
         let done = try await first.decoded().finished { () async throws(ToolError) in try await client.call(API.purge, request) }
@@ -80,12 +81,20 @@ extension PurgeAnswer {
     ///
     /// - Parameters:
     ///   - isConfirmed: whether an operator has confirmed this plan. The log has grown meanwhile, and no more must be purged for that.
+    ///   - dryRun: repeats the dry run.
     ///   - purge: gets the ``PurgeRequest/belowIndex``.
-    func carryOut<Reply>(isConfirmed: Bool, _ purge: (UInt64?) async throws(ToolError) -> Reply) async throws(ToolError) -> Reply {
+    /// - Throws: also if the node knows no limit, and would now purge more than this plan.
+    func carryOut<Reply>(
+        isConfirmed: Bool, dryRun: () async throws(ToolError) -> PurgeAnswer, purge: (UInt64?) async throws(ToolError) -> Reply
+    ) async throws(ToolError) -> Reply {
         guard isConfirmed else { return try await purge(nil) }
         do throws(ToolError) { return try await purge(firstIndex ?? 0) } catch {
             // A node before 0.8.0 refuses the limit. It has accepted the rest of the request in the dry run.
             guard error.has(.badRequest) else { throw error }
+            guard try await dryRun().firstIndex ?? 0 <= firstIndex ?? 0 else {
+                throw ToolError(
+                    .failure, "nothing was purged: it would now be more than the question has named", hint: "run the command again")
+            }
             return try await purge(nil)
         }
     }

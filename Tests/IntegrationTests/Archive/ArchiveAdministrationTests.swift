@@ -75,6 +75,11 @@ extension IntegrationTests {
             #expect(try await cluster.control("archive", "purge", "--keep-bytes", "1", "--yes").contains("held back by the consumer late"))
             try await cluster.control("consumers", "add", "late", "--hold-bytes", "1")
             #expect(try await cluster.control("archive", "purge", "--keep-bytes", "1", "--dry-run").hasPrefix("would purge"))
+            let limited = #"{"keep_bytes":1,"below_index":1}"#
+            try await eventually("a purge that its limit keeps from deleting anything") {
+                let answer = try await cluster.nodes[0].request("POST", "/v1/archive/purge", limited)
+                return answer.status == 200 && String(decoding: answer.body, as: UTF8.self).contains(/"segments": ?0\b/)
+            }
             try await archived.expectRefusal(["archive", "set", "--retain-bytes", "1"], naming: "--yes")
             #expect(try await archived.archiveStatus().segments >= 3)
             try await cluster.control("archive", "purge", "--keep-bytes", "1", "--yes")
