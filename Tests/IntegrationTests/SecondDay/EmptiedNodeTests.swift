@@ -24,6 +24,7 @@ extension IntegrationTests {
             await site.kill(site.hosts[1])
             let warned = try await site.succeed("apply", "shop/shop.yaml", "--yes")
             #expect(warned.contains("node \(site.hosts[1]) does not answer"), "\(warned)")
+            #expect(warned.contains("; no answer from \(site.hosts[1])\n"), "\(warned)")
         }
     }
 }
