@@ -117,10 +117,10 @@ struct HAProxyConfiguration {
 
     /// `init-state down` would do this, but needs HAProxy 3.1. A MySQL client sends nothing before the server's greeting, so HAProxy
     /// evaluates the rules only at the beginning and at the end of the delay.
-    private static let waitForChecks: String = indented([
-        "acl checked nbsrv(is_primary) le 1", "tcp-request inspect-delay 500ms", "tcp-request content accept if checked",
-        "tcp-request content reject if WAIT_END !checked",
-    ])
+    private static let delay: [String] = ["acl checked nbsrv(is_primary) le 1", "tcp-request inspect-delay 500ms"]
+
+    private static let waitForChecks: String = indented(
+        delay + ["tcp-request content accept if checked", "tcp-request content reject if WAIT_END !checked"])
 
     /// The result of a check reaches `primary` a moment after `is_primary`, and another thread can accept a client in between. So these
     /// rules choose by `is_primary`. HAProxy skips a rule whose server is down.
@@ -132,10 +132,8 @@ struct HAProxyConfiguration {
     }
 
     /// Without a primary, the server that is checked last would be the only one that still counts as up.
-    private static let waitForPrimary: String = indented([
-        "acl checked nbsrv(is_primary) le 1", "tcp-request inspect-delay 500ms",
-        "tcp-request content accept if checked { var(proc.has_primary) -m found }", "tcp-request content reject if WAIT_END",
-    ])
+    private static let waitForPrimary: String = indented(
+        delay + ["tcp-request content accept if checked { var(proc.has_primary) -m found }", "tcp-request content reject if WAIT_END"])
 
     private var writers: String {
         """
