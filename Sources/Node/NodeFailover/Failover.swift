@@ -350,23 +350,27 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         switch action {
         case .idle, .wait: return false
         case .change(let change): return record(change, FailoverDecision(latest).event(for: change), epoch: epoch, term: term)
-        case .perform(let task, let name):
-            guard let server = latest.settings[name], var target = target(server) else { return false }
-            if case .replicate = task { target.required = memory.goal(of: name, required: latest.required) }
-            target.answeredAt = server.answeredAt
-            if let facts = latest[name].facts {
-                (target.bypassID, target.isReceiving) = (facts.bypass?.record.id ?? 0, facts.channel?.isReceiving == true)
-            }
-            let isCurrent = confirmation(term: term, epoch: epoch)
-            // A late task must not set again what was taken back.
-            let isLeaving: @Sendable () -> Bool = { [committed] in committed.snapshot.state.settings.failover[name]?.isLeaving != false }
-            // A person's request may have taken the lock since this decision.
-            let isRequested: @Sendable () -> Bool = { [self] in monitor.locked { shared.requested.isRunning(at: name) } }
-            target.isCurrent = { isCurrent() && !(task == .endEarlierTask ? isRequested() : isLeaving()) }
-            (target.login, target.reserve) = (nodeLogin(), watch.reserve(at: name))
-            begin(task, at: target, term: term)
-            return true
+        case .perform(let task, let name): return perform(task, at: name, seeing: latest, epoch: epoch, term: term)
         }
+    }
+
+    /// - Returns: false if the server is not registered any more, or its password cannot be decrypted.
+    private func perform(_ task: ServerTask, at name: String, seeing view: FailoverDecision.View, epoch: UInt64, term: UInt64) -> Bool {
+        guard let server = view.settings[name], var target = target(server) else { return false }
+        if case .replicate = task { target.required = memory.goal(of: name, required: view.required) }
+        target.answeredAt = server.answeredAt
+        if let facts = view[name].facts {
+            (target.bypassID, target.isReceiving) = (facts.bypass?.record.id ?? 0, facts.channel?.isReceiving == true)
+        }
+        let isCurrent = confirmation(term: term, epoch: epoch)
+        // A late task must not set again what was taken back.
+        let isLeaving: @Sendable () -> Bool = { [committed] in committed.snapshot.state.settings.failover[name]?.isLeaving != false }
+        // A person's request may have taken the lock since this decision.
+        let isRequested: @Sendable () -> Bool = { [self] in monitor.locked { shared.requested.isRunning(at: name) } }
+        target.isCurrent = { isCurrent() && !(task == .endEarlierTask ? isRequested() : isLeaving()) }
+        (target.login, target.reserve) = (nodeLogin(), watch.reserve(at: name))
+        begin(task, at: target, term: term)
+        return true
     }
 
     /// Lets ``Upstream`` try again when the primary is back. It may be in a pause, or in an attempt whose packets were lost.

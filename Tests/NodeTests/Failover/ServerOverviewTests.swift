@@ -1,4 +1,5 @@
 import ClusterAPI
+import Common
 import LogFormat
 import MySQLClient
 import NIOCore
@@ -166,6 +167,13 @@ import Testing
         return nil
     }
 
+    @Test func `no bypass goes on with a primary that was closed for lost transactions`() {
+        for cause in [PrimaryStep.Cause.silence, .loss] {
+            let settings = ServerSamples.settings { _ = $0.closePrimary(of: 1, because: cause, at: 1) }
+            #expect(settings.failover.interruptedPrimary?.name == (cause == .loss ? nil : "db1"))
+        }
+    }
+
     @Test func `a request for another primary is refused with the reason why no server can be it`() {
         #expect(refusal(FailoverRequest()) == nil && refusal(FailoverRequest(to: "db3")) == nil)
         #expect(refusal(FailoverRequest(to: "db9")) == "unknown_server: no server 'db9' is registered")
@@ -176,6 +184,11 @@ import Testing
         }
         let reasons = "no_candidate: no server can take the place of db1: db2: it is 60 s behind; db3: it does not answer"
         #expect(refusal(FailoverRequest(), seen: behind) == reasons)
+        let aheadOfLog: (inout FailoverDecision.View) -> Void = { view in
+            behind(&view)
+            (view["db1"].facts!.waitsForACK, view["db1"].facts!.executed) = (false, ServerSamples.set("db1:1-11"))
+        }
+        #expect(refusal(FailoverRequest(), seen: aheadOfLog) == reasons)
         // Its clients wait anyway if the primary is lost, or a person does not want to wait for it.
         #expect(refusal(FailoverRequest(force: true), seen: behind) == nil)
         #expect(

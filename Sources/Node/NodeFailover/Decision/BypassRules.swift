@@ -70,6 +70,8 @@ struct BypassRules: RuleList {
     }
 
     private func isUnreachableWithBypass(_ name: String) -> Bool {
+        // It would use the GTIDs of the lost transactions again.
+        guard primary.cause != .loss else { return false }
         guard let server = view.settings[name], server.standing == .left, server.surplus.isEmpty, view[name].task == nil,
             case .none = view[name].answer
         else { return false }

@@ -83,9 +83,10 @@ extension BypassRecord {
 
 extension FailoverSettings {
     /// Between two primaries: the former one, if nothing was changed there and its commits still wait. A bypass can go on with it if the
-    /// change cannot end. Nil if an operator has given up commits that it may still confirm.
+    /// change cannot end. Nil if an operator has given up commits that it may still confirm, or if it has lost transactions, whose GTIDs it
+    /// would use again.
     package var interruptedPrimary: RegisteredServer? {
-        guard openPrimary == nil, let former = primary.flatMap({ self[$0.former] }) else { return nil }
+        guard openPrimary == nil, primary?.cause != .loss, let former = primary.flatMap({ self[$0.former] }) else { return nil }
         return former.standing == .left && former.surplus.isEmpty && former.reason.isEmpty ? former : nil
     }
 }

@@ -151,6 +151,10 @@ package struct ServerOverview: Sendable {
                 .conflict, code: .serverRefuses, message: "Kingbus cannot make \(primary.server) read-only",
                 hint: "kingbus-ctl servers list shows why. With --force, Kingbus leaves the server as it is.")
         }
+        try checkCandidates(for: request, after: primary)
+    }
+
+    private func checkCandidates(for request: FailoverRequest, after primary: PrimaryStep) throws(AdminError) {
         var wanted = settings.servers.filter { $0.name != primary.server }
         if let name = request.to {
             guard let server = settings[name] else { throw .unknownServer(name) }
@@ -196,7 +200,11 @@ package struct ServerOverview: Sendable {
         // If the primary is lost, its clients wait anyway.
         guard !isForced, view[primary.name].facts != nil else { return decision.obstacleToOpening(server.name) }
         if let reason = decision.reasonNotToSwitch(to: server) { return reason }
-        guard let lag = lagSeconds(of: server.name, behind: view.log), lag > Self.maxLag else { return nil }
+        // If the primary is ahead of the log, the lag is at least this.
+        let record = view[server.name]
+        guard let facts = record.facts, let lag = record.progress.lagSeconds(of: facts, behind: view.log), lag > Self.maxLag else {
+            return nil
+        }
         return "it is \(lag) s behind"
     }
 
