@@ -37,11 +37,11 @@ extension FailoverSimulation {
         let seenDump = FailoverObservation.Dump(
             isPulling: isPulling, isCut: dump?.isCut == true || sabotage == .ignoresDump, quietSeconds: seconds(since: lastArrival))
         return FailoverObservation(
-            settings: known, log: executed, required: executed, purged: purged, answers: recent, lastAnswers: last,
+            settings: known, log: executed.union(acceptedLoss), required: executed, purged: purged, answers: recent, lastAnswers: last,
             formerReaders: hasMishaps ? ["db1": [DirectReader(serverID: 7, serverUUID: "")]] : [:],
             refusingLogins: Set(servers.filter { $0.answers && $0.refusesLogins }.map(\.name)), requested: requests.servers(in: recent),
             witnesses: witnesses, dump: seenDump, isPortClosed: sabotage != .ignoresDraining && ports[primary]?.isClosed == true,
-            bypasses: [], address: Self.nodes[0], now: wallClock)
+            bypasses: ownBypasses, address: Self.nodes[0], now: wallClock)
     }
 
     func seconds(since time: UInt64) -> Double { Double(now - time) / 1e6 }
@@ -143,6 +143,7 @@ extension FailoverSimulation {
             guard isCommitted else { return }
             if case .close(let cause, _, _, _, _) = change, cause.isAutomatic { simulation.automaticChanges.append(simulation.wallClock) }
             simulation.ownStep = simulation.settings.failover.primary
+            if case .bypasses(let bypasses) = change { simulation.ownBypasses.merge(bypasses) }
             if case .close(_, _, _, _, true) = change { simulation.totals.crashes += 1 }
             if case .open(let name) = change {
                 simulation.totals.changes += 1

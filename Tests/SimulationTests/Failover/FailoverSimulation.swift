@@ -28,6 +28,8 @@ final class FailoverSimulation {
     var log: [Transaction] = []
     var executed = GTIDSet()
     var purged = GTIDSet()
+    /// Transactions of the log that no server has or gets. An operator has accepted that before the servers were registered.
+    let acceptedLoss: GTIDSet
     /// The rows of the log.
     var rows: Set<Int> = []
 
@@ -40,6 +42,8 @@ final class FailoverSimulation {
     var runningHooks: [HookCall] = []
     var requests = RequestedChanges()
     var ownStep: PrimaryStep?
+    /// The steps of bypasses that this leader has committed.
+    var ownBypasses: [BypassRecord] = []
     /// It waits for the commit of a step.
     var isBusy = false
     var isPulling = false
@@ -127,6 +131,7 @@ final class FailoverSimulation {
         hasUnsyncedServer = sabotage.map { $0 == .trustsUnsyncedServer } ?? (seed % 6 == 1)
         hasMishaps = sabotage == nil && seed % 4 >= 2
         losesServers = sabotage.map { $0 == .skipsReset } ?? (seed % 5 < 2)
+        acceptedLoss = try! GTIDSet(parsing: sabotage == nil && seed % 7 < 2 ? "ffffffff-ffff-ffff-ffff-ffffffffffff:1-3" : "")
         random = SeededGenerator(seed: seed)
         servers = (0..<Int.random(in: 2...3, using: &random)).map(SimulatedServer.init)
         settings.failover.isAutomatic = true
