@@ -48,6 +48,43 @@ extension IntegrationTests {
             try await site.expectEqualServers()
         }
 
+        @Test("the last server goes on by the manual, although it is held for a DDL that cannot be undone")
+        func heldSurvivor() async throws {
+            let site = try await Site.forFailover()
+            let (db1, db2, account) = (site["db1"], site["db2"], site.account)
+            try await site.cluster.control("upstream", "stop", "--yes")
+            try await site.cluster.waitForLeader().waitToReport("no upstream") { $0.upstream.state == "stopped" }
+            async let unconfirmed = try? db1.query("CREATE TABLE safe.own (id INT PRIMARY KEY)", within: .seconds(600))
+            try await db1.waitForWaitingCommit()
+            await db1.kill()
+            #expect(await unconfirmed == nil)
+            try await site.insist("failover", "--force", "--to", "db2")
+            try await db2.execute("INSERT INTO safe.t VALUES (1, 0)")
+            try await db1.start()
+            try await site.waitToHold("db1", because: "DDL")
+            await db2.kill()
+            try await site.waitFor("the hint") {
+                try await Judge(of: site).alert("primary_gone").hint
+            } until: {
+                $0.contains("If only db1 is left, rejoin.md")
+            }
+
+            try await db1.execute("STOP REPLICA; SET GLOBAL read_only = OFF")
+            let dump = [
+                "--read-from-remote-source=BINLOG-DUMP-GTIDS", "--to-last-log", "--exclude-gtids=\(try await db1.executedGTIDSet())",
+                "--host=127.0.0.1", "--port=\(try await site.cluster.waitForLeader().mysqlPort)", "--user=\(account.name)",
+                "--password=\(account.password)", "--get-server-public-key", "",
+            ]
+            try await Mysqlbinlog.replay(dump, into: db1)
+            try await db1.execute("SET GLOBAL offline_mode = OFF")
+            try await site.insist("servers", "adopt", "db1")
+            try await db1.execute("INSERT INTO safe.t VALUES (2, 0)")
+            #expect(try await db1.query("SHOW DATABASES LIKE 'kingbus%'") == [])
+            try await db2.start()
+            try await site.expectEqualServers()
+            #expect(try await db2.query("SELECT id FROM safe.t UNION ALL SELECT id FROM safe.own") == [["1"], ["2"]])
+        }
+
         @Test("a former primary whose GTIDs were reset is held, although no node has seen that")
         func unseenReset() async throws {
             let site = try await Site.forFailover()

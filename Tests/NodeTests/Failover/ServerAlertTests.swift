@@ -209,12 +209,34 @@ import Testing
         #expect(overview.alerts.count == 2 && overview.alerts.allSatisfy { $0.hint.contains("SET sql_log_bin = 0") })
     }
 
-    @Test(arguments: [true, false])
-    func `the writes at a held server end before an operator saves its transactions`(isReadOnly: Bool) {
+    @Test(arguments: [true, false], [true, false])
+    func `the writes at a held server end before an operator saves its transactions`(isReadOnly: Bool, hasOwn: Bool) {
         let overview = ServerSamples.overview(
-            { _ = $0.setStanding(.held, of: "db2", reason: "somebody has written") }, seen: { $0["db2"].facts!.isReadOnly = isReadOnly })
+            {
+                $0.featureLevel = .supported
+                _ =
+                    hasOwn
+                    ? $0.hold("db2", because: .ownTransactions, surplus: GTIDSet(), reason: "somebody has written")
+                    : $0.setStanding(.held, of: "db2", reason: "it has a filter")
+            }, seen: { $0["db2"].facts!.isReadOnly = isReadOnly })
         let hint = overview.alerts.first { $0.code == "server_held" }?.hint
         #expect(hint?.hasPrefix("Run on db2: SET GLOBAL super_read_only = ON. ") == !isReadOnly)
+    }
+
+    @Test func `the last server starts its applier again after its rollback, because no copy can be made`() {
+        let overview = ServerSamples.overview(
+            {
+                $0.featureLevel = .supported
+                _ = $0.setStanding(.undone, of: "db2", surplus: ServerSamples.set("db2:1"))
+            },
+            seen: { view in
+                Self.lost(&view)
+                (view["db3"].facts, view["db2"].facts!.executed) = (nil, ServerSamples.set("db1:1-9,db2:1"))
+                (view["db2"].facts!.channels[0].isApplying, view["db2"].facts!.channels[0].applierError) = (false, "error 1062")
+            })
+        func hint(_ code: String) -> String { overview.alerts.first { $0.code == code }?.hint ?? "" }
+        #expect(hint("server_returning").hasPrefix("Run on db2: START REPLICA SQL_THREAD."))
+        #expect(hint("primary_gone").hasSuffix("First correct what the alerts say about that server."))
     }
 
     @Test func `only a former primary that greets nobody is to be killed`() {

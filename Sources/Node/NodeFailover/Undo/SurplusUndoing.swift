@@ -1,5 +1,6 @@
 import Common
 import FoundationEssentials
+import LogFormat
 import Logging
 import MySQLClient
 import MySQLWire
@@ -52,14 +53,14 @@ struct SurplusUndoing {
             let uuid = try connect().run("SELECT @@GLOBAL.server_uuid").text(row: 0, column: 0) ?? ""
             let copy = try SurplusCopy(of: part.gtids, at: target)
             try check(copy, besides: known.union(executed.committed(at: uuid)), isLate: false)
-            try undo(part, copy)
+            try undo(part, copy, isFirstAttempt: false)
         }
         if case let rest = surplus.subtracting(begun), !rest.isEmpty {
             let part = UndoProgress.Part(number: parts.count + 1, gtids: rest)
             let copy = try SurplusCopy(of: rest, at: target)
             if copy.outline.firstChange != nil {
                 try check(copy, besides: known, isLate: !parts.isEmpty)
-                try undo(part, copy)
+                try undo(part, copy, isFirstAttempt: parts.isEmpty)
             }
         }
         let now = try connect().gtidSet("gtid_executed")
@@ -87,7 +88,8 @@ struct SurplusUndoing {
         }
     }
 
-    private func undo(_ part: UndoProgress.Part, _ saved: SurplusCopy) throws(ServerTaskError) {
+    /// - Parameter isFirstAttempt: whether nothing was undone at this server before.
+    private func undo(_ part: UndoProgress.Part, _ saved: SurplusCopy, isFirstAttempt: Bool) throws(ServerTaskError) {
         var copy = saved
         if !copy.outline.endedXIDs.isEmpty {
             let files = try connect().run("SHOW BINARY LOGS")
@@ -111,7 +113,15 @@ struct SurplusUndoing {
             try UndoProgress(session: next).store(UndoProgress.Part(number: part.number, gtids: part.gtids, isUndone: true))
             return nil
         }
-        if let refusal { throw hold.refused(refusal, savedAt: copy.place) }
+        if let refusal {
+            var failure = hold.refused(refusal, savedAt: copy.place)
+            // `flashback` finds this before its first change. So the rows still match the binlog, and an operator can go on with them.
+            if isFirstAttempt, refusal.kind == .transaction {
+                try connect().removeUndoProgress()
+                failure.holdCause = .ownTransactions
+            }
+            throw failure
+        }
         target.tools.logger.notice("\(target.name): \(part.gtids.count) transactions that only it had are undone, and saved \(copy.place)")
     }
 

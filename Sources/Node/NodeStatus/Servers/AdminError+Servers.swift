@@ -32,7 +32,7 @@ extension AdminError {
                 .conflict, code: .lacksTransactions,
                 message: "\(name) lacks transactions that were reported to clients as done: \(gtids.brief)",
                 hint: "End the writes at the old primary. Apply these transactions on \(name) with their GTIDs, for example with "
-                    + "mysqlbinlog from a node, and try again.")
+                    + "mysqlbinlog from a node as in rejoin.md, and try again.")
         case .unsuitable(let reason):
             self.init(.conflict, code: .noCandidate, message: "\(name) cannot become the primary: \(reason)")
         case .lossRisk(let reason):

@@ -130,7 +130,7 @@ extension ServerOverview {
             message: "there is no primary: " + (waitsFor.isEmpty ? "it is being replaced" : "waiting for \(waitsFor)"),
             hint: "If it stays so, the other alerts show why. "
                 + (decision.candidateAfterReset.map { "Go on with \(Self.resetCommand(for: $0))" }
-                    ?? "If another server should be the primary, name it with kingbus-ctl failover --to."))
+                    ?? "If another server should be the primary, name it with kingbus-ctl failover --to.\(lastResort)"))
     }
 
     /// The command for a server that ``FailoverDecision/needsReset(_:)``, and a sentence about its effect.
@@ -140,7 +140,16 @@ extension ServerOverview {
 
     /// Ends a sentence with the command that replaces the open primary.
     private func failoverCommand(isForced: Bool) -> String {
-        decision.candidateAfterReset.map(Self.resetCommand) ?? "kingbus-ctl failover\(isForced ? " --force" : "")."
+        decision.candidateAfterReset.map(Self.resetCommand) ?? "kingbus-ctl failover\(isForced ? " --force" : "").\(lastResort)"
+    }
+
+    /// Sentences with a leading space if `failover` would find no server; otherwise empty.
+    private var lastResort: String {
+        let others = settings.servers.filter { !isPrimary($0) && $0.priority > 0 && view[$0.name].facts != nil }
+        guard !others.isEmpty, others.allSatisfy({ decision.reasonNotToChoose($0, isNamed: true) != nil }) else { return "" }
+        let held = others.first { $0.isHeldForOwnTransactions && $0.surplus.isEmpty }
+        return " First correct what the alerts say about that server."
+            + (held.map { " If only \($0.name) is left, rejoin.md has the steps to go on with its own transactions." } ?? "")
     }
 
     private func gone(_ server: RegisteredServer) -> ServerAlert {
@@ -283,12 +292,12 @@ extension ServerOverview {
         let first = surplus.isEmpty ? "" : "Repeat on the primary what is needed of \(surplus.brief) before that server loses it. "
         // A stored reason may name this command already, and the alert should not repeat it.
         var steps = [reason.contains("servers rejoin") ? String(first.dropLast()) : first + "Run kingbus-ctl servers rejoin \(name)."]
-        // Otherwise its clients would commit more between the operator's look and the rollback.
-        if view[name].facts?.isReadOnly == false { steps.insert(Remedy(["SET GLOBAL super_read_only = ON"]).hint(at: name), at: 0) }
         if server.isHeldForOwnTransactions {
             steps.insert("See them with kingbus-ctl servers errant \(name).", at: 0)
             steps.append("If they may stay only there, add --cover --force to servers errant: that needs no copy and undoes nothing.")
         }
+        // Otherwise its clients would commit more between the operator's look and the rollback.
+        if view[name].facts?.isReadOnly == false { steps.insert(Remedy(["SET GLOBAL super_read_only = ON"]).hint(at: name), at: 0) }
         return ServerAlert(
             code: .serverHeld, predicate: "waits for a person: \(reason)", hint: steps.filter { !$0.isEmpty }.joined(separator: " "))
     }
@@ -506,14 +515,21 @@ extension ServerOverview {
         // Advice has become necessary.
         let isDenied = !failure.isEmpty && cluster.failover.isDenied(at: server.name)
         let privileges = isDenied ? facts.findings(for: .primary, .advice).filter(\.remedy.isForPrimary) : []
-        let needsCopy = facts.channel?.applierError.isEmpty == false
+        let hasApplierError = facts.channel?.applierError.isEmpty == false
+        // The error may be from a row that is rolled back now. Without a primary, Kingbus does not start the applier again.
+        let mayBeCured = hasApplierError && decision.needsReset(server)
+        let needsCopy = hasApplierError && !mayBeCured
         let kill = failure.isEmpty || facts.isReadOnly && !facts.waitsForACK ? "" : Self.killAdvice(server)
         let hint =
-            needsCopy
-            ? Remedy(needsCopy: true).hint(at: server.name)
-            : facts.channel?.isRefused == true
-                ? Self.attach(server)
-                : privileges.isEmpty ? "Kingbus brings it back, and tries again after a failure.\(kill)" : privileges.hint(at: server.name)
+            if needsCopy {
+                Remedy(needsCopy: true).hint(at: server.name)
+            } else if mayBeCured {
+                Remedy(["START REPLICA SQL_THREAD"]).hint(at: server.name) + " If it stops again, it needs a new copy of the data."
+            } else if facts.channel?.isRefused == true {
+                Self.attach(server)
+            } else {
+                privileges.isEmpty ? "Kingbus brings it back, and tries again after a failure.\(kill)" : privileges.hint(at: server.name)
+            }
         return ServerAlert(
             code: .serverReturning, predicate: "was the primary, and does not replicate again yet\(failure)", hint: hint,
             needsCopy: needsCopy)
