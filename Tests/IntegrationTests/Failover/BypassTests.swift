@@ -44,13 +44,27 @@ extension IntegrationTests {
                 await site.primary.kill()
                 #expect(try await bypass(site, "--force").errors.contains("the primary cannot be asked"))
                 try await site.primary.start()
-                #expect(try await bypass(site, "--reason", "it's */ dark").errors.contains("db1: open it for writes"))
+                let reopened = try await bypass(site, "--reason", "it's */ dark")
+                #expect(reopened.errors.contains("db1: open it for writes"), "\(reopened.errors)")
                 try await judge.expectCommit()
 
                 try await expectEnd(at: site, judge, former: ["db2": "SET @a = 'one'"])
                 let history = try await site.waitToPrint("history")
                 #expect(history.contains("it's */ dark") && history.contains("may not have waited: "), "\(history)")
             }
+        }
+
+        @Test("the registration itself keeps the first primary from starting as a replica, because the nodes may die right after it")
+        func savedStart() async throws {
+            let site = try await Site.forFailover(count: 1, isRegistered: false)
+            try await site.primary.execute("SET GLOBAL log_output = 'TABLE', GLOBAL general_log = ON")
+            try await site.register()
+            func firstSession(saving name: String) async throws -> String {
+                try await site.primary.value(
+                    "SELECT MIN(thread_id) FROM mysql.general_log WHERE argument = 'SET PERSIST_ONLY \(name) = ON'")
+            }
+            let registration = try #require(Int(try await firstSession(saving: "super_read_only")))
+            #expect(try await firstSession(saving: "skip_replica_start") == "\(registration)")
         }
 
         @Test("one living node lets commits go on while a GRANT blocks all logins", arguments: [true, false])

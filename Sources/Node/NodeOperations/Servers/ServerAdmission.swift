@@ -14,7 +14,7 @@ import NodeUpstream
 /// Decides whether a MySQL server can be registered.
 ///
 ///     let admission = ServerAdmission(addition, to: settings, …)
-///     let facts = try admission.inspect { facts throws(AdminError) in try admission.check(facts, settings, log: executed) }
+///     let facts = try admission.inspect(isFirst: true) { facts throws(AdminError) in try admission.check(facts, settings, log: executed) }
 struct ServerAdmission: Sendable {
     /// The oldest version with all statements and variables that a failover uses.
     static let minVersion = ServerVersion(8, 0, 26)
@@ -220,14 +220,17 @@ struct ServerAdmission: Sendable {
     /// Asks the server about itself. If `validate` does not throw an error, the server is also set to be read-only after each restart. This blocks the
     /// thread.
     ///
+    /// - Parameter isFirst: whether it becomes the primary.
     /// - Returns: nil if it is registered with this URL already, and is down. Its password and priority can be changed nevertheless.
-    func inspect(_ validate: (ObservedServer) throws(AdminError) -> Void) throws(AdminError) -> ObservedServer? {
+    func inspect(isFirst: Bool, _ validate: (ObservedServer) throws(AdminError) -> Void) throws(AdminError) -> ObservedServer? {
         guard let (connection, facts) = try connect() else { return nil }
         try validate(facts)
         do throws(ClientError) {
             // Without it, clients could write there after a crash, although another server is the primary by then. Saving it again would hide from
             // Kingbus what a former primary's error log has.
             if !facts.startsReadOnly { for statement in Requirement.readOnlyStart { try connection.query(statement) } }
+            // The nodes may die before a task of the leader saves this. After a restart, a bypass would then take the primary for a replica.
+            if isFirst { try connection.query("SET PERSIST_ONLY skip_replica_start = ON") }
             // A replica applies nothing while it waits for ACKs. The next statement would wait, too.
             // The leader's tasks do this for a registered server, which may be the primary by now.
             let semiSync = facts.name(of: Requirement.semiSyncSwitch)

@@ -66,7 +66,7 @@ struct ServersAPI: ServersBackend {
             try await startSyncing(inventory, admission)
         }
         let facts = try await onThread { [admission, serverIDs, harmless] () throws(AdminError) in
-            try admission.inspect { (facts) throws(AdminError) in
+            try admission.inspect(isFirst: committed.snapshot.state.settings.failover.servers.isEmpty) { (facts) throws(AdminError) in
                 let state = committed.snapshot.state
                 try admission.check(facts, state.settings, log: state.executed.union(harmless), serverIDs: serverIDs)
             }
