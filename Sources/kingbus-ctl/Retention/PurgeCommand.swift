@@ -83,7 +83,7 @@ extension PurgeAnswer {
     ///   - isConfirmed: whether an operator has confirmed this plan. The log has grown meanwhile, and no more must be purged for that.
     ///   - dryRun: repeats the dry run.
     ///   - purge: gets the ``PurgeRequest/belowIndex``.
-    /// - Throws: also if the node knows no limit, and would now purge more than this plan.
+    /// - Throws: the errors of both requests. With a node before 0.8.0, it also throws if a new dry run names more segments.
     func carryOut<Reply>(
         isConfirmed: Bool, dryRun: () async throws(ToolError) -> PurgeAnswer, purge: (UInt64?) async throws(ToolError) -> Reply
     ) async throws(ToolError) -> Reply {
