@@ -98,7 +98,26 @@ package final class BypassRun: @unchecked Sendable {  // Each thread of `plan` u
         let servers = sessions.compactMap { session in
             session.facts.map { BypassPlan.Server(name: session.target.name, isCandidate: session.target.isCandidate, facts: $0) }
         }
-        return try BypassPlan(servers, known: known, isForced: isForced)
+        let plan = try BypassPlan(servers, known: known, isForced: isForced)
+        try checkUnseen(of: plan)
+        return plan
+    }
+
+    /// After RESET BINARY LOGS AND GTIDS, commits wait, so an operator may try a bypass. Replicas would skip its commits as duplicates.
+    private func checkUnseen(of plan: BypassPlan) throws(BypassRefusal) {
+        guard let primary = sessions.first(where: { $0.target.name == plan.primary }) else { throw .changed(plan.primary) }
+        var lost = plan.unseen
+        // A commit that ends during a query is in neither set.
+        for _ in 1...2 where !lost.isEmpty {
+            let facts = try use(primary) { (connection) throws(ClientError) in try ObservedServer(forBypass: connection) }
+            lost = lost.subtracting(facts.executed).subtracting(facts.owned)
+        }
+        guard lost.isEmpty else {
+            throw BypassRefusal(
+                .unsafe,
+                "\(plan.primary) has lost transactions, as by RESET BINARY LOGS AND GTIDS, and would use their GTIDs again: \(lost)",
+                hint: "Start a majority of the nodes. They make another server the primary.")
+        }
     }
 
     /// Begins the bypass. After a failure, marks may stay until a leader removes them.

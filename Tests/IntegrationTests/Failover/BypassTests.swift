@@ -54,6 +54,16 @@ extension IntegrationTests {
             }
         }
 
+        @Test("a writable primary whose GTIDs were reset gets no bypass")
+        func afterReset() async throws {
+            let site = try await Site.forFailover().named()
+            await site.cluster.kill(site.cluster.nodes.map(\.name))
+            try await site.primary.execute(MySQLRelease.default.spelling(of: "RESET BINARY LOGS AND GTIDS"))
+            let result = try await bypass(site, "--force")
+            #expect(result.status == .code(1) && result.errors.contains("db1 has lost transactions"), "\(result.errors)")
+            #expect(try await site.primary.value("SELECT @@rpl_semi_sync_source_enabled") == "1")
+        }
+
         @Test("the registration itself keeps the first primary from starting as a replica, because the nodes may die right after it")
         func savedStart() async throws {
             let site = try await Site.forFailover(count: 1, isRegistered: false)
