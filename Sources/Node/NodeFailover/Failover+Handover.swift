@@ -16,7 +16,7 @@ extension Failover {
     /// - Parameter server: it need not be registered.
     /// - Returns: a warning, if there is one.
     package func perform(_ takeover: Takeover, at server: RegisteredServer) async throws(NodeError) -> String? {
-        guard !takeover.plugins.isEmpty || takeover.movesReplication || takeover.update != nil else { return nil }
+        guard !takeover.plugins.isEmpty || takeover.movesReplication || takeover.update != nil || takeover.addsWorkers else { return nil }
         let login = nodeLogin()
         return try await change(server) { (session) throws(ServerTaskError) in try session.perform(takeover, login) }
     }
@@ -48,7 +48,7 @@ extension Failover {
         return try await change(server) { (session) throws(ServerTaskError) in
             let replica = try session.inventory().replica
             do throws(ServerTaskError) {
-                try session.replicate(after: handback.timeout + source.statements(at: replica, password: password))
+                try session.replicate(after: handback.whileStopped + source.statements(at: replica, password: password))
                 return nil
             } catch {
                 guard let login, let now = try? session.inventory() else { throw error }

@@ -12,7 +12,7 @@ package struct Handback: Sendable {
     /// The new source of a replica; nil if it stays at the nodes.
     private(set) var source: FormerSettings.Channel?
     /// Runs while the replication is stopped for ``source``.
-    private(set) var timeout: [String] = []
+    private(set) var whileStopped: [String] = []
     private(set) var settings: [String] = []
     /// The plugins to uninstall. A server refuses that while one is in use.
     private(set) var plugins: [String] = []
@@ -56,7 +56,7 @@ package struct Handback: Sendable {
             endWaiting(&former, otherReplicas: inventory.acknowledgers.subtracting([clusterUUID]).count)
         } else if let primary = cluster.failover.openPrimary {
             replicate(from: primary, as: user, needsTLS: cluster.tls.ofReplicas != nil)
-            timeout =
+            whileStopped =
                 former.removeValue(forKey: ServerInventory.timeoutVariable).map { statements(ServerInventory.timeoutVariable, $0) }
                 ?? []
         }
@@ -75,6 +75,9 @@ package struct Handback: Sendable {
             }
             settings += isKept ? Self.statements(saving: name, as: variable.persisted, at: facts) : statements(name, variable)
         }
+        // The number of workers takes effect at a start of the replication.
+        let workers = ApplierWorkers.statements(revertingTo: own?.variables[ApplierWorkers.variable], at: facts)
+        if source == nil { settings += workers } else { whileStopped += workers }
         // It has restarted in the middle of this.
         if isPrimary, !keepsReplication, facts.isYetToBeOpened { settings.append("SET GLOBAL read_only = OFF") }
         if !settings.isEmpty { changes.append("set its variables and its saved settings back") }
@@ -83,7 +86,9 @@ package struct Handback: Sendable {
 
     /// All statements in their order, without semicolons and passwords.
     package var script: [String] {
-        let change = source.map { ["STOP REPLICA"] + timeout + $0.statements(at: inventory.replica, password: nil) + ["START REPLICA"] }
+        let change = source.map {
+            ["STOP REPLICA"] + whileStopped + $0.statements(at: inventory.replica, password: nil) + ["START REPLICA"]
+        }
         // The server may have restarted by the time that a person runs them.
         return first + (isPrimary ? ["SET GLOBAL read_only = OFF"] : []) + (change ?? []) + settings
             + uninstalling(isSuperReadOnly: staysSuperReadOnly)

@@ -32,6 +32,7 @@ package struct ServerInventory: Sendable {
             guard case .server = error.code else { throw error }
             replica = ReplicaServer(facts: facts)
         }
+        replica.facts.variables.merge(try ApplierWorkers.variables(at: connection)) { $1 }
         readers = try DirectReader.all(at: connection)
         plugins = Set(try ServerPlugin.active(at: connection).map(\.name))
         if let rows = try connection.permitted(
@@ -101,8 +102,8 @@ package struct ServerInventory: Sendable {
     package func formerSettings(like model: FormerSettings) -> FormerSettings {
         var former = model
         former.serverUUID = facts.serverUUID
-        // A copy keeps its own syncs.
-        for name in ObservedServer.syncVariables { former.variables[name] = nil }
+        // A copy keeps its own syncs and workers.
+        for name in ObservedServer.syncVariables + [ApplierWorkers.variable] { former.variables[name] = nil }
         for (name, variable) in former.variables where !options.contains(facts.name(of: name)) {
             guard variable.isOption || name.hasSuffix("read_only") && variable.value == "ON" else { continue }
             // Its own my.cnf may lack the line, and it would start writable.

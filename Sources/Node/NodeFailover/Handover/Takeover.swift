@@ -3,7 +3,7 @@ import LogFormat
 import MySQLClient
 import MySQLWire
 
-/// What Kingbus changes at a server before it is registered: the plugins, and the source of a replica. It is a value without IO.
+/// What Kingbus changes at a server before it is registered: the plugins, the workers, and the source of a replica. It is a value without IO.
 ///
 ///     let takeover = Takeover(of: inventory, role: .replica, isCandidate: true, clone: .wanted, clusterUUID: uuid)
 ///     try check(takeover.expected)
@@ -32,16 +32,20 @@ package struct Takeover: Sendable {
     /// What changes at a replica that has the nodes as its source already; nil for nothing.
     let update: ChannelUpdate?
     private let wanted: WantedChannel
+    /// Whether it gets ``ApplierWorkers``.
+    package let addsWorkers: Bool
 
     /// - Parameters:
     ///   - isCandidate: whether it may become the primary.
     ///   - clusterUUID: the `server_uuid` with which the cluster serves replicas.
+    ///   - mayAddWorkers: whether it is new, and `leave` could take that back.
     package init(
         of inventory: ServerInventory, role: Role, isCandidate: Bool, clone: CloneNeed, clusterUUID: String,
-        wanted: WantedChannel = WantedChannel()
+        wanted: WantedChannel = WantedChannel(), mayAddWorkers: Bool = false
     ) {
         (self.inventory, self.role, self.clone, self.wanted) = (inventory, role, clone, wanted)
         let facts = inventory.facts
+        addsWorkers = mayAddWorkers && ApplierWorkers.areWanted(at: inventory)
         let needsSemiSync = isCandidate && facts[Requirement.semiSyncSwitch] == nil
         let needsClone = clone != .unneeded && !inventory.plugins.contains(ServerPlugin.clone.name)
         plugins = role == .untouched ? [] : (needsSemiSync ? [.semiSync] : []) + (needsClone ? [.clone] : [])
@@ -90,6 +94,11 @@ package struct Takeover: Sendable {
         }
         changes += update?.changes ?? []
         if isNew || role == .copy, let change = inventory.facts.syncChange { changes.append(change) }
+        if addsWorkers {
+            // An applier is not restarted for this alone, because a stop waits for the transaction that it applies.
+            let later = inventory.facts.isReplicating && !movesReplication ? " after its next START REPLICA" : ""
+            changes.append("set \(ApplierWorkers.variable)=\(ApplierWorkers.count), so that it replicates faster\(later)")
+        }
         guard isNew else { return changes }
         if role == .primary {
             changes.append("let all its commits wait for a majority of the nodes, without a time limit")
@@ -116,6 +125,7 @@ extension ServerSession {
             }
         }
         if let update = takeover.update { try perform(update) }
+        if takeover.addsWorkers { try run("SET PERSIST \(ApplierWorkers.variable) = \(ApplierWorkers.count)") }
         guard takeover.movesReplication else { return warning }
         guard let login else { throw ServerTaskError(reason: "no node's MySQL port is known") }
         // It applies nothing while it waits for ACKs, and so STOP REPLICA would wait, too.
@@ -142,6 +152,7 @@ extension ServerSession {
         let (now, former) = (try inventory(), before.formerSettings(asPrimary: false)?.variables ?? [:])
         func restoring(_ names: String...) -> [String] { names.flatMap { Handback.statements(setting: $0, to: former[$0], at: now.facts) } }
         var statements = ["STOP REPLICA"] + restoring(ServerInventory.timeoutVariable)
+        statements += before.record(of: [ApplierWorkers.variable]).flatMap { Handback.statements(setting: $0, to: $1, at: now.facts) }
         statements += source.statements(at: now.replica, password: password, tls: before.facts.channel?.tls)
         if before.facts.isReplicating { statements.append("START REPLICA") }
         statements += restoring("read_only", "super_read_only", Requirement.semiSyncSwitch)
