@@ -8,7 +8,10 @@ import Testing
 @Suite struct ControlsTests {
     @Test func `the settings are typed as they are printed`() throws {
         let settings = FailoverSettingsAnswer(detectAfter: 90, stuckAfter: nil, maxPerHour: 2, enableEvents: false)
-        #expect(settings.text == "detect-after   1m30s\nrefused-after  never\nstuck-after    never\nmax-per-hour   2\nenable-events  no\n")
+        #expect(
+            settings.text
+                == "detect-after   1m30s\nrefused-after  never\nstuck-after    never\nmax-per-hour   2\nenable-events  no\ntarget-lag     never\n"
+        )
         #expect(try FailoverSettingsCommand.parse(["--refused-after", "0.5s"]).refusedAfter == .at(ShortAgeAmount(milliseconds: 500)))
         #expect(try FailoverSettingsCommand.parse(["--refused-after", "never"]).refusedAfter == .unlimited)
         for wrong in ["10ms", "2h", "300", "-1s"] {

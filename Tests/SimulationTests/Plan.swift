@@ -17,6 +17,8 @@ struct Plan {
     var batchBytes: Int
     /// Clients of the source. Each writes again when its last commit is acknowledged.
     var clients: Int
+    /// Whether the leader delays its ACKs at changing rates.
+    var hasFlowControl = false
 
     // The network.
     var lossPercent: Int

@@ -21,6 +21,8 @@ enum Sabotage: CaseIterable, Sendable {
     case acknowledgesTooMuch
     /// A leader that connects to the source does not acknowledge what is committed already.
     case acknowledgesOnlyWhenAsked
+    /// A leader never sends an ACK that flow control has held back.
+    case forgetsHeldACK
     /// A leader acknowledges each heartbeat, also if the source has left out nothing.
     case acknowledgesHeartbeats
     /// A leader forgets the number of the last file when an epoch begins.
@@ -72,6 +74,7 @@ enum Sabotage: CaseIterable, Sendable {
     func adjust(_ plan: inout Plan) {
         switch self {
         case .acknowledgesTooMuch: plan.clients = 1000
+        case .forgetsHeldACK: (plan.clients, plan.hasFlowControl, plan.faults) = (1, true, [.leaderDeath])
         case .acknowledgesOnlyWhenAsked:
             // With more clients, the ACK for a later transaction would help.
             plan.clients = 1

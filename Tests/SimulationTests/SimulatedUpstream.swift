@@ -15,6 +15,7 @@ final class SimulatedUpstream {
         var source: SourceDump
         var assembler: DumpAssembler
         var acknowledgement = Acknowledgement()
+        var pacer = ACKPacer()
         var contact: UpstreamContact
         /// Batches that are proposed and not committed yet.
         var inFlight = 0

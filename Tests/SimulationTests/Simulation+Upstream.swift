@@ -1,6 +1,7 @@
 import Common
 import LogFormat
 import LogStore
+import NIOCore
 import TestSupport
 
 @testable import NodeBase
@@ -187,7 +188,32 @@ extension Simulation {
         if sabotage == .acknowledgesHeartbeats { progress.gaps = progress.heartbeats }
         guard var end = upstream.dump?.acknowledgement.next(after: progress) else { return }
         if sabotage == .acknowledgesTooMuch, let awaited = progress.awaitedEnd, awaited.isAtOrAfter(end) { end = awaited }
-        let (connection, starts) = (upstream.connection, source.starts)
+        if !plan.hasFlowControl || !hold(end, after: progress, life) { send(ack: end, life) }
+    }
+
+    private var pacerClock: NIODeadline { .uptimeNanoseconds(1_000_000_000 + now * 1000) }
+
+    /// Delays an ACK as flow control does. The limit changes, ends and expires at random.
+    private func hold(_ end: UpstreamPosition, after progress: DumpAssembler.Progress, _ life: Life) -> Bool {
+        if chance(20) {
+            let limit = ACKPacer.Limit(workPerSecond: Double(draw(1...200)), expiry: pacerClock + .milliseconds(1500))
+            life.upstream.dump?.pacer.limit = chance(20) ? nil : limit
+        }
+        let wasHolding = life.upstream.dump?.pacer.nextDue != nil
+        guard life.upstream.dump?.pacer.hold(end, after: progress, at: pacerClock) == true else { return false }
+        if !wasHolding, sabotage != .forgetsHeldACK { sendDueACK(life) }
+        return true
+    }
+
+    private func sendDueACK(_ life: Life) {
+        guard life.upstream.dump?.source.isOpen == true else { return }
+        if let end = life.upstream.dump?.pacer.takeDue(at: pacerClock) { send(ack: end, life) }
+        guard let due = life.upstream.dump?.pacer.nextDue else { return }
+        later(UInt64((due - pacerClock).nanoseconds) / 1000 + 1, on: life) { $0.sendDueACK($1) }
+    }
+
+    private func send(ack end: UpstreamPosition, _ life: Life) {
+        let (connection, starts) = (life.upstream.connection, source.starts)
         // A process that dies in this step sends nothing.
         later(50, on: life) { simulation, life in
             simulation.later(simulation.draw(50...5000)) { simulation in

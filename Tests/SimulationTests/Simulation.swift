@@ -60,6 +60,7 @@ final class Simulation: @unchecked Sendable {  // One thread.
         random = SeededGenerator(seed: seed)
         var plan = Plan(&random)
         if seed.isMultiple(of: 3) { plan.olderLevel = .four }
+        plan.hasFlowControl = sabotage == nil && seed % 4 == 2
         adjust(&plan)
         self.plan = plan
         source = Source(plan)

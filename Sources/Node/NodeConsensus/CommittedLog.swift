@@ -14,6 +14,8 @@ package final class CommittedLog: Sendable {
         package var purged: GTIDSet
         /// The beginning of the last transaction, if the transaction is incomplete: its end has not arrived yet, or it was aborted.
         package var incomplete: Beginning?
+        /// The bytes of all events that this process has applied. Only differences have a meaning.
+        package private(set) var eventBytes: UInt64 = 0
 
         package init(state: LogState, visibleIndex: UInt64, purged: GTIDSet, incomplete: Beginning? = nil) {
             self.state = state
@@ -31,10 +33,11 @@ package final class CommittedLog: Sendable {
             package init(_ header: EntryHeader) { (epoch, file, position) = (header.epoch, header.file, header.position) }
         }
 
-        /// Updates `incomplete` after an entry was added to the state.
+        /// Updates `incomplete` and `eventBytes` after an entry was added to the state.
         mutating func note(_ header: EntryHeader) {
-            guard header.kind == .events, header.chunk != .middle else { return }
-            incomplete = header.chunk == .begin ? Beginning(header) : nil
+            guard header.kind == .events else { return }
+            eventBytes &+= header.payloadLength
+            if header.chunk != .middle { incomplete = header.chunk == .begin ? Beginning(header) : nil }
         }
 
         /// Updates `purged` after an entry was added to the state. The settings say how far back the archive reaches.

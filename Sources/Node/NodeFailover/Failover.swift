@@ -61,6 +61,8 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     private let times: LogTimes
     /// Asks the servers for their state, and keeps the last answers.
     package let watch: ServerMonitor
+    package let flowControl: FlowControl
+    let lagCauses = LagCauses()
     private let tools: ServerTools
     /// The address at which replicas connect to this node.
     private let address: HostPort?
@@ -103,8 +105,9 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         (self.address, self.authority) = (address, authority)
         self.logger = logger
         watch = ServerMonitor(logger: logger) {
-            times.moment(of: consensus.committed.snapshot.state, isLeader: consensus.currentRole.isLeader)
+            times.moment(of: consensus.committed.snapshot, isLeader: consensus.currentRole.isLeader)
         }
+        flowControl = FlowControl(upstream: upstream, watch: watch)
         tools = ServerTools(
             folder: Self.absolute(consensus.log.directory) + "/surplus", node: consensus.log.recovered.identity.name, logger: logger)
     }
@@ -122,7 +125,9 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         var report = FailoverReport(
             silent: watch.silent.sorted(), waitsFor: status.waitsFor, problems: status.problems, quietSeconds: watch.quietSeconds,
             primary: primaryReport, denied: status.denied, refusing: watch.refusing.sorted())
-        if consensus.currentRole.isLeader { report.digests = watch.digests }
+        if consensus.currentRole.isLeader {
+            (report.digests, report.throttling, report.lagCauses) = (watch.digests, flowControl.report, lagCauses.current)
+        }
         return report
     }
 
@@ -206,7 +211,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             if let primary = self?.openPrimary { self?.watch.ask(primary) }
             self?.wake()
         }
-        endMisplacedWriters(logger: logger)
+        examineAtLogins(logger: logger)
         thread = WorkerThread { [self] in run() }
     }
 
@@ -300,6 +305,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
                 hookRunner?.keep(only: [])
                 stopTasks()
                 watch.hurry(false)
+                flowControl.end()
                 monitor.locked { (shared.status, shared.lacksCandidate, shared.evidence) = (FailoverStatus(), false, [:]) }
             }
             isQuiet = !role.isLeader && role.leader != nil
@@ -320,6 +326,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         for ended in monitor.locked({ exchange(&shared.endedTasks, with: []) }) where ended.term == term { take(ended) }
         let view = viewWithMemory(in: term)
         guard !monitor.locked({ shared.isStopped }) else { return false }
+        flowControl.update(FailoverDecision(view))
         guard let epoch = view.settings.primary?.epoch else {
             monitor.locked { shared.status = FailoverStatus() }
             isQuiet = true

@@ -33,6 +33,17 @@ package struct FailoverReport: Codable, Hashable, Sendable {
         package static let risk: String = "it was shut down while the cluster could not acknowledge its commits"
     }
 
+    /// Flow control delays the ACKs.
+    package struct Throttling: Codable, Hashable, Sendable {
+        /// The candidate that sets the rate.
+        package var server: String
+        /// The mean of the last ACKs, from 1 to 100.
+        package var delayMilliseconds: UInt64
+        /// For how long ACKs have been delayed, and for how long of that the server has exceeded the target lag.
+        package var seconds: UInt64
+        package var secondsAboveTarget: UInt64
+    }
+
     /// The names of the servers that give it no sign of life.
     package var silent: [String]
     /// The names of the servers whose machines have refused its connections for ``FailoverPolicy/crashMilliseconds``. Releases before 0.7.0
@@ -50,6 +61,10 @@ package struct FailoverReport: Codable, Hashable, Sendable {
     package var primary: Primary?
     /// From a leader: see ``LeaderDigest``. Releases before 0.7.0 do not report it.
     package var digests: [String: UInt32]?
+    /// From a leader: nil unless it delays ACKs.
+    package var throttling: Throttling?
+    /// From a leader: by the server's name. Releases before 0.8.0 do not report it.
+    package var lagCauses: [String: LagCause]?
 
     package init(
         silent: [String] = [], waitsFor: String = "", problems: [String: String] = [:], quietSeconds: [String: Double]? = nil,
@@ -68,6 +83,7 @@ package struct FailoverReport: Codable, Hashable, Sendable {
     var news: FailoverReport {
         var report = self
         report.quietSeconds = nil
+        report.throttling = nil
         report.primary?.ageSeconds = 0
         report.primary?.shutdown?.ageSeconds = 0
         report.primary?.unstored = ""

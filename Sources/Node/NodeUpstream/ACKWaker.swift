@@ -83,6 +83,7 @@ extension Upstream {
     /// - Parameter transfer: transfers the leadership. It is called once, on the loop of consensus, within a quarter of a second.
     package func prepareTransfer(_ transfer: @escaping @Sendable () -> Void) {
         loop.execute { [self] in
+            endPacingForTransfer()
             guard let connection, connection.hasBegun, connection.semiSync?.isEnabled == true, !status.isWaking,
                 var target = try? makeTarget(connection.candidate)
             else { return transfer() }

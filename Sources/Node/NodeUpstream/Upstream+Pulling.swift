@@ -97,6 +97,7 @@ extension Upstream {
         guard let handler = connection?.handler, let end = connection?.acknowledgement.next(after: handler.progress),
             let context = connection?.context
         else { return }
+        if connection?.pacer.limit != nil, holdACK(end, after: handler.progress) { return }
         handler.acknowledge(end, context)
     }
 
@@ -192,6 +193,9 @@ struct DumpConnection {
     /// Whether the server has asked for an ACK.
     var wasAwaited = false
     var acknowledgement = Acknowledgement()
+    var pacer = ACKPacer()
+    /// The timer for the next ACK that ``pacer`` holds.
+    var pacerTimer: Scheduled<Void>?
     /// Whether it was made with another URL of the same server. It lasts until a standby can take its place.
     var isOutdated = false
     /// Why the next dump would fail, according to the last check.

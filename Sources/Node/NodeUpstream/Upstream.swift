@@ -58,6 +58,8 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         package var serverExecuted = GTIDSet()
         /// The disks that are nearly full. Kingbus does not pull if there are any.
         package var fullDisks: Set<Disks> = []
+        /// The ``ACKPacer/meanDelay`` at the last ACK that was held; nil without flow control.
+        var lastDelay: (mean: TimeAmount, at: NIODeadline)?
 
         /// All ``failures``, joined into one.
         package var failure: UpstreamFailure? { .joining(failures) }
@@ -146,6 +148,8 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     private(set) var lastTransaction: (held: HeldTransaction, serverUUID: String)?
     /// False from a failure that ``UpstreamFailure/prohibitsResuming`` until the next dump serves.
     var mayResume = true
+    /// Until this time, flow control delays no ACK.
+    var unpacedUntil = NIODeadline.distantPast
     /// See ``onConnectionCut(_:)``.
     private(set) var reportCut: @Sendable () -> Void = {}
     /// The `server_uuid` of each replica that is connected to a node of the cluster.
@@ -415,6 +419,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
 
     func disconnect(because failure: UpstreamFailure) {
         guard let connection else { return reconsider() }
+        endPacing()
         connection.handler.end(failure, connection.context)
     }
 
@@ -424,6 +429,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         self.connection = nil
         connection.probe?.cancel()
         connection.comparison?.cancel()
+        connection.pacerTimer?.cancel()
         if connection.isTrusted, let last = connection.handler.lastTransaction {
             lastTransaction = (last, connection.handler.facts.serverUUID)
         }

@@ -239,6 +239,10 @@ struct ClusterFolder {
             # auto or manual. Clients must find a new primary by themselves, for example through kingbus-ctl proxy.
             failover: auto
 
+            # Flow control keeps a failover below this time. Its price: while no replica keeps up, commits take up to 100 ms longer.
+            # never switches it off.
+            target-lag: 10s
+
             # Other replicas and change-data tools log in at the nodes as these users.
             users:
               repl: {password-file: repl.password}

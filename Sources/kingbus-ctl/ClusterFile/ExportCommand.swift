@@ -107,12 +107,13 @@ struct ExportCommand: CtlCommand {
             return "  \(YAMLNode.quoted(server.name)): \(more.isEmpty ? url : "{url: \(url)\(more)}")"
         }
         let refused: [String] = hasRefusalTime ? ["  refused-after: \(settings.refusalTime?.text ?? "none")"] : []
+        let lag: [String] = settings.targetLag.map { ["target-lag: \(age($0))"] } ?? []
         return ["servers:"] + servers + [
             "failover:", "  mode: \(answer.automatic ? "auto" : "manual")", "  detect-after: \(age(settings.detectAfter))",
             "  stuck-after: \(age(settings.stuckAfter))", "  max-per-hour: \(settings.maxPerHour)",
             "  enable-events: \(settings.enableEvents)",
             "  cross-zones: \(settings.crossZones != false)",
-        ] + refused
+        ] + refused + lag
     }
 
     private static func lines(_ tls: TLSSettings) -> [String] {

@@ -24,7 +24,8 @@ struct FailoverCommand: AsyncParsableCommand {
             abstract: "Makes another server the primary now. This is the default.",
             discussion: """
                 While the primary answers, it is first made read-only, and the other server gets all of its transactions. Writers wait for \
-                about half a second. If that is not done within 5 seconds, the change is given up and the primary accepts writes again.
+                about half a second. If that is not done within 5 seconds, the change is given up and the primary accepts writes again. \
+                With flow control (failover settings --target-lag), writers are first slowed until the other server has caught up.
 
                 With --force, Kingbus stops using the primary at once. Use this if it answers but does not work, for example because its disk hangs. \
                 Transactions that the cluster does not have yet are undone there later, if the server has not reported them to clients as done.
@@ -88,9 +89,11 @@ struct FailoverCommand: AsyncParsableCommand {
             // The request names the epoch from before the question, so it cannot replace a primary that came in the meantime.
             let wasAsked = try await confirm(leaving: known.server, in: connection.dialogue) { try? await plan(client).warning }
             if wasAsked { begin = .now }
-            let deadline = begin + (timeout?.duration ?? .seconds(60))
+            let time = timeout?.duration ?? .seconds(60)
             let request = FailoverRequest(to: to, force: force ? true : nil, epoch: known.epoch)
-            let answer = try await client.request(API.changePrimary, request)
+            let answer = try await send(request, client, until: begin + time)
+            // A change that begins at the last moment must not be reported as timed out.
+            let deadline = ContinuousClock.now + time
             let left = try answer.decoded().epoch
             var progress = FailoverProgress(epoch: left, beganAt: .now)
             let primary = try await Self.waitForPrimary(&progress, client, answer.endpoint, until: deadline)
@@ -108,6 +111,24 @@ struct FailoverCommand: AsyncParsableCommand {
                 StandardStreams.write(Array(text.utf8))
             }
             return outcome
+        }
+
+        /// Repeats the request while flow control lets the next primary catch up. The leader takes seconds for each such answer.
+        private func send(_ request: FailoverRequest, _ client: AdminClient, until deadline: ContinuousClock.Instant)
+            async throws(ToolError) -> AdminClient.Reply<FailoverAnswer>
+        {
+            var isFirst = true
+            while true {
+                do throws(ToolError) { return try await client.request(API.changePrimary, request) } catch {
+                    guard error.has(.serverBehind) else { throw error }
+                    guard .now < deadline else {
+                        throw ToolError(
+                            .timedOut, "the primary is not changed: \(error.message)",
+                            hint: "try again with a longer --timeout, or with less load", apiCode: .serverBehind)
+                    }
+                    if exchange(&isFirst, with: false) { report("\(error.message); writers are slowed until it has caught up") }
+                }
+            }
         }
 
         /// Asks before a forced change, but only on a terminal, so that scripts need no `--yes`.

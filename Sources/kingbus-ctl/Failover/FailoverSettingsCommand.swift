@@ -7,7 +7,7 @@ import LogFormat
 struct FailoverSettingsCommand: CtlCommand {
     static let configuration = CommandConfiguration(
         commandName: "settings",
-        abstract: "Shows or changes when a primary is replaced automatically.",
+        abstract: "Shows or changes when a primary is replaced automatically, and flow control.",
         discussion: """
             Without options, it prints the settings. A setting that you leave out stays as it is. A primary is replaced automatically only \
             after kingbus-ctl failover auto on.
@@ -16,6 +16,7 @@ struct FailoverSettingsCommand: CtlCommand {
               kingbus-ctl failover settings
               kingbus-ctl failover settings --detect-after 10s --max-per-hour 1
               kingbus-ctl failover settings --stuck-after 30s --enable-events
+              kingbus-ctl failover settings --target-lag 2s
             """
     )
 
@@ -43,6 +44,13 @@ struct FailoverSettingsCommand: CtlCommand {
 
     @Option(
         help: ArgumentHelp(
+            "Flow control: delay commits by up to 100 ms, so that a replica can apply its backlog within this time: 1s to 1h, or never. "
+                + "At first it is never.", valueName: "time"),
+        transform: { try Limit(typed: $0 == "never" ? "none" : $0, amount: AgeAmount.init(typed:)) })
+    var targetLag: Limit<AgeAmount>?
+
+    @Option(
+        help: ArgumentHelp(
             "After this many automatic changes within an hour, a person decides: 1 to 60. At first it is 3.", valueName: "number")
     )
     var maxPerHour: UInt64?
@@ -60,7 +68,7 @@ struct FailoverSettingsCommand: CtlCommand {
     private var change: FailoverSettingsChange {
         var change = FailoverSettingsChange(
             detectAfter: detectAfter, stuckAfter: stuckAfter, maxPerHour: maxPerHour, enableEvents: enableEvents)
-        (change.crossZones, change.refusedAfter) = (crossZones, refusedAfter)
+        (change.crossZones, change.refusedAfter, change.targetLag) = (crossZones, refusedAfter, targetLag)
         return change
     }
 
@@ -95,6 +103,7 @@ extension FailoverSettingsAnswer {
         table.add(["max-per-hour", "\(maxPerHour)"])
         table.add(["enable-events", enableEvents ? "yes" : "no"])
         if let crossZones { table.add(["cross-zones", crossZones ? "yes" : "no"]) }
+        table.add(["target-lag", targetLag.map(QuantityText.text) ?? "never"])
         return table.text
     }
 }

@@ -58,12 +58,15 @@ struct StatusCommand: RepeatedCommand {
             // Nodes of older releases report only in the body that they have no leader.
             let answer = try await client.request(API.status) { (try? $0.decoded().hasLeader) == true }
             let status = try answer.decoded()
-            let servers = connection.output == .table || status.mayLackSemiSync ? await servers(client, answer.endpoint, status) : []
+            let registered =
+                connection.output == .table || status.mayLackSemiSync ? await self.servers(client, answer.endpoint, status) : nil
+            let servers = registered?.servers ?? []
             let isChanging = status.isTakingOver || status.mayLackSemiSync && servers.contains { $0.role == .primary }
             guard isChanging, .now < deadline else {
                 return CommandView(answer: answer.raw, outcome: status.complaints.isEmpty ? .success : .degraded) {
                     StatusText(
-                        status: status, palette: Palette(isOn: StandardStreams.showsColour), servers: servers, cluster: connection.cluster
+                        status: status, palette: Palette(isOn: StandardStreams.showsColour), servers: servers, cluster: connection.cluster,
+                        lagRows: registered?.lagRows ?? []
                     ).text
                 }
             }
@@ -73,9 +76,9 @@ struct StatusCommand: RepeatedCommand {
     }
 
     /// The registered MySQL servers. If the node does not answer this request, the status is shown without them.
-    private func servers(_ client: AdminClient, _ endpoint: String, _ status: StatusAnswer) async -> [ServerStatus] {
-        guard status.hasServers else { return [] }
-        return (try? await client.request(API.servers, from: endpoint).decoded().servers) ?? []
+    private func servers(_ client: AdminClient, _ endpoint: String, _ status: StatusAnswer) async -> ServersAnswer? {
+        guard status.hasServers else { return nil }
+        return try? await client.request(API.servers, from: endpoint).decoded()
     }
 }
 

@@ -9,6 +9,8 @@ struct StatusText {
     var servers: [ServerStatus] = []
     /// The value of `-c`.
     var cluster: String?
+    /// See ``ServersAnswer/lagRows``.
+    var lagRows: [(String, String)] = []
 
     /// Problems of servers are broken into lines of this length.
     private static let columns = 80
@@ -42,7 +44,7 @@ struct StatusText {
         table.add(["log", "committed to \(status.commitIndex), applied to \(status.appliedIndex)"])
         table.add(["executed", Wording.briefSet(status.executedGTIDSet)])
         table.add(["purged", Wording.briefSet(status.purgedGTIDSet)])
-        for (name, value) in Self.upstreamRows(status) { table.add([name, value]) }
+        for (name, value) in Self.upstreamRows(status) + lagRows { table.add([name, value]) }
         if let archive = status.archive { table.add(["archive", archive.line]) }
         if let drill = status.drill {
             let lines = drill.selections?.map(\.summary) ?? [drill.summary]
@@ -132,5 +134,22 @@ struct StatusText {
             }
         }
         return text
+    }
+}
+
+extension ServersAnswer {
+    /// The expected time of a failover and the state of flow control, with a name for each row. Nodes before 0.8.0 report neither.
+    var lagRows: [(String, String)] {
+        guard let delay = commitDelaySeconds, primary.server != nil else { return [] }
+        var rows: [(String, String)] = []
+        if let next {
+            let time = failoverSeconds.map { "would take about \(Wording.seconds($0)) after a crash" } ?? "would wait for its backlog"
+            rows.append(("failover", "to \(next), \(time)" + (automatic && paused == nil ? "" : "; only on request")))
+        }
+        if let target = settings?.targetLag {
+            let effect = delay > 0 ? "delays commits by \(Int(min(delay, 1) * 1000 + 0.5)) ms" : "delays no commit"
+            rows.append(("target lag", "\(Wording.age(target)); flow control \(effect)"))
+        }
+        return rows
     }
 }

@@ -23,6 +23,7 @@ enum AdminSamples {
     static let servers = {
         var answer = plainServers
         (answer.next, answer.settings, answer.maintenance) = ("db2", failoverSettings, maintenance.maintenance)
+        (answer.failoverSeconds, answer.commitDelaySeconds) = (0.6, 0.02)
         (answer.servers[0].zone, answer.servers[0].isCandidate) = ("east", false)
         answer.servers[0].url = "mysql://k@db1:3306"
         answer.servers[0].replicationTLS = "verify-ca"

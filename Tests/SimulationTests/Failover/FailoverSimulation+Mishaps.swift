@@ -14,6 +14,7 @@ extension FailoverSimulation {
             hooks = HookSchedule(for: hook)
         }
         if settings.featureLevel >= .five { (settings.failover.policy.stuckSeconds, settings.failover.policy.enablesEvents) = (5, true) }
+        if settings.featureLevel >= .eight { settings.failover.policy.targetLagSeconds = 1 }
         for server in servers { (server.hasEnabledEvent, server.failsInReset) = (server.number == 0, chance(50)) }
         later(draw(1_000_000...5_000_000)) { $0.causeMishap() }
     }

@@ -158,6 +158,10 @@ struct ApplyPlan {
         var change = file.policy
         // Release 0.6.0 does not know the key.
         if change.refusedAfter == .unlimited, old.refusedAfter == nil { change.refusedAfter = nil }
+        // A new kingbus-ctl can set up nodes of an older release, and its init writes this key.
+        if status.featureLevel ?? 0 < FeatureLevel.eight.rawValue, change.targetLag.take()?.amount != nil {
+            warnings.append("target-lag is not set, because flow control needs all members to run \(FeatureLevel.eight.release) or newer")
+        }
         let (wanted, client) = (change, client)
         let changes = [
             Self.difference("detect-after", old.detectAfter, wanted.detectAfter.map { $0.seconds }, Wording.age),
@@ -165,6 +169,7 @@ struct ApplyPlan {
                 ShortAgeAmount(milliseconds: $0).text
             },
             Self.difference("stuck-after", old.stuckAfter, wanted.stuckAfter.map { $0.amount?.seconds }, Wording.age),
+            Self.difference("target-lag", old.targetLag, wanted.targetLag.map { $0.amount?.seconds }, Wording.age),
             Self.difference("max-per-hour", old.maxPerHour, wanted.maxPerHour.map { $0.value }) { "\($0)" },
             wanted.enableEvents.flatMap { $0 == old.enableEvents ? nil : "enable-events \($0)" },
             wanted.crossZones.flatMap { $0 == old.crossZones ? nil : "cross-zones \($0)" },

@@ -79,7 +79,7 @@ package struct ClusterFile {
     private mutating func read(_ root: YAMLNode) throws(Problem) {
         let keys = [
             "cluster", "nodes", "token-file", "tls-ca", "retain-bytes", "retain-age", "segment-size", "password-file", "servers",
-            "failover", "archive", "users", "tls",
+            "failover", "target-lag", "archive", "users", "tls",
         ]
         for (key, node) in try root.settings(keys) {
             switch key {
@@ -96,6 +96,9 @@ package struct ClusterFile {
             case "segment-size": retention.segmentSize = try node.parsed(key, Self.size.wanted, Self.size.parse)
             case "servers": servers = try readServers(node)
             case "failover": try readFailover(node)
+            case "target-lag":
+                policy.targetLag = try node.limit(key, Self.age)
+                try checkPolicy(after: key, in: node.line)
             case "archive": try readArchive(node)
             case "tls": tls = try Self.readTLS(node)
             default: users = try readUsers(node)
@@ -166,12 +169,16 @@ package struct ClusterFile {
             case "enable-events": policy.enableEvents = try node.flag(key)
             default: policy.crossZones = try node.flag(key)
             }
-            _ = try policy.applied(to: FailoverPolicy()) { (value, _, range, unit) throws(Problem) in
-                guard range.contains(value) else {
-                    throw Problem(node.line, "\(key) must be from \(range.lowerBound) to \(range.upperBound)\(unit)")
-                }
-                return value
+            try checkPolicy(after: key, in: node.line)
+        }
+    }
+
+    private func checkPolicy(after key: String, in line: Int) throws(Problem) {
+        _ = try policy.applied(to: FailoverPolicy()) { (value, _, range, unit) throws(Problem) in
+            guard range.contains(value) else {
+                throw Problem(line, "\(key) must be from \(range.lowerBound) to \(range.upperBound)\(unit)")
             }
+            return value
         }
     }
 

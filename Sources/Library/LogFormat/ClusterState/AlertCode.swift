@@ -56,6 +56,7 @@ package enum AlertCode: String, CaseIterable, Sendable {
     case primaryPurged = "primary_purged"
     case primaryLogin = "primary_login"
     case largeTransaction = "large_transaction"
+    case flowControl = "flow_control"
     case bypass
     case noCandidate = "no_candidate"
     case failoverPaused = "failover_paused"

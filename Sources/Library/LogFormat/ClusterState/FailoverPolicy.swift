@@ -14,6 +14,8 @@ package struct FailoverPolicy: Hashable, Sendable {
     package var enablesEvents = false
     /// Whether an automatic failover may choose a server outside the zone of the primary.
     package var crossesZones: Bool = true
+    /// Flow control keeps the best candidate's catch-up time below this, in seconds; nil for no flow control.
+    package var targetLagSeconds: UInt64?
 
     /// What is set for a primary whose machine refuses connections.
     package enum RefusalTime: Hashable, Sendable {
@@ -53,13 +55,15 @@ package struct FailoverPolicy: Hashable, Sendable {
     /// Servers are asked once a second, and have a second to answer. With less than three, one late answer would be enough for a failover.
     package static let detectRange: ClosedRange<UInt64> = 3...3600
     package static let stuckRange: ClosedRange<UInt64> = 5...3600
+    package static let targetLagRange: ClosedRange<UInt64> = 1...3600
     package static let maxPerHourRange: ClosedRange<UInt64> = 1...60
 
     /// With the names of the options.
     package var summary: String {
         let refused = asSetByPeople.refusalTime == .unset ? "" : ", refused-after \(refusedMilliseconds.map { "\($0)ms" } ?? "never")"
+        let lag: String = targetLagSeconds.map { ", target-lag \($0)s" } ?? ""
         return "detect-after \(detectSeconds)s, stuck-after \(stuckSeconds.map { "\($0)s" } ?? "never"), max-per-hour \(maxPerHour), "
-            + (enablesEvents ? "enable-events" : "no-enable-events") + (crossesZones ? "" : ", no-cross-zones") + refused
+            + (enablesEvents ? "enable-events" : "no-enable-events") + (crossesZones ? "" : ", no-cross-zones") + refused + lag
     }
 }
 
@@ -149,7 +153,7 @@ extension FailoverSettings {
 extension FailoverPolicy {
     private enum Tag {
         static let detect: UInt16 = 1, stuck: UInt16 = 2, maxPerHour: UInt16 = 3, events: UInt16 = 4, zones: UInt16 = 5
-        static let refused: UInt16 = 6
+        static let refused: UInt16 = 6, targetLag: UInt16 = 7
     }
 
     /// Values of the field `refused` that are not times.
@@ -169,6 +173,7 @@ extension FailoverPolicy {
         case .never: writer.field(Tag.refused, Refused.never)
         case .after(let milliseconds): writer.field(Tag.refused, milliseconds)
         }
+        writer.field(Tag.targetLag, targetLagSeconds)
         return writer.bytes
     }
 
@@ -182,6 +187,7 @@ extension FailoverPolicy {
             case Tag.maxPerHour: maxPerHour = try fields.integer(value)
             case Tag.events: enablesEvents = try fields.integer(value) != 0
             case Tag.zones: crossesZones = try fields.integer(value) != 0
+            case Tag.targetLag: targetLagSeconds = try fields.integer(value)
             case Tag.refused:
                 let number = try fields.integer(value)
                 refusalTime = number == Refused.never ? .never : number == Refused.usual ? .usual : .after(milliseconds: number)
@@ -189,7 +195,8 @@ extension FailoverPolicy {
             }
         }
         guard Self.detectRange.contains(detectSeconds), stuckSeconds.map(Self.stuckRange.contains) != false,
-            Self.maxPerHourRange.contains(maxPerHour), refusedMilliseconds.map(Self.refusedRange.contains) != false
+            Self.maxPerHourRange.contains(maxPerHour), refusedMilliseconds.map(Self.refusedRange.contains) != false,
+            targetLagSeconds.map(Self.targetLagRange.contains) != false
         else { throw CodecError(.invalid, at: 0, "a setting of failover is out of its range") }
     }
 }

@@ -39,6 +39,7 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     /// ``ClusterSettings/User``: its generation (field 6).
     case seven = 7
     /// ``RegisteredServer``: whether it runs without syncs, or has crashed without them (field 13).
+    /// ``FailoverPolicy``: the target of flow control (field 7).
     case eight = 8
 
     /// The highest level that this build reads and writes.
@@ -149,6 +150,7 @@ extension ClusterSettings {
         Addition("a drill's selection, window or age", .seven) { $0.drill.selections.contains(where: \.needsLevelSeven) },
         Addition("keeping the log for a recovery", .seven) { !$0.recoveryHolds.isEmpty },
         Addition("the record of a server without syncs", .eight) { $0.failover.servers.contains { $0.durability != .synced } },
+        Addition("flow control", .eight) { $0.failover.policy.targetLagSeconds != nil },
     ]
 
     /// Something is set that some members cannot read.

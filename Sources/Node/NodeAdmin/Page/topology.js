@@ -151,12 +151,14 @@ function failoverFacts() {
   const trigger = settings && `after ${time(settings.detect_after)} without an answer`
     + (settings.refused_after && settings.refused_after < settings.detect_after ? `, or ${time(settings.refused_after)} after a crash` : "")
     + (settings.stuck_after ? `, or ${time(settings.stuck_after)} without a commit` : "");
+  const { failover_seconds: wait, commit_delay_seconds: delay } = seen.failover;
   const change = primaryChanges().at(-1), whole = maintenanceOf(null);
   const scope = whole ? "Whole cluster" : maintenance.length > 2 ? plural(maintenance.length, "server") : maintenance.map(({ server }) => server).join(", ");
   return [
     automatic ? fact("Automatic failover", paused ? "Paused" : "On", paused && "warn", paused || trigger)
       : fact("Automatic failover", "Off", "", "a person replaces the primary"),
-    next ? fact("Next primary", next, "", servers.find(({ name }) => name === next)?.choice)
+    next ? fact("Next primary", next, "", servers.find(({ name }) => name === next)?.choice,
+      wait && `writers would wait about ${time(wait)} after a crash`, delay && `flow control delays commits by ${time(delay)}`)
       : fact("Next primary", primary.server ? "None" : "–", primary.server && "warn", primary.server && "no server can take over now"),
     change ? fact("Last change", `${change.from} → ${change.to}`, "", joined(ago(change.time), CAUSES[change.cause]?.replace(/^it/, () => change.from) || change.cause))
       : fact("Last change", "None", "", "as far as the history reaches"),

@@ -36,6 +36,7 @@ extension FailoverDecision {
             Criterion(isWorse: facts.releaseSeries > oldest, "it runs the oldest release series", "it runs a newer release series"),
             // The other one would skip its transactions.
             Criterion(isWorse: twin(of: server.name) != nil, "its server_id is unique", "another server has its server_id"),
+            Criterion(isWorse: wouldMissTargetLag(server.name), "it catches up much sooner", "it needs much longer to catch up"),
             Criterion(isWorse: !zone.isEmpty && server.zone != zone, "it is in the zone \(zone)", "it is not in the zone \(zone)"),
             Criterion(isWorse: isReturning(server), "it replicates", "it was the primary, and does not replicate again yet"),
             Criterion(.max - server.priority, "it has the highest priority", "it has a lower priority"),

@@ -1,6 +1,7 @@
 import Common
 import LogFormat
 import NodeBase
+import NodeConsensus
 
 /// This node's log at the time of a server's answer.
 struct LogMoment: Sendable {
@@ -11,6 +12,8 @@ struct LogMoment: Sendable {
     var required: GTIDSet
     /// The last applied entry. It also grows during a large transaction.
     var index: UInt64 = 0
+    /// See ``CommittedLog/Snapshot/eventBytes``.
+    var eventBytes: UInt64 = 0
     /// Whether it has all that the cluster had a moment ago.
     var isCurrent = true
     /// Whether this node leads.
@@ -42,10 +45,11 @@ package struct LogTimes: Sendable {
         self.firstCommit = firstCommit
     }
 
-    func moment(of state: LogState, isLeader: Bool) -> LogMoment {
-        LogMoment(
-            required: state.requiredOfServers, index: state.index, isCurrent: ageSeconds() < LogMoment.currentSeconds,
-            isLeader: isLeader, isStarted: state.settings.upstream.isStarted
+    func moment(of snapshot: CommittedLog.Snapshot, isLeader: Bool) -> LogMoment {
+        let state = snapshot.state
+        return LogMoment(
+            required: state.requiredOfServers, index: state.index, eventBytes: snapshot.eventBytes,
+            isCurrent: ageSeconds() < LogMoment.currentSeconds, isLeader: isLeader, isStarted: state.settings.upstream.isStarted
         ) { gtids in
             let (waiter, deadline) = (Waiter<UInt64?>(), MonotonicTime.inMilliseconds(Self.searchTimeout))
             Task { waiter.answer(await firstCommit(gtids, deadline)) }

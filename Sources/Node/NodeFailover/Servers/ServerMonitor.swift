@@ -156,6 +156,9 @@ package final class ServerMonitor: Sendable {
         for watcher in watchers { watcher.hurry(isHurried) }
     }
 
+    /// Polls these servers five times a second, and the others as usual.
+    func pollClosely(_ names: Set<String>) { for (name, watcher) in watchers { watcher.pollClosely(names.contains(name)) } }
+
     /// Nil if the server is not registered.
     func reserve(at name: String) -> ConnectionReserve? { watchers[name]?.reserve }
 

@@ -44,6 +44,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         var shutdownAt: NIODeadline?
         var isAsked = false
         var isHurried: Bool
+        /// See ``FlowRule/closelyPolled``.
+        var isCloselyPolled = false
         var isPrimary = false
         /// Since when it is the primary and answers that it is read-only or in offline mode.
         var refusesSince: NIODeadline?
@@ -68,6 +70,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     /// The usual pause between two questions, in milliseconds.
     private static var interval: UInt64 { Beat.pause }
     private static let hurriedInterval: UInt64 = 100
+    private static let closeInterval: UInt64 = 200
     /// A primary that refuses writes for longer than this probably waits for a person, so it is asked at the usual interval again.
     private static let openingTime = TimeAmount.seconds(30)
     /// The pause between two attempts to reach a server that gives no sign of life, in milliseconds.
@@ -194,6 +197,11 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         if isHurried { ask() }
     }
 
+    func pollClosely(_ isOn: Bool) {
+        let wasOn = monitor.locked { exchange(&shared.isCloselyPolled, with: isOn) }
+        if isOn, !wasOn { ask() }
+    }
+
     func setPrimary(_ isPrimary: Bool) {
         let wasPrimary = monitor.locked { exchange(&shared.isPrimary, with: isPrimary) }
         if isPrimary, !wasPrimary { ask() }
@@ -248,8 +256,9 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             let hasNews = take(facts, hasTask: hasTask, askedAt: begin, scope)
             if problem != nil { logger.notice("the MySQL server \(name) answers again") }
             problem = nil
-            let isUrgent = monitor.locked { shared.isHurried || shared.mayOpenSoon }
-            return (session != nil && isUrgent ? Self.hurriedInterval : Self.interval, hasNews)
+            guard session != nil else { return (Self.interval, hasNews) }
+            let (isUrgent, isClose) = monitor.locked { (shared.isHurried || shared.mayOpenSoon, shared.isCloselyPolled) }
+            return (isUrgent ? Self.hurriedInterval : isClose ? Self.closeInterval : Self.interval, hasNews)
         } catch {
             let wasConnected = session != nil
             (session, isLockedOut) = (nil, !wasConnected && error.code != .unreachable)

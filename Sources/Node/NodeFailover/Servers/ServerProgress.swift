@@ -34,6 +34,7 @@ package struct ServerProgress: Hashable, Sendable {
     /// For how long a global read lock has been held, in seconds.
     private(set) var lockSeconds: UInt64 = 0
     private(set) var syncs = SyncProgress()
+    package private(set) var catchUp: CatchUp = CatchUp()
 
     /// False if ``behindSeconds`` may be too low, because the node's log was old or could not be searched.
     private var isBehindKnown = true
@@ -76,6 +77,7 @@ package struct ServerProgress: Hashable, Sendable {
         takeCommits(facts, log, at: now)
         takeLoss(facts, log)
         syncs.take(facts, at: now)
+        catchUp.take(missing: log.required.subtracting(facts.executed).count, of: log.required.count, bytes: log.eventBytes, at: now)
     }
 
     private mutating func takeLoss(_ facts: ObservedServer, _ log: LogMoment) {

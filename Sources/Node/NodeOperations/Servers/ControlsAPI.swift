@@ -20,6 +20,7 @@ struct ControlsAPI: ControlsBackend {
 
     func setFailoverSettings(_ change: FailoverSettingsChange) async throws(AdminError) -> FailoverSettingsAnswer {
         if change.crossZones == false { _ = await proposer.waitForLevel(.six) }
+        if change.targetLag?.amount != nil { _ = await proposer.waitForLevel(.eight) }
         try await proposer.change { try $0.failover.apply(change) }
         return failoverSettingsAnswer()
     }

@@ -15,6 +15,9 @@ struct FailoverAPI: FailoverBackend {
     let observer: ClusterObserver
     let proposer: SettingsProposer
 
+    /// How long one request waits for a server to catch up. The node that has passed it on waits for six seconds.
+    private static let catchUpTime = Duration.seconds(2)
+
     func primaryAnswer(after epoch: UInt64?) async -> PrimaryAnswer {
         func read() -> PrimaryAnswer { PrimaryAnswer(committed.snapshot.state.settings.failover) }
         let first = read()
@@ -28,6 +31,7 @@ struct FailoverAPI: FailoverBackend {
 
     func changePrimary(_ request: FailoverRequest) async throws(AdminError) -> FailoverAnswer {
         if request.dryRun == true { return try await planFailover(request) }
+        if request.force != true { try await catchUp(for: request) }
         guard let primary = committed.snapshot.state.settings.failover.primary else { throw .noServers }
         // If the leader dies before it answers, the client sends the same request again.
         if let epoch = request.epoch?.value, epoch != primary.epoch {
@@ -77,6 +81,29 @@ struct FailoverAPI: FailoverBackend {
             return isForced ? closing.apply(to: &settings, epoch: primary.epoch, at: now) : settings.leavePrimary(to: target, at: now)
         }
         return FailoverAnswer(epoch: primary.epoch)
+    }
+
+    /// With flow control, slows the writers until the target of a switchover has caught up.
+    ///
+    /// - Throws: 409 with the code `server_behind` if that takes longer. The writers stay slow only while the client repeats its request.
+    private func catchUp(for request: FailoverRequest) async throws(AdminError) {
+        let end = ContinuousClock.now + Self.catchUpTime
+        while true {
+            let overview = observer.serverOverview()
+            let (view, decision) = (overview.view, overview.decision)
+            guard let primary = view.settings.primary, primary.step == .open, request.epoch?.value ?? primary.epoch == primary.epoch,
+                let name = decision.switchoverTarget(named: request.to), decision.mustCatchUp(name)
+            else { return }
+            try overview.check(request)
+            failover.flowControl.prepareSwitchover(to: name)
+            guard .now < end, !Task.isCancelled else {
+                let time = view[name].progress.catchUp.seconds.map { "\(($0 * 10).rounded() / 10) s" } ?? "more time"
+                throw AdminError(
+                    .conflict, code: .serverBehind, message: "\(name) needs \(time) to apply its backlog",
+                    hint: "Repeat the request at once. Flow control slows the writers meanwhile.")
+            }
+            try? await Task.sleep(for: .milliseconds(50))
+        }
     }
 
     /// Writes a step. With it, a person gives up the commits that did not wait in these bypasses. Otherwise no other server would be opened.

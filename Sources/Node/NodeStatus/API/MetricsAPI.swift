@@ -55,6 +55,7 @@ package struct MetricsAPI: MetricsBackend {
         writeArchive(state, view, &metrics)
         writeDrill(state.settings.drill, view, &metrics)
         writeUpstream(state, &metrics)
+        if state.settings.failover.primary != nil { writeLag(observer.serverOverview(view), &metrics) }
         writeReaders(state, &metrics)
         writeBudgets(&metrics)
         writeProcess(&metrics)
@@ -195,6 +196,12 @@ package struct MetricsAPI: MetricsBackend {
                 "kingbus_server_lag_seconds", "How old the data of a registered replica is, at least.", labels: ["server": server.name],
                 answer.progress.lagSeconds(of: answer.facts, behind: state.executed) ?? answer.progress.behindSeconds)
         }
+    }
+
+    private func writeLag(_ overview: ServerOverview, _ metrics: inout MetricsWriter) {
+        metrics.gauge("kingbus_flow_control_delay_seconds", "By how much flow control delays a commit.", overview.commitDelaySeconds)
+        guard let seconds = overview.failoverSeconds else { return }
+        metrics.gauge("kingbus_failover_expected_seconds", "About how long writers would wait if the primary crashed now.", seconds)
     }
 
     private func writeReaders(_ state: LogState, _ metrics: inout MetricsWriter) {

@@ -21,7 +21,7 @@ extension ServerOverview {
         guard let primary = settings.primary else { return readerAlerts }
         let servers = settings.servers.filter(isPrimary) + settings.servers.filter { !isPrimary($0) }
         let ofServers: [AlertAnswer] = servers.flatMap { server in alerts(about: server).map { $0.answer(about: server.name) } }
-        let successor = [pausedFailover ?? missingSuccessor].compactMap(\.self)
+        let successor = [flowControl, pausedFailover ?? missingSuccessor].compactMap(\.self)
         return [missingPrimary(primary), bypass].compactMap(\.self) + ofServers + successor + readerAlerts + directReplicas + hookAlerts
     }
 
@@ -270,8 +270,9 @@ extension ServerOverview {
             !(settings.isAutomatic ? decision.automaticCandidates : decision.candidates(besides: [primary.name])).contains(
                 where: decision.isNear)
         else { return nil }
-        let reasons = others.map {
-            "\($0.name): \(decision.reasonNotToChoose($0) ?? decision.zoneToStayIn($0) ?? "it is more than \(FailoverDecision.nearSeconds) s behind")"
+        let reasons = others.map { server in
+            let lag = "it is more than \(FailoverDecision.nearSeconds) s behind" + (lagCause(at: server.name).map { " (\($0.text))" } ?? "")
+            return "\(server.name): \(decision.reasonNotToChoose(server) ?? decision.zoneToStayIn(server) ?? lag)"
         }
         return AlertAnswer(
             code: .noCandidate, subject: AlertSubject.cluster,
@@ -500,13 +501,13 @@ extension ServerOverview {
         }
         guard progress.stalledSeconds >= Self.stalledSeconds || lag > Self.behindSeconds else { return nil }
         let isIdle = channel.lagSeconds == 0 && facts.owned.isEmpty && decision.twin(of: name) == nil
+        let stall = progress.stalledSeconds >= Self.stalledSeconds ? ", and has not advanced for \(progress.stalledSeconds) s" : ""
+        let cause = lagCause(at: name)
         return ServerAlert(
-            code: .serverBehind,
-            predicate: "is \(lag) s behind"
-                + (progress.stalledSeconds >= Self.stalledSeconds ? ", and has not advanced for \(progress.stalledSeconds) s" : ""),
+            code: .serverBehind, predicate: "is \(lag) s behind\(stall)" + (cause.map { ": \($0.text)" } ?? ""),
             hint: isIdle
                 ? Remedy(["STOP REPLICA", "START REPLICA"]).hint(at: name)
-                : "If this stays, look there for a lock, a large transaction or a slow disk.")
+                : cause?.hint ?? "If this stays, look there for a lock, a large transaction or a slow disk.")
     }
 
     private func returning(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {

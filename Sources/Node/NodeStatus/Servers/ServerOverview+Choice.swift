@@ -71,6 +71,9 @@ extension ServerOverview {
         let lossRisk = settings.openPrimary != nil && (isForced || view.isPrimarySilent) ? view.lossRisk : nil
         var warnings = lossRisk.map { ["commits that the primary has reported to clients can be lost: \($0)"] } ?? []
         if let next, settings[next].map(decision.needsReset) == true { warnings.append("the binlog files of \(next) would be deleted") }
+        if let next, !isForced, decision.mustCatchUp(next) {
+            warnings.append("flow control would first slow the writers until \(next) has caught up")
+        }
         return FailoverPlan(
             next: next, refusal: refusal, servers: servers, warning: warnings.isEmpty ? nil : warnings.joined(separator: "; "))
     }

@@ -49,6 +49,7 @@ package struct ServerOverview: Sendable {
             servers: servers, primary: PrimaryAnswer(settings), automatic: settings.isAutomatic, waitsFor: waitsFor.isEmpty ? nil : waitsFor
         )
         answer.next = next
+        (answer.failoverSeconds, answer.commitDelaySeconds) = (failoverSeconds, commitDelaySeconds)
         answer.paused = settings.isAutomatic && settings.openPrimary != nil ? decision.reasonNotToReplace : nil
         answer.settings = FailoverSettingsAnswer(settings.policy)
         answer.maintenance = settings.maintenanceStatuses(at: view.now)
@@ -200,6 +201,7 @@ package struct ServerOverview: Sendable {
         // If the primary is lost, its clients wait anyway.
         guard !isForced, view[primary.name].facts != nil else { return decision.obstacleToOpening(server.name) }
         if let reason = decision.reasonNotToSwitch(to: server) { return reason }
+        guard !decision.canCatchUp(server.name) else { return nil }
         // If the primary is ahead of the log, the lag is at least this.
         let record = view[server.name]
         guard let facts = record.facts, let lag = record.progress.lagSeconds(of: facts, behind: view.log), lag > Self.maxLag else {

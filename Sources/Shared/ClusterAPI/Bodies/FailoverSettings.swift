@@ -18,6 +18,9 @@ package struct FailoverSettingsAnswer: APIObject {
         "A primary that has ended the dump is replaced after its machine has refused connections for this many seconds: 0.05 to 3600. Null for never."
     )
     package var refusedAfter: Double?
+    /// Release 0.7.0 does not send it, which means the same as null.
+    @Field("Flow control slows the writers, so that a candidate can catch up within this many seconds: 1 to 3600. Null for never.")
+    package var targetLag: UInt64?
 
     package init() {}
 
@@ -32,7 +35,7 @@ package struct FailoverSettingsAnswer: APIObject {
         self.init(
             detectAfter: policy.detectSeconds, stuckAfter: policy.stuckSeconds, maxPerHour: policy.maxPerHour,
             enableEvents: policy.enablesEvents)
-        crossZones = policy.crossesZones
+        (crossZones, targetLag) = (policy.crossesZones, policy.targetLagSeconds)
         refusedAfter = policy.refusedMilliseconds.map { ShortAgeAmount(milliseconds: $0).seconds }
     }
 
@@ -56,6 +59,10 @@ package struct FailoverSettingsChange: RequestParameters {
         "A primary that has ended the dump is replaced after its machine has refused connections for this many seconds: 0.05 to 3600. Null for never.",
         .occasional)
     package var refusedAfter: Limit<ShortAgeAmount>?
+    @Field(
+        "Flow control slows the writers, so that a candidate can catch up within this many seconds: 1 to 3600. Null for never.", .occasional
+    )
+    package var targetLag: Limit<AgeAmount>?
 
     package init() {}
 
@@ -85,6 +92,10 @@ package struct FailoverSettingsChange: RequestParameters {
         }
         if let limit = stuckAfter { new.stuckSeconds = limit.amount?.seconds }
         if let seconds = new.stuckSeconds { new.stuckSeconds = try check(seconds, "stuck_after", FailoverPolicy.stuckRange, " seconds") }
+        if let limit = targetLag { new.targetLagSeconds = limit.amount?.seconds }
+        if let seconds = new.targetLagSeconds {
+            new.targetLagSeconds = try check(seconds, "target_lag", FailoverPolicy.targetLagRange, " seconds")
+        }
         if let count = maxPerHour?.value { new.maxPerHour = try check(count, "max_per_hour", FailoverPolicy.maxPerHourRange, "") }
         new.enablesEvents = enableEvents ?? new.enablesEvents
         new.crossesZones = crossZones ?? new.crossesZones

@@ -17,6 +17,12 @@ package struct ServersAnswer: APIObject {
     package var settings: FailoverSettingsAnswer?
     @Field("What Kingbus leaves alone for a time: first the whole cluster, then single servers.", .newer)
     package var maintenance: [MaintenanceStatus]?
+    /// Releases before 0.8.0 send neither this nor the following field.
+    @Field(
+        "About how long writers would wait if the primary crashed now, in seconds. Only if the next primary is not stalled.", .occasional)
+    package var failoverSeconds: Double?
+    @Field("By how much flow control delays a commit now, in seconds: 0 to 0.1.", .newer)
+    package var commitDelaySeconds: Double?
 
     package init() {}
 

@@ -1,0 +1,65 @@
+import LogFormat
+import MySQLClient
+
+/// What the backlog of the candidates means for a failover and for a switchover.
+extension FailoverDecision {
+    /// With flow control, a switchover begins when its target needs at most this long to catch up, in seconds. Writers wait for that.
+    private static let switchoverSeconds = 0.5
+    /// The steps from closing a primary to opening the next one take about this long, in seconds.
+    private static let promotionSeconds = 0.3
+
+    /// Whether flow control is on, and a later ACK would slow the writers.
+    var canThrottle: Bool {
+        guard view.settings.policy.targetLagSeconds != nil, view.bypasses.isEmpty, view.isPulling, view.drainSeconds == nil,
+            let primary = view.settings.openPrimary, let facts = observed(primary.name)
+        else { return false }
+        return facts.waitsForACK && !facts.isReadOnly
+    }
+
+    /// The server to which a switchover would go; nil if there is none.
+    ///
+    /// - Parameter name: the operator's choice; nil for the best server.
+    package func switchoverTarget(named name: String?) -> String? {
+        let wanted = view.settings.servers.filter { !primaryName.contains($0.name) && $0.name == name ?? $0.name }
+        return ordered(wanted.filter { reasonNotToSwitch(to: $0) == nil }).first
+    }
+
+    /// Whether a switchover waits for a server, however far it lags. A short stall or a change of the leader must not end that wait.
+    package func canCatchUp(_ name: String) -> Bool {
+        guard view.settings.policy.targetLagSeconds != nil, view.bypasses.isEmpty, primaryName.contains(where: { observed($0) != nil })
+        else { return false }
+        return view[name].facts?.channel?.isApplying == true && view[name].progress.stalledSeconds < ServerProgress.stuckSeconds
+    }
+
+    /// Whether a switchover must first slow the writers for a server.
+    package func mustCatchUp(_ name: String) -> Bool {
+        canCatchUp(name) && view[name].progress.catchUp.seconds ?? .infinity > Self.switchoverSeconds
+    }
+
+    /// The shortest catch-up time of the servers that could replace the primary automatically, in seconds; nil if none is known.
+    private var shortestCatchUp: Double? {
+        view.settings.servers.filter { view[$0.name].state != .primary && zoneToStayIn($0) == nil && reasonNotToChoose($0) == nil }
+            .compactMap { view[$0.name].progress.catchUp.seconds }.min()
+    }
+
+    /// Flow control keeps only the fastest candidate near half of the target. Choosing a much slower one for its priority would miss the target.
+    func wouldMissTargetLag(_ name: String) -> Bool {
+        let progress = view[name].progress
+        guard let target = view.settings.policy.targetLagSeconds, progress.catchUp.isAtLimit, !hasEverything(name) else { return false }
+        let excess = (progress.catchUp.seconds ?? Double(progress.stalledSeconds)) - Double(target) / 2
+        return excess > 0 && excess > shortestCatchUp ?? .infinity
+    }
+
+    /// About how long writers would wait if the primary crashed now, in seconds; nil if the next primary's catch-up time is not known.
+    ///
+    /// - Parameter name: the next primary. It applies its backlog while the crash is being detected.
+    package func expectedFailoverSeconds(to name: String) -> Double? {
+        guard let own = view[name].progress.catchUp.seconds else { return nil }
+        let (policy, shortest) = (view.settings.policy, shortestCatchUp ?? own)
+        let silence = Double(policy.detectSeconds)
+        let detection = policy.crashMilliseconds.map { min(silence, max(Double($0) / 1000, shortest)) } ?? silence
+        // A candidate that has caught up replaces a chosen server that has not.
+        let replacement = max(shortest, detection + ChoiceRules.timeout)
+        return max(detection, min(own, replacement)) + Self.promotionSeconds
+    }
+}

@@ -1,0 +1,113 @@
+import NIOCore
+import NodeUpstream
+
+/// How long a replica needs to apply its backlog, from a series of polls. It is a value without a clock.
+///
+/// `Seconds_Behind_Source` is the age of the oldest missing transaction. That grows only after the backlog has, and says nothing about how fast
+/// the replica applies.
+package struct CatchUp: Hashable, Sendable {
+    /// A place in the log.
+    private struct Mark: Hashable {
+        var transactions: UInt64
+        var work: Double
+    }
+
+    /// The time between two polls at which the replica had advanced, and what it has applied in it.
+    private struct Step: Hashable {
+        var duration: TimeAmount
+        var work: Double
+        var hasPause: Bool
+    }
+
+    /// The rate is the mean of this time.
+    private static let window = TimeAmount.seconds(2)
+    /// A replica that applies nothing for this long is stalled. Polls are at most a second apart.
+    static let stallTime = TimeAmount.milliseconds(1500)
+    private static let pauseTime = TimeAmount.milliseconds(500)
+    /// A replica commits in groups, so the rate of a shorter time can be far off.
+    private static let minSpan = TimeAmount.milliseconds(150)
+    /// A replica that keeps up shows only the writers' rate. It is taken to be able to apply at least this much a second.
+    private static let minIdleRate = 100.0
+    private static let maxMarks = 256
+
+    /// What it has yet to apply, in units of ``ACKPacer/work(transactions:bytes:)``.
+    private(set) var backlog: Double = 0
+    /// The time that it needs for the backlog; nil if it is stalled, or has been polled only once.
+    package private(set) var seconds: Double?
+    /// Whether it still lacks transactions that the log had at the poll before.
+    private(set) var isAtLimit: Bool = false
+    /// What it applies in a second; nil unless it ``isAtLimit``, and advances steadily.
+    private(set) var fullRate: Double?
+    /// The time of the last poll at which it had advanced, or had kept up.
+    private(set) var advancedAt: NIODeadline = .distantPast
+
+    /// The end of the log at earlier polls, the oldest first. They give the bytes of the backlog without reading the log.
+    private var marks: [Mark] = []
+    private var steps: [Step] = []
+    private var polledAt: NIODeadline?
+    /// The transactions of the log that it had at the last poll.
+    private var applied: UInt64 = 0
+
+    /// Takes in the next poll.
+    ///
+    /// - Parameters:
+    ///   - missing: the number of the log's `transactions` that the replica lacks.
+    ///   - bytes: see ``LogMoment/eventBytes``.
+    mutating func take(missing: UInt64, of transactions: UInt64, bytes: UInt64, at now: NIODeadline) {
+        let count = transactions - min(transactions, missing)
+        // The server has lost transactions, or an operator has accepted a loss.
+        if count < applied || transactions < marks.last?.transactions ?? 0 { self = CatchUp() }
+        isAtLimit = count < marks.last?.transactions ?? 0
+        add(Mark(transactions: transactions, work: ACKPacer.work(transactions: transactions, bytes: bytes)))
+        if count > applied || !isAtLimit {
+            if let polledAt {
+                let hasPause = polledAt - advancedAt >= Self.pauseTime || now - advancedAt >= Self.stallTime
+                steps.append(Step(duration: now - advancedAt, work: work(upTo: count) - work(upTo: applied), hasPause: hasPause))
+            }
+            advancedAt = now
+        }
+        (backlog, applied, polledAt) = (work(upTo: transactions) - work(upTo: count), count, now)
+        while marks.count > 1, marks[1].transactions <= count { marks.removeFirst() }
+        while Self.duration(of: steps.dropFirst()) >= Self.window { steps.removeFirst() }
+        if isAtLimit { estimateAtLimit(at: now) } else { estimateWhileKeepingUp() }
+    }
+
+    /// It may have been idle for a part of the time, so the rate can be far too low. The next poll shows whether the backlog stays.
+    private mutating func estimateWhileKeepingUp() {
+        seconds = backlog == 0 ? 0 : steps.isEmpty ? nil : min(1, backlog / max(Self.rate(of: steps) ?? 0, Self.minIdleRate))
+        (fullRate, steps) = (nil, [])
+    }
+
+    /// A lock or an ALTER of a second says nothing about the rate for other transactions, so that time is left out.
+    private mutating func estimateAtLimit(at now: NIODeadline) {
+        guard now - advancedAt < Self.stallTime else { return (seconds, fullRate) = (nil, nil) }
+        let fluent = steps.filter { !$0.hasPause }
+        fullRate = fluent.count > 1 ? Self.rate(of: fluent) : nil
+        let estimate = (fullRate ?? Self.rate(of: steps)).map { backlog / $0 } ?? seconds
+        seconds = estimate.map { max($0, Double((now - advancedAt).nanoseconds) / 1e9) }
+    }
+
+    private static func duration(of steps: some Sequence<Step>) -> TimeAmount { steps.reduce(.zero) { $0 + $1.duration } }
+
+    private static func rate(of steps: [Step]) -> Double? {
+        let (work, time) = (steps.reduce(0) { $0 + $1.work }, duration(of: steps))
+        return work > 0 && time >= minSpan ? work / (Double(time.nanoseconds) / 1e9) : nil
+    }
+
+    private mutating func add(_ mark: Mark) {
+        guard mark.transactions != marks.last?.transactions else { return }
+        marks.append(mark)
+        guard marks.count > Self.maxMarks else { return }
+        func span(around index: Int) -> Double { marks[index + 1].work - marks[index - 1].work }
+        if let densest = marks.indices.dropFirst().dropLast().min(by: { span(around: $0) < span(around: $1) }) { marks.remove(at: densest) }
+    }
+
+    /// The transactions between two marks count as equal in size. Those before the first poll count as the mean of the later ones.
+    private func work(upTo count: UInt64) -> Double {
+        guard let first = marks.first, let last = marks.last else { return 0 }
+        let index = marks.firstIndex { $0.transactions >= count } ?? 0
+        let (from, to) = index > 0 ? (marks[index - 1], marks[index]) : (first, last)
+        let each = from == to ? 1 : (to.work - from.work) / Double(to.transactions - from.transactions)
+        return marks[index].work - each * Double(marks[index].transactions - min(count, marks[index].transactions))
+    }
+}

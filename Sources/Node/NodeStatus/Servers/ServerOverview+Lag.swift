@@ -1,0 +1,37 @@
+import ClusterAPI
+import LogFormat
+import NodeFailover
+
+/// How long a failover would take, and what flow control costs the writers.
+extension ServerOverview {
+    /// Flow control is meant for peaks. After this time the replicas are too slow for the usual load, in seconds.
+    private static let longThrottlingSeconds: UInt64 = 60
+    /// A sudden peak exceeds the target for less than this, in seconds.
+    private static let overshootSeconds: UInt64 = 10
+
+    /// See ``ServersAnswer/failoverSeconds``.
+    var failoverSeconds: Double? {
+        guard settings.openPrimary != nil else { return nil }
+        return next.flatMap(decision.expectedFailoverSeconds).map { ($0 * 10).rounded() / 10 }
+    }
+
+    /// See ``ServersAnswer/commitDelaySeconds``.
+    var commitDelaySeconds: Double { Double(cluster.failover.throttling?.delayMilliseconds ?? 0) / 1000 }
+
+    /// What the leader has seen at a replica that lags; nil if nothing.
+    func lagCause(at name: String) -> LagCause? { cluster.failover.lagCauses?[name] }
+
+    var flowControl: AlertAnswer? {
+        guard let throttling = cluster.failover.throttling, let target = settings.policy.targetLagSeconds else { return nil }
+        let missesTarget = throttling.secondsAboveTarget >= Self.overshootSeconds
+        guard missesTarget || throttling.seconds >= Self.longThrottlingSeconds else { return nil }
+        let (name, cause) = (throttling.server, lagCause(at: throttling.server))
+        let result = missesTarget ? "and \(name) still needs more than the target of \(target) s to catch up" : "so that \(name) keeps up"
+        return AlertAnswer(
+            code: .flowControl, subject: AlertSubject.cluster,
+            message: "flow control has delayed commits for \(throttling.seconds) s, now by \(throttling.delayMilliseconds) ms, \(result)"
+                + (cause.map { ": \($0.text)" } ?? ""),
+            hint: (cause?.hint ?? "Check the load and the disk of \(name).")
+                + " If you accept a longer failover, run kingbus-ctl failover settings --target-lag never.")
+    }
+}

@@ -1,0 +1,58 @@
+import NIOCore
+import NodeBase
+import Synchronization
+
+/// Sends the ACKs that flow control delays. The limit belongs to the connection, so a new leader or primary begins without one.
+extension Upstream {
+    /// A transfer of the leadership has ended or failed after this time.
+    private static let transferTime = TimeAmount.seconds(3)
+
+    /// Sets the rate at which commits are acknowledged. Any thread may call this.
+    ///
+    /// - Parameter limit: nil sends the held ACKs at once.
+    package func limitCommits(to limit: ACKPacer.Limit?) {
+        loop.execute { [self] in
+            guard let limit, .now() >= unpacedUntil else { return endPacing() }
+            connection?.pacer.limit = limit
+        }
+    }
+
+    /// The next leader would send the held ACKs only after its dump has begun.
+    func endPacingForTransfer() {
+        unpacedUntil = .now() + Self.transferTime
+        endPacing()
+    }
+
+    /// Sends the held ACKs at once.
+    func endPacing() {
+        connection?.pacer.limit = nil
+        sendDueACK()
+        shared.withLock { $0.lastDelay = nil }
+    }
+
+    /// - Returns: false if the caller is to send the ACK now.
+    func holdACK(_ end: UpstreamPosition, after dump: DumpAssembler.Progress) -> Bool {
+        let now = NIODeadline.now()
+        guard connection?.pacer.hold(end, after: dump, at: now) == true, let mean = connection?.pacer.meanDelay else { return false }
+        shared.withLock { $0.lastDelay = (mean, now) }
+        if connection?.pacerTimer == nil { sendDueACK() }
+        return true
+    }
+
+    private func sendDueACK() {
+        guard let handler = connection?.handler, let context = connection?.context else { return }
+        connection?.pacerTimer.take()?.cancel()
+        if let end = connection?.pacer.takeDue(at: .now()) { handler.acknowledge(end, context) }
+        guard let due = connection?.pacer.nextDue else { return }
+        let timer = loop.assumeIsolated().scheduleTask(deadline: due) { [self] in
+            connection?.pacerTimer = nil
+            sendDueACK()
+        }
+        connection?.pacerTimer = timer
+    }
+}
+
+extension Upstream.Status {
+    /// The mean delay of the last ACKs; zero if none was delayed within the last second.
+    package func ackDelay(at now: NIODeadline) -> TimeAmount { lastDelay.flatMap { now - $0.at < .seconds(1) ? $0.mean : nil } ?? .zero }
+}

@@ -1,0 +1,148 @@
+import Glibc
+import TestSupport
+import Testing
+
+extension IntegrationTests {
+    @Suite("Flow control", .serialized) struct Throttling {
+        @Test("writers are not slowed for a replica that makes no progress, or is not a candidate")
+        func uselessDelay() async throws {
+            let site = try await Site.withSlowReplicas()
+            let (replica, clients) = (site["db2"], site.busyClients())
+            func expectNone(with cause: String, _ begin: () async throws -> Void, end: () async throws -> Void) async throws {
+                try await site.waitForThrottling()
+                try await begin()
+                try await site.expectNoThrottling(cause, clients)
+                try await end()
+            }
+            func setDelay(_ seconds: Int) async throws {
+                try await replica.execute("STOP REPLICA; CHANGE REPLICATION SOURCE TO SOURCE_DELAY = \(seconds); START REPLICA")
+            }
+            func setPriority(_ number: Int) async throws {
+                try await site.insist("servers", "add", "db2", site.url(of: "db2", user: site.account.name), "--priority", "\(number)")
+            }
+            try await clients.write {
+                try await expectNone(with: "a stopped applier") {
+                    try await replica.execute("STOP REPLICA SQL_THREAD")
+                } end: {
+                    try await replica.execute("START REPLICA")
+                }
+                try await expectNone(with: "an old answer", { replica.signal(SIGSTOP) }, end: { replica.signal(SIGCONT) })
+                try await expectNone(with: "the priority 0", { try await setPriority(0) }, end: { try await setPriority(100) })
+                try await expectNone(with: "SOURCE_DELAY", { try await setDelay(1) }, end: { try await setDelay(0) })
+                try await expectNone(with: "maintenance") {
+                    try await site.insist("maintenance", "on", "db2", "--for", "1h", "--reason", "disk")
+                } end: {
+                    try await site.insist("maintenance", "off", "db2")
+                }
+                try await site.waitForThrottling()
+                try await replica.withSession("LOCK TABLES safe.t READ") {
+                    try await site.expectNoThrottling("a lock", clients)
+                    try await site.waitForLagAlert("server_behind", "waits for a lock of the session")
+                }
+                let alert = try await site.waitForLagAlert("flow_control", "only one applier worker")
+                #expect(Hint(alert.message, alert.hint).alternatives.contains(.control("failover settings --target-lag never")))
+                try await site.insist("failover", "settings", "--target-lag", "never")
+                try await site.expectNoThrottling("no target", clients)
+            }
+            try await replica.delayCommits(by: 0)
+            try await site.expectAll(clients)
+        }
+
+        @Test("no delayed commit hangs or is lost when the leader changes or stops, in a bypass, and when the primary stops or is fenced")
+        func heldACKs() async throws {
+            let site = try await Site.withSlowReplicas()
+            let clients = site.busyClients(count: 1)
+            try await clients.write {
+                try await site.waitForThrottling()
+                let leader = try await site.cluster.waitForLeader()
+                try await site.cluster.transferLeadership(to: site.cluster.others(than: leader.name)[0].name)
+                #expect(try await clients.nextCommit(after: .now) < Duration.milliseconds(500).ifQuiet)
+                try await site.waitForThrottling()
+                _ = try await site.cluster.waitForLeader().stop()
+                #expect(try await clients.nextCommit(after: .now) < Duration.milliseconds(500).ifQuiet)
+                try await site.restartNodes()
+
+                try await site.waitForThrottling()
+                try await site.insist("bypass", "--yes")
+                try await site.expectNoThrottling("a bypass", clients)
+                try await site.insist("bypass", "--end", "--yes")
+
+                try await site.waitForThrottling()
+                try await site.insist("maintenance", "on", "db1", "--for", "1h", "--reason", "restart")
+                try await site["db1"].stop()
+                try await site.waitFor("no delay after the shutdown", within: Duration.seconds(3).ifQuiet, site.commitDelay) { $0 == 0 }
+                try await site["db1"].start()
+                try await site.waitFor("db1 to answer", site.report) { $0["db1"]?.reachedBy.count == 3 }
+                try await site.insist("maintenance", "off", "db1")
+
+                try await site.waitForThrottling()
+                try await Repetition.run("failover") { try await site.node.change("POST", "/v1/failover", #"{"to":"db2","force":true}"#) }
+                try await site.waitFor("no delay at the fence", within: Duration.seconds(3).ifQuiet, site.commitDelay) { $0 == 0 }
+                try await site["db2"].delayCommits(by: 0)
+                try await clients.nextCommit(after: .now, notAt: "db1")
+            }
+            try await site.expectAll(clients)
+        }
+
+        @Test("a slow replica beside a fast one delays commits only for a switchover to it")
+        func switchover() async throws {
+            let site = try await Site.withSlowReplicas(count: 3, targetLag: "1m")
+            let clients = site.busyClients(count: 1)
+            try await site["db3"].delayCommits(by: 0)
+            try await clients.write {
+                try await clients.waitForCommits(200)
+                try await site.expectNoThrottling("a candidate that keeps up", clients)
+                try await site.waitToPrint("status") {
+                    $0.contains(/failover +to db3, would take about/) && $0.contains("delays no commit")
+                }
+
+                async let attempt = site.cluster.tryControl(["failover", "--to", "db2", "--timeout", "10s"])
+                try await site.waitForThrottling()
+                let result = try await attempt
+                #expect(result.status == .code(75) && result.errors.contains("to apply its backlog"), "\(result.errors)")
+                try await site.expectNoThrottling("a switchover that has timed out", clients)
+
+                // It catches up, and then gets a backlog whose size does not depend on the machine.
+                try await site["db2"].delayCommits(by: 0)
+                try await site["db2"].waitToKeepUp(with: site.primary)
+                try await site["db2"].execute("STOP REPLICA SQL_THREAD")
+                try await clients.waitForCommits(150)
+                try await site["db2"].delayCommits(by: 20)
+                try await site["db2"].execute("START REPLICA")
+                try await site.waitToPrint("failover", "--to", "db2", "--dry-run")
+                try await site.insist("failover", "--to", "db2", "--timeout", "100s")
+                try await clients.nextCommit(after: .now, notAt: "db1")
+            }
+            let times = clients.commits.map(\.reported)
+            #expect(zip(times, times.dropFirst()).allSatisfy { $1 - $0 < Duration.milliseconds(1500).ifQuiet })
+            try await site.expectAll(clients)
+        }
+
+        @Test("writers are not slowed while the candidate applies one long transaction, and the alert names its cause")
+        func longTransaction() async throws {
+            let site = try await Site.forFailover()
+            let (replica, clients) = (site["db2"], site.busyClients(count: 1))
+            try await site.insist("failover", "settings", "--target-lag", "1s")
+            // The statement takes its time only at the replica.
+            let sleep = "INSERT INTO safe.t VALUES (0, 0 * SLEEP(600 * @@GLOBAL.read_only))"
+            try await site.primary.execute("SET SESSION binlog_format = STATEMENT; \(sleep)")
+            try await clients.write {
+                try await site.expectNoThrottling("a long transaction", clients)
+                try await site.waitForLagAlert("server_behind", "one large transaction")
+            }
+            #expect(try await replica.value("SELECT COUNT(*) FROM safe.t") == "0")
+        }
+
+        @Test("the alert about lag names a table without a key")
+        func keylessTable() async throws {
+            let site = try await Site.forFailover(firstOptions: ["--binlog-row-event-max-size=256"])
+            try await site.primary.execute(
+                """
+                CREATE TABLE safe.`bäg` (n INT, text CHAR(200)); SET cte_max_recursion_depth = 100000;
+                INSERT INTO safe.`bäg` WITH RECURSIVE s (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < 50000)
+                SELECT n, REPEAT('x', 200) FROM s; DELETE FROM safe.`bäg` ORDER BY n DESC
+                """)
+            try await site.waitForLagAlert("server_behind", "the table safe.bäg has no primary key")
+        }
+    }
+}

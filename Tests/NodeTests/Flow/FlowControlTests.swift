@@ -1,0 +1,188 @@
+import ClusterAPI
+import LogFormat
+import MySQLClient
+import NIOCore
+import NodeBase
+import Testing
+
+@testable import NodeFailover
+@testable import NodeStatus
+@testable import NodeUpstream
+
+/// Without flow control, the model's clients commit about 1000 transactions a second, and its replicas apply 488.
+struct FlowControlTests {
+    private func throttled() -> BusySiteModel {
+        var site = BusySiteModel(target: 2)
+        site.run(seconds: 5)
+        #expect(site.lastHeldAt ?? 0 > 4900)
+        return site
+    }
+
+    @Test(arguments: [(1, 32, 30), (2, 32, 30), (10, 32, 30), (2, 1, 1), (2, 16, 4)])
+    func `the writers get the rate of the replicas, and the lag stays near half of the target`(target: Int, clients: Int, time: Int) {
+        var site = BusySiteModel(target: UInt64(target), clients: clients)
+        site.clientTime = time
+        site.run(seconds: 22)
+        for _ in 1...5 {
+            site.run(seconds: 1)
+            #expect((0.4...0.6).contains(site.seconds(of: "db2") / Double(target)))
+        }
+        #expect(site.commitsPerSecond.suffix(5).allSatisfy { (440...540).contains($0) }, "\(site.commitsPerSecond)")
+        #expect(site.longestDelay <= 100)
+    }
+
+    @Test func `nothing is delayed without a target, below a quarter of it, or while one candidate keeps up`() {
+        var sites = [BusySiteModel(target: nil), BusySiteModel(target: 60), BusySiteModel(target: 1)]
+        sites[2].replicas["db3"]?.commitTime = 0.5
+        for var site in sites {
+            site.run(seconds: 8)
+            #expect(site.lastHeldAt == nil && site.seconds(of: "db2") > 8)
+        }
+    }
+
+    @Test func `larger transactions count by their bytes`() throws {
+        var site = BusySiteModel(target: nil, clients: 4)
+        site.clientTime = 2
+        site.run(seconds: 3)
+        (site.transactionBytes, site.clientTime) = (200_000, 40)
+        site.run(seconds: 6)
+        let estimate = try #require(site.view["db2"].progress.catchUp.seconds)
+        #expect((0.7...2).contains(estimate / site.seconds(of: "db2")))
+    }
+
+    enum Obstacle: CaseIterable { case stall, silence, priority, maintenance, closedPrimary, closedPort, switchedOff }
+
+    @Test(arguments: Obstacle.allCases) func `the delay ends within two seconds if it cannot help`(obstacle: Obstacle) {
+        var site = throttled()
+        switch obstacle {
+        case .stall: site.change { $0.isStalled = true }
+        case .silence: site.change { $0.answers = false }
+        case .priority:
+            site.view.settings =
+                ServerSamples.settings { settings in
+                    settings.failover.policy.targetLagSeconds = 2
+                    for var server in settings.failover.servers.dropFirst() {
+                        server.priority = 0
+                        settings.register(server, at: 1)
+                    }
+                }.failover
+        case .maintenance:
+            for name in ["db2", "db3"] { site.view.settings.begin(Maintenance(server: name, since: 0, until: .max, reason: "disk")) }
+        case .closedPrimary: site.view.isPulling = false
+        case .closedPort: site.view.drainSeconds = 0
+        case .switchedOff: site.view.settings.policy.targetLagSeconds = nil
+        }
+        site.run(seconds: 5)
+        #expect(site.lastHeldAt ?? 0 < 7000)
+    }
+
+    @Test func `a pause of a second neither ends the delay nor lowers the rate below half`() {
+        var site = BusySiteModel(target: 2, clients: 8)
+        site.clientTime = 8
+        site.run(seconds: 6)
+        site.change { $0.isStalled = true }
+        site.run(seconds: 1)
+        site.change { $0.isStalled = false }
+        site.run(seconds: 4)
+        #expect(site.commitsPerSecond.suffix(5).allSatisfy { (235...540).contains($0) }, "\(site.commitsPerSecond)")
+    }
+
+    @Test func `a switchover waits through a short stall and a new dump, but not for a stalled replica`() {
+        var site = throttled()
+        site.change { $0.isStalled = true }
+        site.view.isPulling = false
+        site.run(seconds: 3)
+        #expect(FailoverDecision(site.view).mustCatchUp("db2"))
+        site.run(seconds: 5)
+        #expect(!FailoverDecision(site.view).canCatchUp("db2"))
+    }
+
+    @Test func `a burst that one poll sees at a quiet replica counts as at most a second`() {
+        var catchUp = CatchUp()
+        catchUp.take(missing: 0, of: 10, bytes: 0, at: .uptimeNanoseconds(0))
+        catchUp.take(missing: 600, of: 610, bytes: 50 << 20, at: .uptimeNanoseconds(1_000_000_000))
+        #expect(catchUp.seconds == 1 && !catchUp.isAtLimit)
+    }
+
+    @Test func `an ACK is held for at most 100 ms, and is due at once when the limit ends`() {
+        var (pacer, dump, now) = (ACKPacer(), DumpAssembler.Progress(), NIODeadline.uptimeNanoseconds(1 << 40))
+        pacer.limit = ACKPacer.Limit(workPerSecond: 0.001, expiry: .distantFuture)
+        for count: UInt64 in 1...3 {
+            dump.transactions = count
+            _ = pacer.hold(UpstreamPosition(file: [], offset: count), after: dump, at: now)
+        }
+        let early = pacer.takeDue(at: now)
+        #expect(early == nil && pacer.nextDue == now + .milliseconds(100))
+        pacer.limit = nil
+        let released = pacer.takeDue(at: now)
+        #expect(released?.offset == 3 && pacer.nextDue == nil)
+    }
+
+    @Test func `a candidate that begins far behind leaves the writers half of its rate`() {
+        var site = BusySiteModel(target: 2, clients: 8)
+        site.clientTime = 8
+        site.change { $0.isStalled = true }
+        site.run(seconds: 20)
+        site.change { $0.isStalled = false }
+        site.run(seconds: 10)
+        #expect(site.commitsPerSecond.allSatisfy { $0 >= 235 } && site.commitsPerSecond[29] <= 255, "\(site.commitsPerSecond)")
+    }
+
+    @Test func `the target of a switchover sets the rate until it has caught up`() {
+        var site = BusySiteModel(target: 60, clients: 8)
+        (site.clientTime, site.replicas["db3"]!.commitTime) = (8, 0.5)
+        site.run(seconds: 4)
+        #expect(FailoverDecision(site.view).mustCatchUp("db2"))
+        site.switchover = "db2"
+        site.run(seconds: 11)
+        #expect(!FailoverDecision(site.view).mustCatchUp("db2") && site.seconds(of: "db2") < 0.5)
+    }
+
+    @Test(arguments: [nil, 2] as [UInt64?]) func `with a target, a priority does not choose a much slower candidate`(target: UInt64?) {
+        var site = BusySiteModel(target: target)
+        site.view.settings =
+            ServerSamples.settings { settings in
+                var server = settings.failover.servers[1]
+                (server.priority, settings.failover.policy.targetLagSeconds) = (200, target)
+                settings.register(server, at: 1)
+            }.failover
+        site.replicas["db3"]?.commitTime = 0.5
+        site.run(seconds: 5)
+        #expect(FailoverDecision(site.view).automaticCandidates.first == (target == nil ? "db2" : "db3"))
+    }
+
+    @Test func `the expected time of a failover follows the backlog, and is not known during a stall`() throws {
+        var site = BusySiteModel(target: nil)
+        site.view.settings.policy.refusalTime = .usual
+        func expected() -> Double? { FailoverDecision(site.view).expectedFailoverSeconds(to: "db2") }
+        site.run(seconds: 20)
+        #expect(abs(try #require(expected()) - site.seconds(of: "db2")) < 2)
+        site.change { $0.isStalled = true }
+        site.run(seconds: 3)
+        #expect(expected() == nil)
+        site.change { ($0.isStalled, $0.commitTime) = (false, 0.01) }
+        site.run(seconds: 5)
+        #expect(expected() == 0.6)
+    }
+
+    @Test(arguments: [(59, false, nil), (60, false, "so that db2 keeps up"), (9, true, nil), (10, true, "more than the target of 2 s")])
+    func `the alert comes after a minute, or sooner if the target is missed`(seconds: Int64, isAbove: Bool, text: String?) {
+        var period = ThrottlingPeriod()
+        let start = NIODeadline.uptimeNanoseconds(1 << 40)
+        // The first one is an earlier period.
+        for time in [-100] + Array(0...seconds) {
+            period.take("db2", delay: .milliseconds(40), isAboveTarget: isAbove, at: start + .seconds(time))
+        }
+        let overview = ServerSamples.overview(
+            { $0.failover.policy.targetLagSeconds = 2 },
+            reported: { $0.throttling = period.report(delay: .milliseconds(40), at: start + .seconds(seconds)) })
+        #expect(overview.answer.commitDelaySeconds == 0.04)
+        #expect(overview.alerts.map(\.code) == (text == nil ? [] : ["flow_control"]))
+        #expect(overview.alerts.allSatisfy { $0.message.contains(text ?? "") && $0.hint.contains("--target-lag never") })
+    }
+
+    @Test func `a target needs feature level 8`() {
+        let settings = ServerSamples.settings { ($0.featureLevel, $0.failover.policy.targetLagSeconds) = (.seven, 2) }
+        #expect(throws: ClusterSettings.LevelError(name: "flow control", level: .eight)) { try settings.checkLevel() }
+    }
+}
