@@ -49,6 +49,7 @@ final class ShortWay: JudgedSite {
             retain-bytes: 1GiB
             password-file: kingbus.password
             failover: auto
+            target-lag: 10s
             users:
               repl: {password-file: repl.password}
             servers:
