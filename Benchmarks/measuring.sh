@@ -60,7 +60,7 @@ list() {
 # Programs
 
 # prepare_programs PRODUCT C_PROGRAM…: builds the product, unless KINGBUS_BUILD names a folder that has it, and sets $programs. The programs in C
-# go to $folder.
+# go to $folder. A name that ends in .so is a library.
 prepare_programs() {
     if [ -n "${KINGBUS_BUILD:-}" ]; then
         programs=$(cd "$KINGBUS_BUILD" && pwd)
@@ -69,10 +69,11 @@ prepare_programs() {
         programs=$(swift build -c release --show-bin-path)
     fi
     [ -x "$programs/$1" ] || fail "there is no $1 in $programs"
-    local compiler program
+    local compiler program kind
     compiler=${CC:-$(command -v cc || command -v clang)} || fail "no C compiler in PATH" 69
     for program in "${@:2}"; do
-        "$compiler" -std=c11 -D_DEFAULT_SOURCE -O2 -Wall -Wextra -Werror -o "$folder/$program" "Benchmarks/$program.c" "${c_libraries[@]}"
+        if [[ $program == *.so ]]; then kind=(-shared -fPIC); else kind=("${c_libraries[@]}"); fi
+        "$compiler" -std=c11 -D_DEFAULT_SOURCE -O2 -Wall -Wextra -Werror -o "$folder/$program" "Benchmarks/${program%.so}.c" "${kind[@]}"
     done
 }
 

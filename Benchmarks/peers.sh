@@ -10,8 +10,9 @@ peer_turn_seconds=2
 peer_equal_rate=100
 peer_idle_seconds=10
 
+# start_kingbus_site SERVER_OPTION…
 start_kingbus_site() {
-    start_site_servers
+    start_site_servers "$@"
     adopt_site
 }
 
@@ -30,10 +31,10 @@ is_group_complete() {
     [ "$(site_sql db1 "SELECT COUNT(*) FROM performance_schema.replication_group_members WHERE member_state = 'ONLINE'")" = 3 ]
 }
 
-# The group has its default settings. Its own protocol between the members, XCOM, needs no account.
+# start_group_site SERVER_OPTION…: the group has its default settings. Its own protocol between the members, XCOM, needs no account.
 start_group_site() {
     local server
-    start_site_servers --plugin-load-add=group_replication.so --group-replication-start-on-boot=OFF
+    start_site_servers --plugin-load-add=group_replication.so --group-replication-start-on-boot=OFF "$@"
     for server in "${site_servers[@]}"; do
         site_sql "$server" "SET GLOBAL group_replication_group_name = '6b696e67-6275-7300-0000-000000000001',
             GLOBAL group_replication_communication_stack = 'XCOM', GLOBAL group_replication_recovery_get_public_key = ON,

@@ -1,0 +1,168 @@
+# Measures failovers at a site whose replicas cannot keep up, beside Group Replication; sourced by scripts/bench.
+#
+# Each sync of each server and node takes a millisecond longer, and 32 clients of sysbench write without a pause.
+# shellcheck shell=bash
+
+busy_target=2s
+# The time of the load for a rate, and before a switchover.
+busy_rate_seconds=10
+
+# busy_sysbench SERVER OPTION… COMMAND: replaces the shell.
+busy_sysbench() {
+    exec sysbench oltp_update_non_index --mysql-host=127.0.0.1 --mysql-port="$(port_of "$1")" --mysql-user=bench --mysql-db=shop --tables=4 \
+        --table-size=5000 --rand-type=uniform --report-interval=1 "${@:2}" >"$folder/sysbench.log" 2>&1
+}
+
+# start_busy_site: starts the site $site, which is "group" or a side.
+start_busy_site() {
+    local -x LD_PRELOAD=$folder/slow-sync.so
+    local disk=(--innodb-flush-method=fsync --innodb-redo-log-capacity=512M)
+    if [ "$site" = group ]; then start_group_site "${disk[@]}"; else start_kingbus_site "${disk[@]}"; fi
+    site_sql db1 "CREATE TABLE shop.orders (id BIGINT PRIMARY KEY AUTO_INCREMENT)"
+    (busy_sysbench db1 prepare)
+    wait_for_replicas db1
+    check_settings "busy-failover: $site" "$(port_of db2)" replica_parallel_workers
+}
+
+set_target_lag() { site_control failover settings --target-lag "$1" >/dev/null; }
+
+# begin_load SERVER SECONDS: returns after this time, while the clients go on.
+begin_load() {
+    busy_sysbench "$1" --threads=32 --time=0 run &
+    site_pids[$site.load]=$!
+    pause "$2"
+    kill -0 "${site_pids[$site.load]}" || fail "sysbench has ended early"
+}
+
+# Prints the commits of each second of the load.
+commits_per_second() { awk '$6 == "tps:" { print $7 }' "$folder/sysbench.log"; }
+
+# count_applied SERVER
+count_applied() { site_sql "$1" "SELECT count FROM information_schema.innodb_metrics WHERE name = 'dml_updates'"; }
+
+# measure_applied KEY: records what the faster replica applies during the load, and what all servers have applied by the end of their backlog.
+measure_applied() {
+    local began=$EPOCHREALTIME first slower faster
+    first=$(count_applied db2)
+    (busy_sysbench db1 --threads=32 --time="$busy_rate_seconds" run)
+    slower=$(count_applied db2) faster=$(count_applied db3)
+    record "$1.replica_per_second" "$(calculate "($((faster > slower ? faster : slower)) - $first) / $busy_rate_seconds")"
+    wait_for_replicas db1
+    record "$1.applied_per_second" "$(calculate "($(count_applied db2) - $first) / ($EPOCHREALTIME - $began)")"
+}
+
+# measure_crash KEY SERVER: kills the primary, and records the time until another server commits.
+measure_crash() {
+    local server began=$EPOCHREALTIME end=$((SECONDS + 1800))
+    kill_in_site "$2"
+    while [ "$SECONDS" -lt "$end" ]; do
+        for server in "${site_servers[@]}"; do
+            if [ "$server" != "$2" ] && site_sql "$server" "INSERT INTO shop.orders VALUES ()" 2>/dev/null; then
+                record "$1.seconds" "$(calculate "$EPOCHREALTIME - $began")"
+                note "$1: $(latest "$1.seconds") s"
+                return
+            fi
+        done
+        pause 0.05
+    done
+    fail "$site: no server commits after the crash"
+}
+
+# measure_busy_crash SERVER
+measure_busy_crash() {
+    local key=$site.busy_failover mean lowest
+    begin_load "$1" "$load_seconds"
+    read -r mean lowest < <(commits_per_second | sort -n | awk 'NR == 1 { lowest = $1 } { sum += $1 } END { print sum / NR, lowest }')
+    record "$key.commits_per_second" "$mean" "$key.lowest_share" "$(calculate "$lowest / $mean")"
+    measure_crash "$key.busy_crash" "$1"
+}
+
+# Records the time of a commit with flow control, divided by that without it just before or after. The replicas keep up with one client.
+measure_flow_control_cost() {
+    local turn index targets=(never "$busy_target") rates=()
+    for ((turn = 0; turn < turns; turn++)); do
+        for index in $((turn % 2)) $((1 - turn % 2)); do
+            set_target_lag "${targets[index]}"
+            (busy_sysbench db1 --threads=1 --time=1 run)
+            rates[index]=$(tr -d '(' <"$folder/sysbench.log" | awk '$1 == "transactions:" { print $3 }')
+        done
+        record_turn "$site.busy_failover.cost" "$(calculate "${rates[0]} / ${rates[1]}")"
+    done
+    end_turns
+}
+
+measure_busy_kingbus() {
+    local side=today site=today
+    start_busy_site
+    measure_applied today.busy_failover
+    measure_flow_control_cost
+    set_target_lag "$busy_target"
+    start_site_proxy
+    begin_load db1 "$busy_rate_seconds"
+    measure_pause busy_switchover site_control failover --to db2
+    kill_in_site load
+    wait_for_health
+    wait_for_replicas db2
+    measure_busy_crash db2
+    end_site
+}
+
+# set_group_workers NUMBER: the applier of a group takes the number at its start.
+set_group_workers() {
+    local server
+    for server in db2 db3; do
+        site_sql $server "STOP GROUP_REPLICATION // SET GLOBAL replica_parallel_workers = $1 // START GROUP_REPLICATION USER = 'root' //"
+        wait_for 120 "$server to join the group again" is_group_complete
+    done
+}
+
+measure_busy_group() {
+    local site=group
+    start_busy_site
+    measure_applied group.busy_failover
+    set_group_workers "${settings["busy-failover: today"]#*=}"
+    measure_applied equal.busy_failover
+    set_group_workers DEFAULT
+    measure_busy_crash db1
+    end_site
+}
+
+measure_busy_failover() {
+    local run site side=today
+    say "Failover on a busy site, beside Group Replication"
+    prepare_programs kingbus-ctl steady-writer slow-sync.so
+    record_setting "busy-failover: load" "$(sysbench --version), oltp_update_non_index, $load_seconds s before the crash"
+    for ((run = 1; run <= runs; run++)); do
+        measure_busy_kingbus
+        measure_busy_group
+        for site in today group; do
+            start_busy_site
+            measure_crash "$site.busy_failover.idle_crash" db1
+            end_site
+        done
+    done
+}
+
+print_busy_failover() {
+    local key=busy_failover
+    heading "Slow disks, --target-lag $busy_target. Other: Group Replication"
+    row "writers wait after a crash of an idle primary, s" {,group.}$key.idle_crash.seconds
+    row "  after $load_seconds s of full load" {,group.}$key.busy_crash.seconds
+    row "commits a second in that time" {,group.}$key.commits_per_second
+    row "longest pause of a switchover under that load, s" pause.busy_switchover.seconds
+    row "without flow control: a replica applies a second" {,group.}$key.replica_per_second
+    row "  until all servers have applied them" {,group.}$key.applied_per_second
+    row "  the same, if the group has as many workers" {,equal.}$key.applied_per_second
+}
+
+busy_failover_aims() {
+    local key=today.busy_failover
+    aim "pause after a crash under full load, s" "$(value $key.busy_crash.seconds)" at_most 3
+    aim "the same, divided by Group Replication's" "$(ratio {today,group}.busy_failover.busy_crash.seconds)" at_most 0.1
+    aim "pause of a switchover under full load, s" "$(value today.pause.busy_switchover.seconds)" at_most 1.5
+    aim "commits with flow control, divided by what a replica applies without it" "$(ratio $key.{commits,replica}_per_second)" at_least 0.9
+    aim "commits of the worst second, divided by the mean" "$(value $key.lowest_share)" at_least 0.333
+    aim "slow disks: transactions that all servers have applied, divided by Group Replication's" \
+        "$(ratio {today,group}.busy_failover.applied_per_second)" at_least 1.1
+    aim "time of a commit while the replicas keep up, with flow control divided by without" "$(value $key.cost)" at_most 1.02
+}
