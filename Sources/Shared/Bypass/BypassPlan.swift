@@ -55,7 +55,7 @@ package struct BypassPlan: Sendable {
     package private(set) var changes: [String] = []
     package private(set) var warnings: [String] = []
 
-    /// The primary's own transactions that the nodes or a candidate have, and that its answer lacks. It has committed them since, or lost them.
+    /// The primary's own transactions that the nodes or another server have, and that its answer lacks. It has committed them since, or lost them.
     private(set) var unseen: GTIDSet = GTIDSet()
 
     private let primaryFacts: ObservedServer
@@ -97,7 +97,7 @@ package struct BypassPlan: Sendable {
             guard isForced else { throw BypassRefusal(.unreachable, reason, hint: "If it is down, and not the primary, add --force.") }
             warnings.append("\(reason); if it is opened, two servers report commits")
         }
-        let elsewhere = others.filter { !known.closedUUIDs.contains($0.facts.serverUUID) }.reduce(known.required) {
+        let elsewhere = rest.filter { !known.closedUUIDs.contains($0.facts.serverUUID) }.reduce(known.required) {
             $0.union($1.facts.executed)
         }
         unseen = elsewhere.committed(at: facts.serverUUID).subtracting(facts.executed).subtracting(facts.owned)

@@ -116,7 +116,8 @@ package final class BypassRun: @unchecked Sendable {  // Each thread of `plan` u
             throw BypassRefusal(
                 .unsafe,
                 "\(plan.primary) has lost transactions, as by RESET BINARY LOGS AND GTIDS, and would use their GTIDs again: \(lost)",
-                hint: "Start a majority of the nodes. They make another server the primary.")
+                hint: "Start a majority of the nodes. They make another server the primary. "
+                    + "If only a held replica has these GTIDs, name the other servers by their URLs, and add --force.")
         }
     }
 
