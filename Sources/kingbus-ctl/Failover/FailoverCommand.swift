@@ -89,11 +89,9 @@ struct FailoverCommand: AsyncParsableCommand {
             // The request names the epoch from before the question, so it cannot replace a primary that came in the meantime.
             let wasAsked = try await confirm(leaving: known.server, in: connection.dialogue) { try? await plan(client).warning }
             if wasAsked { begin = .now }
-            let time = timeout?.duration ?? .seconds(60)
+            var deadline = begin + (timeout?.duration ?? .seconds(60))
             let request = FailoverRequest(to: to, force: force ? true : nil, epoch: known.epoch)
-            let answer = try await send(request, client, until: begin + time)
-            // A change that begins at the last moment must not be reported as timed out.
-            let deadline = ContinuousClock.now + time
+            let answer = try await send(request, client, until: &deadline)
             let left = try answer.decoded().epoch
             var progress = FailoverProgress(epoch: left, beganAt: .now)
             let primary = try await Self.waitForPrimary(&progress, client, answer.endpoint, until: deadline)
@@ -114,10 +112,12 @@ struct FailoverCommand: AsyncParsableCommand {
         }
 
         /// Repeats the request while flow control lets the next primary catch up. The leader takes seconds for each such answer.
-        private func send(_ request: FailoverRequest, _ client: AdminClient, until deadline: ContinuousClock.Instant)
+        private func send(_ request: FailoverRequest, _ client: AdminClient, until deadline: inout ContinuousClock.Instant)
             async throws(ToolError) -> AdminClient.Reply<FailoverAnswer>
         {
             var isFirst = true
+            // A change that begins at the last moment must not be reported as timed out.
+            defer { if !isFirst { deadline = max(deadline, .now + .seconds(10)) } }
             while true {
                 do throws(ToolError) { return try await client.request(API.changePrimary, request) } catch {
                     guard error.has(.serverBehind) else { throw error }

@@ -107,6 +107,8 @@ extension IntegrationTests {
                 try await site["db2"].waitToKeepUp(with: site.primary)
                 try await site["db2"].execute("STOP REPLICA SQL_THREAD")
                 try await clients.waitForCommits(150)
+                let refusal = try await site.cluster.tryControl(["failover", "--to", "db2"])
+                #expect(refusal.errors.contains("db2: its applier is stopped"), "\(refusal.errors)")
                 try await site["db2"].delayCommits(by: 20)
                 try await site["db2"].execute("START REPLICA")
                 try await site.waitToPrint("failover", "--to", "db2", "--dry-run")

@@ -97,6 +97,16 @@ struct FlowControlTests {
         #expect(!FailoverDecision(site.view).canCatchUp("db2"))
     }
 
+    @Test func `a switchover waits for an old backlog, although the replica was fast a moment ago`() {
+        var view = BusySiteModel(target: 10).view
+        for (tenths, applied) in [(0, 10), (10, 3000), (12, 6000), (14, 9900), (16, 9901)] {
+            view["db2"].facts?.executed = ServerSamples.set("db1:1-\(applied)")
+            let (facts, log) = (view["db2"].facts!, LogMoment(required: ServerSamples.set("db1:1-10000")))
+            view["db2"].progress.take(facts, log: log, at: .uptimeNanoseconds(UInt64(tenths) * 100_000_000))
+        }
+        #expect(view["db2"].progress.catchUp.seconds ?? 1 < 0.5 && FailoverDecision(view).mustCatchUp("db2"))
+    }
+
     @Test func `a burst that one poll sees at a quiet replica counts as at most a second`() {
         var catchUp = CatchUp()
         catchUp.take(missing: 0, of: 10, bytes: 0, at: .uptimeNanoseconds(0))

@@ -1,5 +1,6 @@
 import LogFormat
 import MySQLClient
+import NIOCore
 
 /// What the backlog of the candidates means for a failover and for a switchover.
 extension FailoverDecision {
@@ -33,7 +34,9 @@ extension FailoverDecision {
 
     /// Whether a switchover must first slow the writers for a server.
     package func mustCatchUp(_ name: String) -> Bool {
-        canCatchUp(name) && view[name].progress.catchUp.seconds ?? .infinity > Self.switchoverSeconds
+        let catchUp = view[name].progress.catchUp
+        // The estimate is too low if the server has become slower just now.
+        return canCatchUp(name) && (catchUp.seconds ?? .infinity > Self.switchoverSeconds || catchUp.age > CatchUp.stallTime)
     }
 
     /// The shortest catch-up time of the servers that could replace the primary automatically, in seconds; nil if none is known.

@@ -10,6 +10,7 @@ package struct CatchUp: Hashable, Sendable {
     private struct Mark: Hashable {
         var transactions: UInt64
         var work: Double
+        var time: NIODeadline
     }
 
     /// The time between two polls at which the replica had advanced, and what it has applied in it.
@@ -48,6 +49,9 @@ package struct CatchUp: Hashable, Sendable {
     /// The transactions of the log that it had at the last poll.
     private var applied: UInt64 = 0
 
+    /// For how long polls have seen the oldest transaction of the backlog.
+    var age: TimeAmount { marks.first { $0.transactions > applied }.flatMap { mark in polledAt.map { $0 - mark.time } } ?? .zero }
+
     /// Takes in the next poll.
     ///
     /// - Parameters:
@@ -58,7 +62,7 @@ package struct CatchUp: Hashable, Sendable {
         // The server has lost transactions, or an operator has accepted a loss.
         if count < applied || transactions < marks.last?.transactions ?? 0 { self = CatchUp() }
         isAtLimit = count < marks.last?.transactions ?? 0
-        add(Mark(transactions: transactions, work: ACKPacer.work(transactions: transactions, bytes: bytes)))
+        add(Mark(transactions: transactions, work: ACKPacer.work(transactions: transactions, bytes: bytes), time: now))
         if count > applied || !isAtLimit {
             if let polledAt {
                 let hasPause = polledAt - advancedAt >= Self.pauseTime || now - advancedAt >= Self.stallTime

@@ -87,7 +87,10 @@ struct FailoverAPI: FailoverBackend {
     ///
     /// - Throws: 409 with the code `server_behind` if that takes longer. The writers stay slow only while the client repeats its request.
     private func catchUp(for request: FailoverRequest) async throws(AdminError) {
+        guard committed.snapshot.state.settings.failover.policy.targetLagSeconds != nil else { return }
         let end = ContinuousClock.now + Self.catchUpTime
+        // A backlog can grow by many seconds between two polls.
+        if let name = FailoverDecision(failover.view()).switchoverTarget(named: request.to) { await failover.awaitNewAnswer(of: name) }
         while true {
             let overview = observer.serverOverview()
             let (view, decision) = (overview.view, overview.decision)

@@ -202,8 +202,10 @@ package struct ServerOverview: Sendable {
         guard !isForced, view[primary.name].facts != nil else { return decision.obstacleToOpening(server.name) }
         if let reason = decision.reasonNotToSwitch(to: server) { return reason }
         guard !decision.canCatchUp(server.name) else { return nil }
-        // If the primary is ahead of the log, the lag is at least this.
         let record = view[server.name]
+        // It reports no lag then. Writers would wait until the switchover is given up, which a target lag must prevent.
+        if settings.policy.targetLagSeconds != nil, record.facts?.channel?.isApplying == false { return "its applier is stopped" }
+        // If the primary is ahead of the log, the lag is at least this.
         guard let facts = record.facts, let lag = record.progress.lagSeconds(of: facts, behind: view.log), lag > Self.maxLag else {
             return nil
         }
