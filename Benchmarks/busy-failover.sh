@@ -68,12 +68,19 @@ measure_crash() {
     fail "$site: no server commits after the crash"
 }
 
+# record_commit_delay CHANGE: without a delay, the replicas keep up on this machine, and the result says nothing about flow control.
+record_commit_delay() {
+    [[ $(site_control servers list --output json || true) =~ \"commit_delay_seconds\":([0-9.]+) ]] || fail "the nodes report no delay"
+    record "today.busy_failover.$1.delay_ms" "$(calculate "1000 * ${BASH_REMATCH[1]}")"
+}
+
 # measure_busy_crash SERVER
 measure_busy_crash() {
     local key=$site.busy_failover mean lowest
     begin_load "$1" "$load_seconds"
     read -r mean lowest < <(commits_per_second | sort -n | awk 'NR == 1 { lowest = $1 } { sum += $1 } END { print sum / NR, lowest }')
     record "$key.commits_per_second" "$mean" "$key.lowest_share" "$(calculate "$lowest / $mean")"
+    [ "$site" = group ] || record_commit_delay crash
     measure_crash "$key.busy_crash" "$1"
 }
 
@@ -99,6 +106,7 @@ measure_busy_kingbus() {
     set_target_lag "$busy_target"
     start_site_proxy
     begin_load db1 "$busy_rate_seconds"
+    record_commit_delay switchover
     measure_pause busy_switchover site_control failover --to db2
     kill_in_site load
     wait_for_health
@@ -145,11 +153,13 @@ measure_busy_failover() {
 
 print_busy_failover() {
     local key=busy_failover
-    heading "Slow disks, --target-lag $busy_target. Other: Group Replication"
+    heading "Slow disks, --target-lag $busy_target. Other: a group with defaults"
     row "writers wait after a crash of an idle primary, s" {,group.}$key.idle_crash.seconds
     row "  after $load_seconds s of full load" {,group.}$key.busy_crash.seconds
     row "commits a second in that time" {,group.}$key.commits_per_second
+    row "  delay of an ACK at its end, ms; 0 if the replicas kept up" $key.crash.delay_ms
     row "longest pause of a switchover under that load, s" pause.busy_switchover.seconds
+    row "  delay of an ACK before it, ms" $key.switchover.delay_ms
     row "without flow control: a replica applies a second" {,group.}$key.replica_per_second
     row "  until all servers have applied them" {,group.}$key.applied_per_second
     row "  the same, if the group has as many workers" {,equal.}$key.applied_per_second
