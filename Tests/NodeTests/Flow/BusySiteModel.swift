@@ -17,6 +17,8 @@ struct BusySiteModel {
         var byteTime = 0.0001
         var group = 8
         var isStalled = false
+        /// It is also stalled at the beginning of each period, in milliseconds.
+        var pause = (length: 0, period: 1)
         var answers = true
         fileprivate var (applied, credit, polledAt) = (10, 0.0, -1000)
     }
@@ -55,6 +57,17 @@ struct BusySiteModel {
 
     mutating func change(_ body: (inout Replica) -> Void) { for name in ["db2", "db3"] { body(&replicas[name]!) } }
 
+    /// Gives a replica the highest priority.
+    mutating func prefer(_ name: String) {
+        let target = view.settings.policy.targetLagSeconds
+        view.settings =
+            ServerSamples.settings { settings in
+                var server = settings.failover[name]!
+                (server.priority, settings.failover.policy.targetLagSeconds) = (200, target)
+                settings.register(server, at: 1)
+            }.failover
+    }
+
     mutating func run(seconds: Int) {
         for _ in 0..<seconds {
             commitsPerSecond.append(0)
@@ -88,8 +101,9 @@ struct BusySiteModel {
 
     private mutating func apply(at name: String) {
         var replica = replicas[name]!
-        if !replica.isStalled { replica.credit += 1 }
-        while replica.applied < sizes.count, !replica.isStalled {
+        let isStalled = replica.isStalled || now % replica.pause.period < replica.pause.length
+        if !isStalled { replica.credit += 1 }
+        while replica.applied < sizes.count, !isStalled {
             let count = min(replica.group, sizes.count - replica.applied)
             let time = Double(count) * (replica.commitTime + Double(sizes[replica.applied]) * replica.byteTime)
             guard replica.credit >= time else { break }

@@ -50,7 +50,7 @@ struct FlowControlTests {
         #expect((0.7...2).contains(estimate / site.seconds(of: "db2")))
     }
 
-    enum Obstacle: CaseIterable { case stall, silence, priority, maintenance, closedPrimary, closedPort, switchedOff }
+    enum Obstacle: CaseIterable { case stall, silence, priority, maintenance, bypass, closedPrimary, closedPort, switchedOff }
 
     @Test(arguments: Obstacle.allCases) func `the delay ends within two seconds if it cannot help`(obstacle: Obstacle) {
         var site = throttled()
@@ -68,6 +68,7 @@ struct FlowControlTests {
                 }.failover
         case .maintenance:
             for name in ["db2", "db3"] { site.view.settings.begin(Maintenance(server: name, since: 0, until: .max, reason: "disk")) }
+        case .bypass: site.view.bypasses = [BypassRecord(id: 1, primaryUUID: ServerSamples.uuid("db1"))]
         case .closedPrimary: site.view.isPulling = false
         case .closedPort: site.view.drainSeconds = 0
         case .switchedOff: site.view.settings.policy.targetLagSeconds = nil
@@ -85,6 +86,27 @@ struct FlowControlTests {
         site.change { $0.isStalled = false }
         site.run(seconds: 4)
         #expect(site.commitsPerSecond.suffix(5).allSatisfy { (235...540).contains($0) }, "\(site.commitsPerSecond)")
+    }
+
+    @Test(arguments: [(800, 1330), (900, 1000), (1200, 3000)])
+    func `pauses that recur count for the rate, so the backlog does not grow`(length: Int, period: Int) throws {
+        var site = BusySiteModel(target: 4, clients: 4)
+        site.clientTime = 4
+        site.change { $0.pause = (length, period) }
+        site.run(seconds: 30)
+        let share = Double(period - length) / Double(period)
+        let estimate = try #require(site.view["db2"].progress.catchUp.seconds)
+        #expect((0.75...1.35).contains(estimate * share / site.seconds(of: "db2")))
+        #expect(Double(site.commitsPerSecond.suffix(12).reduce(0, +)) / 12 < 1.15 * 488 * share, "\(site.commitsPerSecond)")
+    }
+
+    @Test func `a switchover waits for a candidate that applies, not for a stopped one with a higher priority`() {
+        var site = throttled()
+        site.prefer("db2")
+        #expect(FailoverDecision(site.view).switchoverTarget(named: nil) == "db2")
+        site.view["db2"].facts?.channels[0].isApplying = false
+        let decision = FailoverDecision(site.view)
+        #expect(decision.switchoverTarget(named: nil) == "db3" && decision.mustCatchUp("db3"))
     }
 
     @Test func `a switchover waits through a short stall and a new dump, but not for a stalled replica`() {
@@ -150,12 +172,7 @@ struct FlowControlTests {
 
     @Test(arguments: [nil, 2] as [UInt64?]) func `with a target, a priority does not choose a much slower candidate`(target: UInt64?) {
         var site = BusySiteModel(target: target)
-        site.view.settings =
-            ServerSamples.settings { settings in
-                var server = settings.failover.servers[1]
-                (server.priority, settings.failover.policy.targetLagSeconds) = (200, target)
-                settings.register(server, at: 1)
-            }.failover
+        site.prefer("db2")
         site.replicas["db3"]?.commitTime = 0.5
         site.run(seconds: 5)
         #expect(FailoverDecision(site.view).automaticCandidates.first == (target == nil ? "db2" : "db3"))

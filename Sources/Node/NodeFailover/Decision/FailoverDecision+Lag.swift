@@ -29,7 +29,11 @@ extension FailoverDecision {
     package func canCatchUp(_ name: String) -> Bool {
         guard view.settings.policy.targetLagSeconds != nil, view.bypasses.isEmpty, primaryName.contains(where: { observed($0) != nil })
         else { return false }
-        return view[name].facts?.channel?.isApplying == true && view[name].progress.stalledSeconds < ServerProgress.stuckSeconds
+        return makesProgress(name)
+    }
+
+    private func makesProgress(_ name: String) -> Bool {
+        view[name].facts?.channel?.isApplying == true && view[name].progress.stalledSeconds < ServerProgress.stuckSeconds
     }
 
     /// Whether a switchover must first slow the writers for a server.
@@ -48,7 +52,10 @@ extension FailoverDecision {
     /// Flow control keeps only the fastest candidate near half of the target. Choosing a much slower one for its priority would miss the target.
     func wouldMissTargetLag(_ name: String) -> Bool {
         let progress = view[name].progress
-        guard let target = view.settings.policy.targetLagSeconds, progress.catchUp.isAtLimit, !hasEverything(name) else { return false }
+        guard let target = view.settings.policy.targetLagSeconds, !hasEverything(name) else { return false }
+        // A switchover waits only for the first candidate, so that must be one that can catch up.
+        guard makesProgress(name) else { return true }
+        guard progress.catchUp.isAtLimit else { return false }
         let excess = (progress.catchUp.seconds ?? Double(progress.stalledSeconds)) - Double(target) / 2
         return excess > 0 && excess > shortestCatchUp ?? .infinity
     }

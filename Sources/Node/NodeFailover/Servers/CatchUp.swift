@@ -18,10 +18,14 @@ package struct CatchUp: Hashable, Sendable {
         var duration: TimeAmount
         var work: Double
         var hasPause: Bool
+
+        var isStall: Bool { duration >= CatchUp.stallTime }
     }
 
     /// The rate is the mean of this time.
     private static let window = TimeAmount.seconds(2)
+    /// This many pauses in this time belong to the load, as those for the chunks of a batch job. The rate is then the mean of this time.
+    private static let recurring = (pauses: 3, window: TimeAmount.seconds(10))
     /// A replica that applies nothing for this long is stalled. Polls are at most a second apart.
     static let stallTime = TimeAmount.milliseconds(1500)
     private static let pauseTime = TimeAmount.milliseconds(500)
@@ -72,29 +76,36 @@ package struct CatchUp: Hashable, Sendable {
         }
         (backlog, applied, polledAt) = (work(upTo: transactions) - work(upTo: count), count, now)
         while marks.count > 1, marks[1].transactions <= count { marks.removeFirst() }
-        while Self.duration(of: steps.dropFirst()) >= Self.window { steps.removeFirst() }
+        steps.removeFirst(steps.count - lastSteps(in: Self.recurring.window).count)
         if isAtLimit { estimateAtLimit(at: now) } else { estimateWhileKeepingUp() }
     }
 
     /// It may have been idle for a part of the time, so the rate can be far too low. The next poll shows whether the backlog stays.
     private mutating func estimateWhileKeepingUp() {
-        seconds = backlog == 0 ? 0 : steps.isEmpty ? nil : min(1, backlog / max(Self.rate(of: steps) ?? 0, Self.minIdleRate))
+        seconds =
+            backlog == 0 ? 0 : steps.isEmpty ? nil : min(1, backlog / max(Self.rate(of: lastSteps(in: Self.window)) ?? 0, Self.minIdleRate))
         (fullRate, steps) = (nil, [])
     }
 
-    /// A lock or an ALTER of a second says nothing about the rate for other transactions, so that time is left out.
+    /// A single lock or ALTER says nothing about the rate for other transactions, so that time is left out.
     private mutating func estimateAtLimit(at now: NIODeadline) {
         guard now - advancedAt < Self.stallTime else { return (seconds, fullRate) = (nil, nil) }
-        let fluent = steps.filter { !$0.hasPause }
-        fullRate = fluent.count > 1 ? Self.rate(of: fluent) : nil
-        let estimate = (fullRate ?? Self.rate(of: steps)).map { backlog / $0 } ?? seconds
+        let (recent, short) = (lastSteps(in: Self.window), steps.filter { !$0.isStall })
+        let typical = short.count(where: \.hasPause) >= Self.recurring.pauses ? short : recent.filter { !$0.hasPause }
+        fullRate = typical.count > 1 ? Self.rate(of: typical) : nil
+        let estimate = (fullRate ?? Self.rate(of: recent)).map { backlog / $0 } ?? seconds
         seconds = estimate.map { max($0, Double((now - advancedAt).nanoseconds) / 1e9) }
     }
 
-    private static func duration(of steps: some Sequence<Step>) -> TimeAmount { steps.reduce(.zero) { $0 + $1.duration } }
+    /// The fewest steps that cover this time, or all of them.
+    private func lastSteps(in window: TimeAmount) -> [Step] {
+        var (first, time) = (steps.count, TimeAmount.zero)
+        while first > 0, time < window { (first, time) = (first - 1, time + steps[first - 1].duration) }
+        return Array(steps[first...])
+    }
 
     private static func rate(of steps: [Step]) -> Double? {
-        let (work, time) = (steps.reduce(0) { $0 + $1.work }, duration(of: steps))
+        let (work, time) = (steps.reduce(0) { $0 + $1.work }, steps.reduce(TimeAmount.zero) { $0 + $1.duration })
         return work > 0 && time >= minSpan ? work / (Double(time.nanoseconds) / 1e9) : nil
     }
 
