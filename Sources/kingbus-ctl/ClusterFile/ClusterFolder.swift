@@ -239,8 +239,8 @@ struct ClusterFolder {
             # auto or manual. Clients must find a new primary by themselves, for example through kingbus-ctl proxy.
             failover: auto
 
-            # Flow control keeps a failover below this time. Its price: while no replica keeps up, commits take up to 100 ms longer.
-            # never switches it off.
+            # Flow control slows the writers, so that a replica can apply its backlog within this time. Its price: while no replica keeps
+            # up, commits take up to 100 ms longer. never switches it off.
             target-lag: 10s
 
             # Other replicas and change-data tools log in at the nodes as these users.
