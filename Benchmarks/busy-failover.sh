@@ -26,8 +26,8 @@ start_busy_site() {
 
 set_target_lag() { site_control failover settings --target-lag "$1" >/dev/null; }
 
-# begin_load SERVER SECONDS: returns after this time, while the clients go on.
-begin_load() {
+# begin_sysbench SERVER SECONDS: returns after this time, while the clients go on.
+begin_sysbench() {
     busy_sysbench "$1" --threads=32 --time=0 run &
     site_pids[$site.load]=$!
     pause "$2"
@@ -85,7 +85,7 @@ record_commit_delay() {
 # measure_busy_crash SERVER SECONDS
 measure_busy_crash() {
     local key=$site.busy_failover.$2 mean lowest
-    begin_load "$1" "$2"
+    begin_sysbench "$1" "$2"
     read -r mean lowest < <(commits_per_second | sort -n | awk 'NR == 1 { lowest = $1 } { sum += $1 } END { print sum / NR, lowest }')
     record "$key.commits_per_second" "$mean" "$key.lowest_share" "$(calculate "$lowest / $mean")"
     note "$key: $(latest "$key.commits_per_second") commits a second, $(figure "$lowest") in the worst one"
@@ -114,7 +114,7 @@ measure_busy_kingbus() {
     measure_flow_control_cost
     set_target_lag "$busy_target"
     start_site_proxy
-    begin_load db1 "$busy_rate_seconds"
+    begin_sysbench db1 "$busy_rate_seconds"
     record_commit_delay today.busy_failover.switchover
     measure_pause busy_switchover site_control failover --to db2
     kill_in_site load
