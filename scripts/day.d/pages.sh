@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 
 # code PAGE: prints each line of a page's code blocks as HEADING, number of the block under it, number of the line, and text, with tabs between.
-# Blocks between fences are pictures.
+# Blocks between fences are pictures or sample output.
 code() {
     awk -v OFS='\t' '
         /^```/ { fenced = !fenced }
@@ -85,6 +85,7 @@ run() {
     shift
     commands=$(taken "$@")
     run_lines "$machine" "$(grep -vE '^(scripts/|swift |docker )' <<<"$commands")"
+    echo "$output" >>"$(printed_file "$1" "$2")"
 }
 
 # run_lines MACHINE COMMANDS: the variable "expected" can have a pattern for other exit codes than 0.
