@@ -52,7 +52,13 @@ struct TypedCommand {
     /// - Throws: an error for ``end(with:)``.
     func parsed() throws -> any ParsableCommand {
         if let problem { throw ValidationError(problem) }
+        if asksForFailoverHelp { throw CleanExit.message(FailoverCommand.Help.helpMessage()) }
         return try KingbusCtl.command(from: arguments)
+    }
+
+    private var asksForFailoverHelp: Bool {
+        arguments.suffix(2) == ["help", "failover"] && words.isEmpty
+            || words == ["failover"] && (arguments.contains("--help") || arguments.contains("-h"))
     }
 
     /// Ends the process with an error of the parser or the command.
@@ -108,6 +114,7 @@ struct TypedCommand {
     private static func problem(withCommand name: String, after words: [String], of command: any ParsableCommand.Type) -> String {
         // Anything else may be a URL with a password.
         guard name.allSatisfy({ $0.isLetter || $0.isNumber || "-_".contains($0) }) else { return "a command is missing" }
+        if words.isEmpty, ["flashback", "binlog-inspect"].contains(name) { return "\(name) is a separate program: run \(name) --help" }
         let known = command.configuration.subcommands.filter { $0.configuration.shouldDisplay }.map { $0._commandName }
         return "unknown command '\((words + [name]).joined(separator: " "))'\(Similarity.question(name, among: known))"
     }

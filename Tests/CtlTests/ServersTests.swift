@@ -59,10 +59,10 @@ import Testing
     func `a switchover asks only on a terminal, and only if a long write runs`(hasTerminal: Bool, count: Int) async throws {
         let user = ScriptedUser(answers: hasTerminal ? ["n"] : nil)
         let writes = [LongWrite](repeating: LongWrite(id: 7, user: "app", seconds: 9, rows: 0, statement: "ALTER"), count: count)
-        let command = try FailoverCommand.Now.parse([])
+        let command = try SwitchoverCommand.parse([])
         let isDeclined: Bool = (try? await command.confirmRisks(at: "db1", lockouts: [], in: user.dialogue()) { writes }) == nil
         #expect(isDeclined == (hasTerminal && count == 1))
-        #expect((user.output + user.error).contains("the session 7 of app (ALTER, 9 s)") == isDeclined)
+        #expect((user.output + user.error).contains("session 7 of app (ALTER, 9 s)") == isDeclined)
     }
 
     @Test func `a switchover asks if clients may not reach the next primary`() async throws {
@@ -70,10 +70,17 @@ import Testing
             ("proxy_silent", "app1"), ("server_login", "db1"), ("server_login", "db2"), ("server_login", "db3"), ("disk_low", "n1"),
         ]
         .map { AlertAnswer(code: $0, subject: $1, message: $1, hint: "") }
-        let (command, user) = (try FailoverCommand.Now.parse(["--to", "db2"]), ScriptedUser(answers: ["n"]))
+        let (command, user) = (try SwitchoverCommand.parse(["--to", "db2"]), ScriptedUser(answers: ["n"]))
         let lockouts = command.lockouts(among: alerts, leaving: "db1")
         #expect(lockouts.map { $0.split(separator: " ").last } == ["app1", "db2"])
         await #expect(throws: ToolError.self) { try await command.confirmRisks(at: "db1", lockouts: lockouts, in: user.dialogue()) { [] } }
+    }
+
+    @Test func `a switchover needs a primary that a node reaches`() {
+        #expect(SwitchoverCommand.refusal(answer(.open, "db1", epoch: 1)) == nil)
+        #expect(SwitchoverCommand.refusal(answer(.open, "db2", epoch: 1))?.message.hasSuffix("no node can reach db2") == true)
+        #expect(SwitchoverCommand.refusal(answer(.closed, nil, epoch: 2))?.message.hasSuffix("the cluster has none") == true)
+        for refused in [["--force"], ["--away", "--dry-run"]] { #expect(throws: (any Error).self) { try SwitchoverCommand.parse(refused) } }
     }
 
     @Test func `the question of a forced failover has the warning of its dry run`() async throws {
@@ -116,11 +123,11 @@ import Testing
     @Test("a change that ends with another server than the named one, or with the old one, has failed")
     func result() {
         func failure(_ primary: String, wanted: String?) -> String? {
-            FailoverCommand.Now.failure(primary: primary, wanted: wanted, former: "db1")?.message
+            FailoverProgress.failure(primary: primary, wanted: wanted, former: "db1")?.message
         }
         #expect(failure("db2", wanted: "db2") == nil && failure("db2", wanted: nil) == nil)
         #expect(failure("db3", wanted: "db2") == "db3 is the primary instead of db2")
-        #expect(failure("db1", wanted: nil) == "the change was given up: db1 is the primary again")
+        #expect(failure("db1", wanted: nil) == "the primary change was aborted: db1 is still the primary")
     }
 
     @Test("views of the cluster show the servers in 80 columns, and no problem twice")

@@ -38,8 +38,21 @@ import ToolArguments
         ("members lits", "unknown command 'members lits' (did you mean 'list'?)"), ("xyz", "unknown command 'xyz'"),
         ("--outptu json status", "unknown option '--outptu' (did you mean '--output'?)"),
         ("mysql://repl:secret@db1", "a command is missing"), ("-o json", "a command is missing"), ("--admin", "--admin needs a value"),
+        ("flashback --repair", "flashback is a separate program: run flashback --help"),
     ]) func `an unknown name is reported with a similar one`(typed: String, problem: String) {
         #expect(TypedCommand(words(typed)).problem == problem)
+    }
+
+    @Test(arguments: ["failover --help", "-c shop failover -h", "help failover"])
+    func `the help of failover has its options and its subcommands`(typed: String) throws {
+        let error = try #require(throws: CleanExit.self) { try TypedCommand(words(typed)).parsed() }
+        let help = KingbusCtl.message(for: error)
+        for entry in ["--to <name>", "--force", "--away", "settings", "test-hook"] { #expect(help.contains("\n  \(entry)  "), "\(help)") }
+    }
+
+    @Test func `the main help leads to restore and flashback under recovery`() throws {
+        let section = try #require(KingbusCtl.helpMessage().split(separator: "\n\n").first { $0.contains("RECOVERY SUBCOMMANDS:") })
+        #expect(section.contains("\n  restore ") && section.contains("flashback"))
     }
 
     @Test func `all commands that are offered can be parsed`() throws {

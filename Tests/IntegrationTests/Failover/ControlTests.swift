@@ -38,6 +38,20 @@ extension IntegrationTests {
             #expect(try await cluster.control("servers", "list").contains("but paused: a primary was replaced within the last hour"))
         }
 
+        @Test("switchover moves a running primary, and refuses to replace a dead one")
+        func switchover() async throws {
+            let servers = try await Site.forFailover()
+            try await servers.insist("failover", "auto", "off")
+            try await servers.waitToPrint("switchover", "--to", "db2", "--dry-run")
+            #expect(try await servers.insist("switchover", "--to", "db2").contains("db2 is the primary"))
+            try await servers.settleServers()
+            await servers["db2"].kill()
+            try await eventually("no node to reach db2") { try await servers.report()["db2"]?.reachedBy.isEmpty == true }
+            let result = try await servers.cluster.tryControl(["switchover"])
+            #expect(result.status == .code(1) && result.errors.contains("no node can reach db2"), "\(result.errors)")
+            #expect(try await servers.currentPrimary() == "db2")
+        }
+
         @Test("a primary that is back before --detect-after stays, also with a new leader")
         func detection() async throws {
             let servers = try await Site.forFailover()

@@ -155,8 +155,8 @@ final class ShortWay: JudgedSite {
 
     func change(to name: String) async throws {
         try await waitUntilHealthy()
-        try await Repetition.run("failover") {
-            try await Control.succeed(["-c", "shop", "failover", "--to", name]) { try await control($0) }
+        try await Repetition.run("switchover") {
+            try await Control.succeed(["-c", "shop", "switchover", "--to", name]) { try await control($0) }
         }
         try await waitUntilHealthy()
         #expect(try await currentPrimary() == name)

@@ -1,0 +1,110 @@
+import ClusterAPI
+import Common
+
+/// The progress of a requested change of the primary, according to the answers of the nodes.
+struct FailoverProgress {
+    enum Outcome: Hashable {
+        case waiting(for: String)
+        case done(String, epoch: UInt64)
+        /// The former primary remains.
+        case givenUp(because: String)
+    }
+
+    /// A node may not know of the request yet. If the primary is still the same after this time, the change was given up.
+    private static let startTimeout = Duration.seconds(3)
+
+    /// The epoch of the primary that is to be left.
+    let epoch: UInt64
+    let beganAt: ContinuousClock.Instant
+    private var hasBegun = false
+    /// What the change last waited for.
+    private var waitedFor: String?
+
+    private var reason: String { waitedFor.map { "it waited for \($0)" } ?? "the former primary is still in use" }
+
+    init(epoch: UInt64, beganAt: ContinuousClock.Instant) {
+        self.epoch = epoch
+        self.beganAt = beganAt
+    }
+
+    mutating func take(_ answer: ServersAnswer, at now: ContinuousClock.Instant) -> Outcome {
+        let primary = answer.primary
+        if primary.epoch > epoch, primary.step == .open, let name = primary.server { return .done(name, epoch: primary.epoch) }
+        if primary.epoch <= epoch, primary.step == .open {
+            guard hasBegun || now - beganAt > Self.startTimeout else { return .waiting(for: reason) }
+            let problems = answer.servers.first { $0.name == primary.server }?.codedProblems ?? []
+            // The server's last answer may be from before it was opened again.
+            let causes = problems.filter { $0.code != .advice && $0.code != .primaryReadOnly }.map(\.text)
+            return .givenUp(because: ([reason] + causes).joined(separator: "; "))
+        }
+        hasBegun = true
+        // After each task, the leader waits a moment for the old primary's answer. That must not replace the real reason.
+        let isMoment = primary.step == .leaving && answer.waitsFor == primary.server && waitedFor != nil
+        if let waitsFor = answer.waitsFor, !isMoment { waitedFor = waitsFor }
+        return .waiting(for: reason)
+    }
+}
+
+extension FailoverProgress {
+    private static let pollInterval = Duration.milliseconds(50)
+
+    /// The error if the change has not done what the user asked for; nil if it has.
+    ///
+    /// - Parameters:
+    ///   - wanted: the server that the user has named.
+    ///   - former: the primary that was to be left.
+    static func failure(primary: String, wanted: String?, former: String?) -> ToolError? {
+        guard primary != wanted else { return nil }
+        let hint = "kingbus-ctl history shows why"
+        if primary == former { return ToolError(.failure, "the primary change was aborted: \(primary) is still the primary", hint: hint) }
+        return wanted.map { ToolError(.failure, "\(primary) is the primary instead of \($0)", hint: hint, apiCode: .otherPrimary) }
+    }
+
+    /// - Parameter endpoint: the node that has accepted the request. Others may not know of it yet.
+    mutating func waitForPrimary(
+        _ client: AdminClient, _ endpoint: String, until deadline: ContinuousClock.Instant
+    ) async throws(ToolError) -> (name: String, epoch: UInt64) {
+        while true {
+            let answer = try await Self.ask(client, endpoint)
+            switch take(try answer.decoded(), at: .now) {
+            case .done(let name, let epoch): return (name, epoch)
+            case .givenUp(let reason):
+                throw ToolError(.failure, "the primary change was aborted: \(reason)", hint: "kingbus-ctl history shows why")
+            case .waiting(let reason):
+                guard .now < deadline else {
+                    throw ToolError(
+                        .timedOut, "no new primary has been promoted yet: \(reason)",
+                        hint: "the cluster keeps trying; kingbus-ctl servers list shows the progress")
+                }
+            }
+            try? await Task.sleep(for: Self.pollInterval)
+        }
+    }
+
+    private static func ask(_ client: AdminClient, _ endpoint: String) async throws(ToolError) -> AdminClient.Reply<ServersAnswer> {
+        do throws(ToolError) {
+            // The node may have gone silent, or be cut off.
+            let answer = try await client.request(API.servers, from: endpoint, within: .seconds(client.endpoints.count > 1 ? 2 : 10))
+            if answer.hasLeader { return answer }
+        } catch { guard error.isTemporary else { throw error } }
+        return try await client.request(API.servers)
+    }
+
+    /// Waits until one node reports that the server accepts writes. All nodes are asked, because each checks the server at other times.
+    static func waitForWrites(
+        to name: String, _ client: AdminClient, until deadline: ContinuousClock.Instant
+    ) async throws(ToolError) {
+        while true {
+            for endpoint in client.endpoints {
+                if (try? await client.request(API.primaryCheck(name), from: endpoint, within: .seconds(1))) != nil { return }
+            }
+            guard .now < deadline else {
+                throw ToolError(
+                    .timedOut, "\(name) is the primary, but does not accept writes yet",
+                    hint: "kingbus-ctl servers list shows its problems"
+                )
+            }
+            try? await Task.sleep(for: Self.pollInterval)
+        }
+    }
+}

@@ -1,0 +1,182 @@
+import ArgumentParser
+import ClusterAPI
+import Common
+import Job
+import LogFormat
+
+/// A command that promotes another server: `switchover` or `failover`.
+protocol PrimaryChangeCommand: CtlCommand {
+    var options: PrimaryChangeOptions { get }
+    /// Whether the primary is replaced without being made read-only first.
+    var force: Bool { get }
+
+    /// - Throws: if the present state of the primary rules this command out.
+    func checkPrimary(_ client: AdminClient) async throws(ToolError)
+}
+
+struct PrimaryChangeOptions: ParsableArguments {
+    @Option(help: ArgumentHelp("The server to promote. (default: the best candidate)", valueName: "name"))
+    var to: String?
+
+    @Flag(help: "Change nothing. Show which server would be promoted, why the others would not, and which running writes are in the way.")
+    var dryRun = false
+
+    @Flag(help: "Skip the confirmation prompt, which appears only on a terminal, and only if the change could harm the application.")
+    var yes = false
+
+    @Flag(help: "Before a reboot: move the primary and the leader to other hosts if they run on this one.")
+    var away = false
+
+    @Option(
+        help: ArgumentHelp("The longest time to wait, such as 500ms, 30s, 5m or 1h. (default: 60s)", valueName: "time"),
+        transform: WaitTime.init(typed:))
+    var timeout: WaitTime?
+
+    func validate() throws {
+        guard !away || !dryRun else { throw ValidationError("--away cannot be combined with --dry-run") }
+    }
+}
+
+/// The result as `--output json` prints it.
+private struct PrimaryChangeResult: Encodable {
+    var server: String
+    var epoch: UInt64
+    var seconds: Double
+}
+
+extension PrimaryChangeCommand {
+    var to: String? { options.to }
+
+    func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
+        if options.dryRun {
+            try await checkPrimary(client)
+            return try await showPlan(client)
+        }
+        let outcome = options.away ? try await prepareNodesForReboot(client) : .success
+        var begin = ContinuousClock.now
+        let known = try await client.call(API.primary)
+        if options.away, try !isOnThisMachine(known) {
+            let result = known.server.map { PrimaryChangeResult(server: $0, epoch: known.epoch, seconds: 0) }
+            try print(result: result) { "no primary runs on this host\n" }
+            return outcome
+        }
+        try await checkPrimary(client)
+        // The request names the epoch from before the question, so it cannot replace a primary that came in the meantime.
+        let wasAsked = try await confirm(leaving: known.server, in: connection.dialogue) { try? await plan(client).warning }
+        if wasAsked { begin = .now }
+        if !force, let former = known.server, former != to {
+            try await confirmRisks(at: former, lockouts: await lockouts(client, leaving: former), in: connection.dialogue) {
+                (try? await plan(client).writes) ?? []
+            }
+            begin = .now
+        }
+        var deadline = begin + (options.timeout?.duration ?? .seconds(60))
+        let request = FailoverRequest(to: to, force: force ? true : nil, epoch: known.epoch)
+        let answer = try await send(request, client, until: &deadline)
+        let left = try answer.decoded().epoch
+        var progress = FailoverProgress(epoch: left, beganAt: .now)
+        let primary = try await progress.waitForPrimary(client, answer.endpoint, until: deadline)
+        try await FailoverProgress.waitForWrites(to: primary.name, client, until: deadline)
+        let isChange = left >= known.epoch || known.server == nil
+        if let failure = FailoverProgress.failure(primary: primary.name, wanted: to, former: isChange ? known.server : nil) { throw failure }
+        let milliseconds = (ContinuousClock.now - begin) / .milliseconds(1)
+        let seconds = (milliseconds / 10).rounded() / 100
+        switch connection.output {
+        case .json:
+            let result = PrimaryChangeResult(server: primary.name, epoch: primary.epoch, seconds: seconds)
+            StandardStreams.write(try JSON.encode(result) + [UInt8(ascii: "\n")])
+        case .table:
+            let text = "\(primary.name) is the primary" + (isChange ? "; the change took \(seconds) s\n" : " already\n")
+            StandardStreams.write(Array(text.utf8))
+        }
+        return outcome
+    }
+
+    /// Repeats the request while flow control lets the next primary catch up. The leader takes seconds for each such answer.
+    private func send(_ request: FailoverRequest, _ client: AdminClient, until deadline: inout ContinuousClock.Instant)
+        async throws(ToolError) -> AdminClient.Reply<FailoverAnswer>
+    {
+        var isFirst = true
+        // A change that begins at the last moment must not be reported as timed out.
+        defer { if !isFirst { deadline = max(deadline, .now + .seconds(10)) } }
+        while true {
+            do throws(ToolError) { return try await client.request(API.changePrimary, request) } catch {
+                guard error.has(.serverBehind) else { throw error }
+                guard .now < deadline else {
+                    throw ToolError(
+                        .timedOut, "the primary was not changed: \(error.message)",
+                        hint: "retry with a longer --timeout, or under less load", apiCode: .serverBehind)
+                }
+                if exchange(&isFirst, with: false) { report("\(error.message); flow control throttles writes until it has caught up") }
+            }
+        }
+    }
+
+    /// Asks before a forced change, but only on a terminal, so that scripts need no `--yes`.
+    ///
+    /// - Parameters:
+    ///   - primary: nil if there is none now.
+    ///   - warning: returns that of a dry run.
+    /// - Returns: whether a person was asked.
+    /// - Throws: if that person declines.
+    func confirm(leaving primary: String?, in dialogue: Dialogue, warning: () async -> String?) async throws(ToolError) -> Bool {
+        guard force, !options.yes, dialogue.canAsk, to == nil || to != primary else { return false }
+        let more = await warning().map { "; \($0)" } ?? ""
+        try dialogue.confirm(
+            "Forced failover from \(primary ?? "the former primary") to \(to ?? "the best candidate"), "
+                + "without the transactions that Kingbus has not received yet\(more)")
+        return true
+    }
+
+    /// Asks before a switchover would break a running write, such as a migration, or lock the application out. Without a terminal, it
+    /// only warns of the latter.
+    ///
+    /// - Parameters:
+    ///   - lockouts: see ``lockouts(among:leaving:)``.
+    ///   - writes: returns those of a dry run.
+    /// - Throws: if the user declines.
+    func confirmRisks(at primary: String, lockouts: [String], in dialogue: Dialogue, writes: () async -> [LongWrite])
+        async throws(ToolError)
+    {
+        guard !options.yes, dialogue.canAsk else {
+            for line in lockouts { warn(line) }
+            return
+        }
+        let sessions = await writes().map { "session \($0.id) of \($0.user) (\($0.statement ?? "a transaction"), \($0.seconds) s)" }
+        let risk = "These running writes on \(primary) would delay the switchover or be killed by it: \(sessions.joined(separator: ", "))"
+        let risks = (sessions.isEmpty ? [] : [risk]) + lockouts
+        if !risks.isEmpty { try dialogue.confirm(risks.joined(separator: "; ")) }
+    }
+
+    /// The alerts which show that clients may not reach the next primary, each as a sentence.
+    func lockouts(among alerts: [AlertAnswer], leaving primary: String?) -> [String] {
+        alerts.filter { alert in
+            switch AlertCode(rawValue: alert.code) {
+            case .proxySilent, .proxyRefused: true
+            case .serverLogin: alert.subject != primary && (to == nil || alert.subject == to)
+            default: false
+            }
+        }.map { "the application may be unable to connect to the new primary: \($0.message)" }
+    }
+
+    private func lockouts(_ client: AdminClient, leaving primary: String?) async -> [String] {
+        lockouts(among: (try? await client.call(API.status).alerts) ?? [], leaving: primary)
+    }
+
+    private func plan(_ client: AdminClient) async throws(ToolError) -> FailoverPlan {
+        var request = FailoverRequest(to: to, force: force ? true : nil)
+        request.dryRun = true
+        guard let plan = try await client.call(API.changePrimary, request).plan else {
+            throw ToolError(.failure, "the node's response contains no dry-run plan")
+        }
+        return plan
+    }
+
+    private func showPlan(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
+        let plan = try await plan(client)
+        try print(result: plan) { plan.text }
+        guard plan.next != nil else { return .refused }
+        for line in await lockouts(client, leaving: try? await client.call(API.primary).server) { warn(line) }
+        return .success
+    }
+}
