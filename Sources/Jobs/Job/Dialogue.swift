@@ -168,7 +168,7 @@ package struct Dialogue: Sendable {
         if hasTerminal { return true }
         guard needsYes else { return false }
         throw ToolError(
-            .usage, "without a terminal this needs --yes: \(change)", hint: "--dry-run prints what would be done, and changes nothing")
+            .usage, "--yes is required without a terminal: \(change)", hint: "--dry-run prints what would be done, and changes nothing")
     }
 
     private func answer(to question: String) -> String? {

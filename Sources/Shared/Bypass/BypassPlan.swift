@@ -72,7 +72,7 @@ package struct BypassPlan: Sendable {
         let others = rest.filter(\.server.isCandidate)
         (primary, primaryFacts, self.known, self.isForced) = (server.name, facts, known, isForced)
         (candidates, bystanders) = (others.map(\.server.name), rest.filter { !$0.server.isCandidate }.map(\.server.name))
-        guard !known.closedUUIDs.contains(facts.serverUUID) else { throw .replaced(primary, "a node knows that") }
+        guard !known.closedUUIDs.contains(facts.serverUUID) else { throw .replaced(primary, "a node reports that") }
         // A replica that somebody has stopped looks like a primary after a restart. But the node may have missed a change.
         if facts.isReadOnly, let uuid = known.primaryUUID, uuid != facts.serverUUID,
             !rest.contains(where: { $0.facts.serverUUID == uuid && $0.facts.isReplicating })
@@ -83,21 +83,25 @@ package struct BypassPlan: Sendable {
         for other in others { try check(candidate: other.server.name, other.facts, against: facts) }
         if case let lost = missing(known.required, at: facts), !lost.isEmpty {
             throw BypassRefusal(
-                .unsafe, "\(primary) lacks transactions that the nodes have, and would use their GTIDs again: \(lost)",
-                hint: "Start a majority of the nodes. They return these transactions, or make another server the primary.")
+                .unsafe, "\(primary) is missing transactions that the nodes have, and would reuse their GTIDs: \(lost)",
+                hint: "Start enough nodes for a quorum. They restore these transactions, or promote another server.")
         }
         if facts.isReadOnly, facts.isUnsynced || known.unsyncedUUIDs.contains(facts.serverUUID) {
-            let reason = "\(primary) is read-only, and has run without syncing each commit; if it has crashed, it may lack rows"
-            guard isForced else { throw BypassRefusal(.unsafe, reason, hint: "If it has not crashed, or you accept that, add --force.") }
+            let reason =
+                "\(primary) is read-only, and has run with non-durable settings (sync_binlog, innodb_flush_log_at_trx_commit); "
+                + "if it crashed, it may have lost rows"
+            guard isForced else {
+                throw BypassRefusal(.unsafe, reason, hint: "If it did not crash, or you accept the risk, add --force.")
+            }
             warnings.append(reason)
         }
         for other in servers where other.isCandidate {
             guard case .failure(let error) = other.facts else { continue }
-            let reason = "\(other.name) can become the primary, and cannot be asked: \(error.reason)"
+            let reason = "\(other.name) is a failover candidate, and cannot be queried: \(error.reason)"
             guard isForced else {
                 throw .unreachable(reason, causes: [error], among: servers, hint: "If it is down, and not the primary, add --force.")
             }
-            warnings.append("\(reason); if it is opened, two servers report commits")
+            warnings.append("\(reason); if it is made writable, two servers confirm commits (split brain)")
         }
         let elsewhere = rest.filter { !known.closedUUIDs.contains($0.facts.serverUUID) }.reduce(known.required) {
             $0.union($1.facts.executed)
@@ -126,51 +130,52 @@ package struct BypassPlan: Sendable {
         let writable = considered.filter { !$0.facts.isReadOnly }
         if let replica = writable.first(where: \.facts.isReplicating)?.server.name, answers.contains(where: { !$0.facts.isReplicating }) {
             throw BypassRefusal(
-                .unsafe, "\(replica) accepts writes, although it replicates",
-                hint: "Run there: SET GLOBAL super_read_only = ON. Then try again.")
+                .unsafe, "\(replica) is a replica, but is writable",
+                hint: "Run on it: SET GLOBAL super_read_only = ON. Then try again.")
         }
         guard Set(writable.map(\.facts.serverUUID)).count < 2 else {
             throw BypassRefusal(
-                .unsafe, "\(names(writable)) accept writes",
-                hint: "Stop the one that is not the primary with SIGKILL, and add --force. A clean shutdown reports its waiting commits.")
+                .unsafe, "more than one server is writable: \(names(writable))",
+                hint: "Stop the server that is not the primary with SIGKILL, and add --force. "
+                    + "A clean shutdown would confirm its blocked commits to the clients.")
         }
         if let found = writable.first { return found }
         // A leader stops the replication of the next primary before it opens it. So a second such server shows that a change has begun.
         let stopped = considered.filter { !$0.facts.isReplicating && !known.closedUUIDs.contains($0.facts.serverUUID) }
         if stopped.count == 1 { return stopped[0] }
         if let first = answers.first, answers.allSatisfy({ known.closedUUIDs.contains($0.facts.serverUUID) }) {
-            throw .replaced(first.server.name, "a node knows that")
+            throw .replaced(first.server.name, "a node reports that")
         }
         guard !stopped.isEmpty else { throw .noPrimary(servers) }
         let marked = Set(stopped.map(\.facts.bypass?.record))
         let uuid = known.primaryUUID ?? (marked.count == 1 ? stopped[0].facts.bypass?.record.primaryUUID : nil)
         if isForced, let found = stopped.first(where: { $0.facts.serverUUID == uuid }) { return found }
         throw BypassRefusal(
-            .unsafe, "the primary is not clear: \(names(stopped)) are read-only, and do not replicate",
-            hint: "If you know that the others are replicas or held, name only the primary by its URL, and add --force.")
+            .unsafe, "cannot determine the primary: \(names(stopped)) are read-only and not replicating",
+            hint: "If you know that the other servers are replicas or held, specify only the URL of the primary, and add --force.")
     }
 
     private mutating func describe() {
-        changes = (candidates + bystanders).map { "\($0): mark it, so that no failover opens it" }
-        changes.append("\(primary): mark it, and let its commits go on without the cluster")
+        changes = (candidates + bystanders).map { "\($0): set the bypass mark, so that no failover promotes it" }
+        changes.append("\(primary): set the bypass mark, and disable semi-sync so that it commits without the cluster")
         warnings.insert(
-            "if \(primary) is lost, its newest commits are lost with it; there is no automatic failover, and replicas may stand still",
+            "if \(primary) is lost, its latest commits are lost with it; there is no automatic failover, and replicas may stall",
             at: 0)
         if primaryFacts.bypass?.record.primaryUUID == primaryFacts.serverUUID, !primaryFacts.waitsForACK {
-            warnings.append("a bypass runs already; this one continues it, and does not shorten it")
+            warnings.append("a bypass is already active; this command continues it, and does not shorten it")
         }
-        if primaryFacts.isReadOnly { changes.append("\(primary): open it for writes") }
+        if primaryFacts.isReadOnly { changes.append("\(primary): make it writable") }
     }
 
     // MARK: - Checks under the lock
 
     /// Checks that the primary is still as it was planned.
     package func check(primary facts: ObservedServer) throws(BypassRefusal) {
-        guard !facts.isReplicating else { throw .replaced(primary, "it replicates, so") }
+        guard !facts.isReplicating else { throw .replaced(primary, "it is replicating, so") }
         guard !facts.isOffline else {
             throw BypassRefusal(
-                .unsafe, "\(primary) is in offline mode, as a primary is that was replaced",
-                hint: "If you have set offline_mode yourself, switch it off and try again.")
+                .unsafe, "\(primary) has offline_mode=ON; a failover may have fenced it",
+                hint: "If you set offline_mode yourself, set it to OFF and try again.")
         }
         guard facts.serverUUID == primaryFacts.serverUUID, primaryFacts.isReadOnly || !facts.isReadOnly else { throw .changed(primary) }
     }
@@ -179,7 +184,7 @@ package struct BypassPlan: Sendable {
     ///
     /// - Parameter current: the primary's answer under its lock.
     package func check(candidate name: String, _ facts: ObservedServer, against current: ObservedServer) throws(BypassRefusal) {
-        guard facts.isReadOnly else { throw .replaced(primary, "\(name) accepts writes, so") }
+        guard facts.isReadOnly else { throw .replaced(primary, "\(name) is writable, so") }
         // A former primary or a held replica has transactions of its own, which the cluster has given up already.
         guard !known.closedUUIDs.contains(facts.serverUUID) else { return }
         guard facts.isReplicating || !primaryFacts.isReadOnly || isForced else { throw .changed(name) }
@@ -192,8 +197,8 @@ package struct BypassPlan: Sendable {
         throw BypassRefusal(
             .unsafe, "\(name) has transactions that \(primary) does not have: \(surplus)",
             hint: isOwn
-                ? "A FLUSH at a replica has this effect. If \(name) has not been the primary since \(primary), add --force."
-                : "If \(name) is held, name only the other servers by their URLs, and add --force.")
+                ? "A FLUSH on a replica creates such errant GTIDs. If \(name) has not been the primary after \(primary), add --force."
+                : "If \(name) is held, specify only the URLs of the other servers, and add --force.")
     }
 
     /// A primary that accepts writes has committed more since its answer.

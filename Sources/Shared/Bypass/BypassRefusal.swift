@@ -24,12 +24,12 @@ package struct BypassRefusal: Error, Hashable, Sendable {
     /// - Parameter evidence: begins the sentence.
     static func replaced(_ name: String, _ evidence: String) -> BypassRefusal {
         BypassRefusal(
-            .unsafe, "\(evidence) \(name) is not the primary any more",
-            hint: "kingbus-ctl servers list shows the primary. If a change of it is under way, start a majority of the nodes.")
+            .unsafe, "\(evidence) \(name) is no longer the primary",
+            hint: "kingbus-ctl servers list shows the primary. If a primary change is in progress, start enough nodes for a quorum.")
     }
 
     package static func changed(_ name: String) -> BypassRefusal {
-        BypassRefusal(.unsafe, "\(name) has changed in the meantime", hint: "Run the command again.")
+        BypassRefusal(.unsafe, "the state of \(name) has changed in the meantime", hint: "Run the command again.")
     }
 
     /// All servers that answer are replicas.
@@ -39,7 +39,7 @@ package struct BypassRefusal: Error, Hashable, Sendable {
         }
         guard !failures.isEmpty else {
             return BypassRefusal(
-                .unsafe, "none of the servers is the primary", hint: "If a change of it is under way, start a majority of the nodes.")
+                .unsafe, "none of the servers is the primary", hint: "If a primary change is in progress, start enough nodes for a quorum.")
         }
         // A server for reports is the primary only in rare cases.
         let candidates = failures.filter { failure in servers.contains { $0.name == failure.name && $0.isCandidate } }
@@ -47,13 +47,13 @@ package struct BypassRefusal: Error, Hashable, Sendable {
         let isDenied = causes.contains { $0.code == .refused(.accessDenied) }
         let usual =
             isDenied
-            ? "Name the password with --password-file."
+            ? "Specify the password with --password-file."
             : "Check the address. If the primary is down, start it, or run kingbus-ctl failover."
         let lockedOut =
-            "While a CREATE USER or GRANT waits for the cluster, nobody can log in there. If you have an open session, run in it: "
-            + "SET GLOBAL \(Requirement.semiSyncSwitch) = OFF. Otherwise end mysqld with SIGKILL, start it, and run this command again."
+            "While a CREATE USER or GRANT waits for a semi-sync ACK, all logins on that server block. If you have an open session, run: "
+            + "SET GLOBAL \(Requirement.semiSyncSwitch) = OFF. Otherwise kill mysqld with SIGKILL, start it, and run this command again."
         return unreachable(
-            "the primary cannot be asked: " + failures.map { "\($0.name): \($0.error.reason)" }.joined(separator: "; "), causes: causes,
+            "cannot query the primary: " + failures.map { "\($0.name): \($0.error.reason)" }.joined(separator: "; "), causes: causes,
             among: servers, hint: causes.contains { $0.code == .silent } ? lockedOut : usual)
     }
 

@@ -54,7 +54,7 @@ package final class BypassRun: @unchecked Sendable {  // Each thread of `plan` u
             try use { (connection) throws(ClientError) in
                 let facts = try ObservedServer(forBypass: connection)
                 guard target.serverUUID.isEmpty || facts.serverUUID == target.serverUUID else {
-                    throw ClientError(.unreachable, at: connection.endpoint, "another server answers there: \(facts.serverUUID)")
+                    throw ClientError(.unreachable, at: connection.endpoint, "it has an unexpected server_uuid: \(facts.serverUUID)")
                 }
                 return facts
             }
@@ -116,9 +116,9 @@ package final class BypassRun: @unchecked Sendable {  // Each thread of `plan` u
         guard lost.isEmpty else {
             throw BypassRefusal(
                 .unsafe,
-                "\(plan.primary) has lost transactions, as by RESET BINARY LOGS AND GTIDS, and would use their GTIDs again: \(lost)",
-                hint: "Start a majority of the nodes. They make another server the primary. "
-                    + "If only a held replica has these GTIDs, name the other servers by their URLs, and add --force.")
+                "\(plan.primary) has lost transactions (for example by RESET BINARY LOGS AND GTIDS), and would reuse their GTIDs: \(lost)",
+                hint: "Start enough nodes for a quorum. They promote another server. "
+                    + "If only a held replica has these GTIDs, specify the URLs of the other servers, and add --force.")
         }
     }
 
@@ -174,8 +174,8 @@ package final class BypassRun: @unchecked Sendable {  // Each thread of `plan` u
         }
         guard answer?.text(row: 0, column: 0) != "1" else {
             throw BypassRefusal(
-                .unsafe, "the commits of \(plan.primary) no longer wait, but somebody has made it read-only just now",
-                hint: "Run the command again to open it.")
+                .unsafe, "commits on \(plan.primary) no longer block, but another session has just made it read-only",
+                hint: "Run the command again to make it writable.")
         }
     }
 
@@ -191,7 +191,7 @@ package final class BypassRun: @unchecked Sendable {  // Each thread of `plan` u
                 // Most tasks end within milliseconds.
                 _ = try connection.answer(to: attempt == 0 ? "DO SLEEP(0.15)" : "KILL \(holder)")
             }
-            throw ClientError(.silent, at: connection.endpoint, "a node is changing it, and its session does not end")
+            throw ClientError(.silent, at: connection.endpoint, "a node is reconfiguring the server, and does not release its lock")
         }
         do throws(ClientError) { return try session.read() } catch { throw Self.refusal(error, at: session) }
     }
@@ -209,7 +209,7 @@ package final class BypassRun: @unchecked Sendable {  // Each thread of `plan` u
             if (try? spare.query("SHOW PROCESSLIST"))?.isAwaitingACK == true { try? spare.acknowledge(spare.binlogEnd()) }
         }
         guard try connection.hasEnded(withinMilliseconds: answerMilliseconds) else {
-            throw ClientError(.silent, at: connection.endpoint, "a statement does not end")
+            throw ClientError(.silent, at: connection.endpoint, "a statement timed out")
         }
     }
 
@@ -221,6 +221,6 @@ package final class BypassRun: @unchecked Sendable {  // Each thread of `plan` u
     private static func refusal(_ error: ClientError, at session: Session) -> BypassRefusal {
         BypassRefusal(
             .unreachable, "\(session.target.name): \(error.reason)",
-            hint: "Run the command again. Its user needs SYSTEM_VARIABLES_ADMIN and REPLICATION CLIENT.")
+            hint: "Run the command again. The MySQL account needs SYSTEM_VARIABLES_ADMIN and REPLICATION CLIENT.")
     }
 }

@@ -37,7 +37,7 @@ package struct ApplyJob: PlannedJob {
                 var failure = error
                 failure.message = "\(step.changes[0].prefix { $0 != ":" }): \(error.message)"
                 failure.hint = [
-                    error.hint.map { $0.hasSuffix(".") ? $0 : $0 + "." }, "The changes before it are made; run the command again",
+                    error.hint.map { $0.hasSuffix(".") ? $0 : $0 + "." }, "The earlier changes were applied; run the command again",
                 ].compactMap(\.self).joined(
                     separator: " ")
                 throw failure
@@ -48,7 +48,7 @@ package struct ApplyJob: PlannedJob {
         }
         try dialogue.print(result: JSONResult(changed: !changes.isEmpty, changes: changes, warnings: plan.warnings)) {
             let done = changes.isEmpty ? "nothing was changed" : "\(Wording.count(UInt64(changes.count), "change", "changes")) made"
-            let silent = plan.silentMembers.isEmpty ? "" : "; no answer from \(Wording.list(plan.silentMembers))"
+            let silent = plan.silentMembers.isEmpty ? "" : "; no response from \(Wording.list(plan.silentMembers))"
             return "\(name): \(done)\(silent)\n"
         }
     }
@@ -69,7 +69,7 @@ package struct ApplyJob: PlannedJob {
             do throws(ToolError) {
                 // Nodes that have not answered at first may belong to another cluster.
                 if try await client.call(API.status).hasLeader { return try await client.identify(named: nil) }
-                throw ToolError(.unreachable, "the cluster has no leader", hint: "start a majority of its nodes")
+                throw ToolError(.unreachable, "the cluster has no leader", hint: "start enough nodes for a quorum")
             } catch { guard error.isTemporary, await deadline.pause() else { throw error } }
         }
     }

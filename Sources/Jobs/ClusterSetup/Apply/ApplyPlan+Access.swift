@@ -13,7 +13,7 @@ extension ApplyPlan {
         // If the nodes accept any login, the first user would lock out their readers.
         let listed = file.users ?? (answer.refusesReaders == true ? file.userOfFolder.map { [$0] } : nil)
         if present.isEmpty, listed?.isEmpty != false {
-            warnings.append("the cluster has no users: \(answer.accessWithoutUsers); list one under the key users, with a password-file")
+            warnings.append("the cluster has no users: \(answer.accessWithoutUsers); add one under the users key, with a password-file")
         }
         guard let wanted = listed else { return }
         for user in wanted {
@@ -31,7 +31,7 @@ extension ApplyPlan {
                     try await client.request(API.addUser, UserAddition(name: name, password: password.text))
                 }
             } else if let password, try await isNew(password, of: name) {
-                add(["user \(name): set another password; the present one stops working"]) { () throws(ToolError) in
+                add(["user \(name): change the password; the current password stops working"]) { () throws(ToolError) in
                     try await client.request(API.changePassword, PasswordChange(name: name, password: password.text))
                 }
             }
@@ -52,7 +52,7 @@ extension ApplyPlan {
             try await client.call(API.comparePassword, PasswordQuestion(user: user.name, server: nil, password: text)).age == .new
         else { return }
         warnings.append(
-            "\(user.name) keeps its password, because the key users does not name \(path); to set the password of that file, run: "
+            "the password of \(user.name) is unchanged, because the users key does not list \(path); to set it from that file, run: "
                 + Self.command(toSetPasswordOf: user.name, from: path, cluster: file.name))
     }
 
@@ -77,19 +77,19 @@ extension ApplyPlan {
     mutating func password(in path: String?, of user: String, at server: String?, isNeeded: Bool) async throws(ToolError) -> Password? {
         guard let path, mayChange else { return nil }
         guard access(path, F_OK) == 0 || isNeeded && !isDryRun else {
-            warnOnce("\(path) is missing, so that password is not compared")
+            warnOnce("\(path) does not exist, so that password is not compared")
             return nil
         }
         let text = try SecretFile.read(path)
         guard status.hasRotation else { return Password(text: text) }
         let age = try await client.call(API.comparePassword, PasswordQuestion(user: user, server: server, password: text)).age
         guard age == .former else { return Password(text: text, age: age) }
-        let problem = "\(path) has a password that the cluster has replaced or removed"
+        let problem = "\(path) contains an old password that the cluster has replaced or removed"
         guard !isNeeded else {
             throw ToolError(
-                .failure, "\(server ?? "user \(user)"): \(problem)", hint: "write the present one, or a new one, into that file")
+                .failure, "\(server ?? "user \(user)"): \(problem)", hint: "write the current password, or a new one, to that file")
         }
-        warnOnce("\(problem), so it is not set; get the present one from the person who has changed it")
+        warnOnce("\(problem), so it is not applied; get the current password from the operator who changed it")
         // A dry run is the check that this machine is ready for an outage, and a bypass without nodes needs that password.
         if isDryRun, server != nil { isIncomplete = true }
         return nil
@@ -110,6 +110,6 @@ extension ApplyPlan {
 extension UsersAnswer {
     /// Who can read while ``users`` is empty, as a phrase.
     package var accessWithoutUsers: String {
-        refusesReaders == true ? "the nodes refuse all readers" : "nodes that listen on 127.0.0.1 accept every user and password"
+        refusesReaders == true ? "the nodes reject all binlog clients" : "nodes that listen on 127.0.0.1 accept any user and password"
     }
 }

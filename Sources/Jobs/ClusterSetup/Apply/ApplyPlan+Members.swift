@@ -30,12 +30,12 @@ extension ApplyPlan {
                     additions.append(MemberAddition(name: node.name, peer: "\(node.peer)"))
                 } else if member == nil {
                     warnings.append(
-                        "\(address) is not the address of a member, and no node answers there; install its bundle, and start it")
+                        "\(address) is not a member's address, and no node responds there; install the node's bundle, and start the node")
                 } else if let member, error.has(.unauthorized) {
-                    warnings.append("node \(member.name) refuses this token; install its newest bundle")
+                    warnings.append("node \(member.name) rejects this token; install the node's latest bundle")
                     isIncomplete = true
                 } else if let member, error.isTemporary || !member.reachable {
-                    warnings.append("node \(member.name) does not answer; if it has lost its data, start it, and run the command again")
+                    warnings.append("node \(member.name) does not respond; if it has lost its data, start it, and run the command again")
                     silentMembers.append(member.name)
                 }
                 guard member == nil, additions.last?.peer != NodeAddress(admin: address, among: addresses).map({ "\($0.peer)" }) else {
@@ -55,7 +55,7 @@ extension ApplyPlan {
         // Files of release 0.6.0 may name only some members, and are applied with --prune.
         let remaining = status.members.count + additions.count { $0.rejoin != true } - others.count
         if prunes, remaining < min(status.members.count, 3) {
-            warnings.append("the file has only \(remaining) of the nodes, so none is removed; kingbus-ctl members remove does that")
+            warnings.append("the file lists only \(remaining) of the nodes, so none is removed; use kingbus-ctl members remove for that")
             others = []
         }
         func planNextRemoval(in plan: inout ApplyPlan) {
@@ -63,11 +63,13 @@ extension ApplyPlan {
             plan.changesChannels = plan.changesChannels || plan.prunes
             plan.planRemoval(of: "node \(member.name)") { [client, report = plan.report] () throws(ToolError) in
                 try await client.remove(member: member.name)
-                report("stop the node \(member.name), and install the new bundles on all other machines, so that they know the nodes")
+                report("stop the node \(member.name), and install the new bundles on all other hosts to update their list of nodes")
             }
         }
         for addition in additions {
-            let change = addition.rejoin == true ? "it has lost its log; give it a new copy" : "add it, and wait until it has the log"
+            let change =
+                addition.rejoin == true
+                ? "it has lost its data; copy the cluster log to it again" : "add it, and wait until it has copied the cluster log"
             changesChannels = true
             add(["node \(addition.name): \(change)"]) { [client, report] () throws(ToolError) in
                 // The name is free when its former owner has been silent for some seconds.
@@ -90,11 +92,11 @@ extension AdminClient {
             if member.role != .learner, member.reachable { return }
             if exchange(&last, with: member.matchIndex) != member.matchIndex { deadline.restart() }
             if Deadline.now > reportAt {
-                report("\(name) copies the log")
+                report("\(name) is copying the cluster log")
                 reportAt = Deadline.now + .seconds(30)
             }
         } while await deadline.pause()
-        throw ToolError(.timedOut, "it does not get the log", hint: "kingbus-ctl status shows why")
+        throw ToolError(.timedOut, "the node is not receiving the cluster log", hint: "kingbus-ctl status shows why")
     }
 
     /// A leader hands over first, so that commits do not wait for an election.

@@ -27,7 +27,7 @@ extension ApplyPlan {
             // A server that has missed a change of the password gets the new one only after Kingbus has logged in with the old one.
             if let unanswered = found?.plan, unanswered.serverUUID == nil, password?.age == .new {
                 warnings.append(
-                    "\(addition.name) does not answer, so the cluster keeps its stored password; run the command again when it does")
+                    "\(addition.name) does not respond, so the cluster keeps its stored password; run the command again when it responds")
                 (isIncomplete, addition.password) = (true, nil)
                 found = try await plan(addition, known: known, isFirst: isFirst)
             }
@@ -38,8 +38,8 @@ extension ApplyPlan {
         }
         if mayChange, plans.isEmpty, isIncomplete, tls.servers != status.tlsSettings.servers {
             throw ToolError(
-                .failure, "no server can be reached with the new options under tls; \(warnings.last ?? "")",
-                hint: "the files must be on all nodes")
+                .failure, "no server is reachable with the new tls settings; \(warnings.last ?? "")",
+                hint: "the certificate and key files must exist on all nodes")
         }
         if isFirst, plans.count == wanted.count, !plans.isEmpty {
             let primary = plans.remove(at: try Self.indexOfPrimary(plans.map { ($0.join.addition.name, $0.plan) }))
@@ -70,17 +70,18 @@ extension ApplyPlan {
             var failure = error
             failure.message = "\(addition.name): \(error.message)"
             if error.has(.accessDenied), known != nil, addition.password != nil {
-                failure.message = "\(addition.name) refuses the password of the file, so the cluster keeps the stored one"
-                failure.hint = "a delayed replica gets a new password late; run the command again then"
+                failure.message = "\(addition.name) rejects the password in the password file, so the cluster keeps the stored password"
+                failure.hint = "a delayed replica applies a password change late; run the command again when it has"
             } else if error.has(.accessDenied) {
                 failure.hint =
-                    "run user.sql at the primary and wait until each replica has it, or correct the password-file; an empty server needs servers add --clone"
+                    "run user.sql on the primary and wait until all replicas have applied it, or correct the password-file; "
+                    + "for an empty server, use servers add --clone"
             }
             if error.has(.accessDenied), let known, known.role != .primary, known.standing == .member {
                 failure.hint = "\(failure.hint ?? ""). \(AlertAnswer.snapshotHint(for: known.address).naming(cluster: status.clusterName))"
             }
             if error.has(.serverExists), let url = known?.url, url != addition.url {
-                failure.hint = "it is registered as \(url); if that is its successor, write that URL into the file"
+                failure.hint = "it is registered as \(url); if the new server replaces it, use that URL in the file"
             }
             guard error.code == .failure, known != nil else { throw failure }
             warnings.append("\(failure)")
@@ -93,8 +94,8 @@ extension ApplyPlan {
     private mutating func planRemovals(of others: [ServerStatus], _ present: ServersAnswer) throws(ToolError) {
         if prunes, let primary = others.first(where: { $0.name == present.primary.server }) {
             throw ToolError(
-                .failure, "\(primary.name) is the primary, and is not in the file",
-                hint: "run kingbus-ctl failover first, or kingbus-ctl leave")
+                .failure, "\(primary.name) is the primary, but is not listed in the file",
+                hint: "run kingbus-ctl switchover first, or kingbus-ctl leave")
         }
         for server in others {
             planRemoval(of: server.name) { [client, report] () throws(ToolError) in
@@ -112,15 +113,15 @@ extension ApplyPlan {
                 && (server.role != .replica || untestedReplicas.contains(server.name))
         }.map(\.name)
         untestedReplicas = away
-        warnings += away.map { "\($0) does not replicate now; run the command again when it does" }
+        warnings += away.map { "\($0) is not replicating; run the command again when it is" }
         isIncomplete = isIncomplete || !away.isEmpty
-        add(["replicas: give them the nodes and the TLS of the file"]) { [client, report, replicationTLS] () throws(ToolError) in
+        add(["replicas: apply the file's node list and TLS settings"]) { [client, report, replicationTLS] () throws(ToolError) in
             let answer = try await client.call(API.servers)
             for server in answer.servers where server.name != answer.primary.server && !away.contains(server.name) {
                 guard let url = server.url else { continue }
                 let addition = ServerAddition(name: server.name, url: url)
                 let join = ServerJoin(addition: addition, client: client, report: report, replicationTLS: replicationTLS)
-                guard try await join.prepare().serverUUID != nil else { throw ToolError(.failure, "\(server.name) does not answer") }
+                guard try await join.prepare().serverUUID != nil else { throw ToolError(.failure, "\(server.name) does not respond") }
             }
         }
     }
@@ -134,13 +135,13 @@ extension ApplyPlan {
             let writable = servers.filter(\.plan.writable)
             if writable.count == 1, let source = servers.first(where: { $0.plan.serverUUID == writable[0].plan.sourceUUID }) {
                 throw ToolError(
-                    .failure, "the primary is not clear: only \(writable[0].name) accepts writes, and it replicates from \(source.name)",
-                    hint: "if it is the primary, run there: STOP REPLICA; RESET REPLICA ALL. Kingbus lets it replicate after a failover",
+                    .failure, "cannot determine the primary: only \(writable[0].name) is writable, but it replicates from \(source.name)",
+                    hint: "if it is the primary, run on it: STOP REPLICA; RESET REPLICA ALL. Kingbus makes it a replica after a failover",
                     apiCode: .noPrimary)
             }
-            let reason = found.isEmpty ? "no server of the file accepts" : "\(Wording.list(found.map { servers[$0].name })) accept"
+            let reason = found.isEmpty ? "no server in the file is" : "\(Wording.list(found.map { servers[$0].name })) are all"
             throw ToolError(
-                .failure, "the primary is not clear: \(reason) writes without replicating",
+                .failure, "cannot determine the primary: \(reason) writable and not replicating",
                 hint: "list one primary and its replicas; add an empty server later, with servers add --clone", apiCode: .noPrimary)
         }
         return found[0]
@@ -160,8 +161,8 @@ extension ApplyPlan {
         }
         throw ToolError(
             .failure, "\(replica.join.addition.name) has transactions that \(primary.join.addition.name) does not have: \(errant.brief)",
-            hint: "if it belongs to this replica set, leave it out, and add it later with servers add --clone; if these "
-                + "transactions change no data, an empty transaction with each of their GTIDs at the primary is enough",
+            hint: "if it belongs to this replica set, omit it from the file, and add it later with servers add --clone; if these "
+                + "transactions change no data, it is enough to inject an empty transaction for each GTID on the primary",
             apiCode: .ownTransactions)
     }
 

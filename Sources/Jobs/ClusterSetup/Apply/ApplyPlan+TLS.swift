@@ -24,13 +24,13 @@ extension ApplyPlan {
         guard case let present = status.tlsSettings, tls != present else { return }
         guard status.hasRotation else {
             throw ToolError(
-                .failure, "the key tls needs release \(FeatureLevel.seven.release) or newer on all nodes",
-                hint: "upgrade them one at a time",
+                .failure, "the tls setting requires release \(FeatureLevel.seven.release) or newer on all nodes",
+                hint: "upgrade the nodes one at a time",
                 apiCode: .membersTooOld)
         }
         for path in [tls.servers, tls.replicas].compactMap({ $0?.authority }) where (try? TextFile.read(path))?.contains("\0-") == true {
             warnOnce(
-                "\(path) has a NUL byte, as at the end of MySQL's own ca.pem; it hides the next certificate, so remove it: tr -d '\\0'")
+                "\(path) contains a NUL byte (MySQL's own ca.pem ends with one), which hides the next certificate; remove it: tr -d '\\0'")
         }
         let beginsToRequire = tls.isRequired && !present.isRequired
         changesChannels = changesChannels || beginsToRequire || tls.ofReplicas != nil && tls.ofReplicas != present.ofReplicas
@@ -65,8 +65,8 @@ extension ApplyPlan {
 
     private mutating func withhold(_ direction: String, untestedAt names: [String]) {
         warnings.append(
-            "the rule for the links \(direction) the servers is not stored, because it has failed or cannot be tried at "
-                + "\(Wording.list(names)); correct that, and run the command again")
+            "the TLS settings for connections \(direction) the MySQL servers are not stored, because they failed or cannot be tested on "
+                + "\(Wording.list(names)); fix the problem, and run the command again")
         isIncomplete = true
     }
 
@@ -74,7 +74,7 @@ extension ApplyPlan {
     func withdrawTLS() async {
         guard storesTLSFirst, tls != status.tlsSettings else { return }
         do throws(ToolError) { try await client.requestWithRetries(API.setTLS, TLSChange(status.tlsSettings)) } catch {
-            report("the cluster may still have the new rule for TLS: \(error.message)")
+            report("the new TLS settings may still be stored in the cluster: \(error.message)")
         }
     }
 
@@ -83,17 +83,19 @@ extension ApplyPlan {
         func change(_ links: String, _ old: LinkTLS?, _ new: LinkTLS?) -> String? {
             guard old != new else { return nil }
             let isWeaker = (new ?? LinkTLS()).isWeaker(than: old ?? LinkTLS())
-            return
-                "\(isWeaker ? "WEAKEN the links" : "links") \(links): \(new?.options ?? "no rule") instead of \(old?.options ?? "no rule")"
+            let subject = isWeaker ? "WEAKEN connections" : "connections"
+            return "\(subject) \(links): \(new?.options ?? "no setting") instead of \(old?.options ?? "no setting")"
         }
         // Without a rule, the replicas on the nodes' machines check the nodes' names.
         let checking = servers.servers.filter { $0.replicationTLS?.hasPrefix("verify-identity") == true }.map(\.name)
         let losesNames = present.replicas?.isVerified != true && wanted.replicas?.mode == .verifyCA && !checking.isEmpty
         let readers =
-            wanted.isRequired ? "refuse readers without TLS, and end their connections" : "WEAKEN the nodes: accept readers without TLS"
+            wanted.isRequired
+            ? "reject binlog clients without TLS, and close their connections" : "WEAKEN the nodes: accept binlog clients without TLS"
         let changes = [
-            change("to the servers", present.servers, wanted.servers), change("from the servers", present.ofReplicas, wanted.ofReplicas),
-            losesNames ? "WEAKEN the links from \(checking.joined(separator: ", ")): they may stop checking the names of the nodes" : nil,
+            change("to the MySQL servers", present.servers, wanted.servers),
+            change("from the MySQL servers", present.ofReplicas, wanted.ofReplicas),
+            losesNames ? "WEAKEN connections from \(checking.joined(separator: ", ")): they may stop verifying the nodes' host names" : nil,
             wanted.isRequired == present.isRequired ? nil : readers,
         ]
         add(changes.compactMap { $0.map { "tls: \($0)" } }) { [client] () throws(ToolError) in
@@ -108,10 +110,10 @@ extension ServersAnswer {
         let unchecked = servers.filter { $0.url.flatMap(LinkTLS.init(ofURL:))?.isVerified == false }.map(\.name)
         let trusting = servers.filter { $0.replicationTLS?.hasPrefix("verify") == false }.map(\.name)
         let links = [
-            unchecked.isEmpty ? nil : "Kingbus does not check the certificate of \(unchecked.joined(separator: ", "))",
-            trusting.isEmpty ? nil : "the nodes' certificates are not checked by \(trusting.joined(separator: ", "))",
-            tls.isRequired ? nil : "readers may connect without TLS",
+            unchecked.isEmpty ? nil : "Kingbus does not verify the certificate of \(unchecked.joined(separator: ", "))",
+            trusting.isEmpty ? nil : "the nodes' certificates are not verified by \(trusting.joined(separator: ", "))",
+            tls.isRequired ? nil : "binlog clients may connect without TLS",
         ].compactMap(\.self)
-        return links.isEmpty ? nil : links.joined(separator: "; ") + ". The key tls of the file changes that"
+        return links.isEmpty ? nil : links.joined(separator: "; ") + ". To change that, set tls in the cluster configuration file"
     }
 }

@@ -49,7 +49,9 @@ struct ApplyPlan {
         (self.status, plannedTLS) = (status, status.tlsSettings)
         mayChange = isDryRun && status.hasRotation ? try await client.call(API.token).mayChange : true
         if !mayChange {
-            warnings.append("the read token cannot compare passwords and the servers' own settings, nor show what new limits delete")
+            warnings.append(
+                "with the read token, passwords and MySQL settings are not compared, and what new retention limits would purge is not shown"
+            )
         }
         let servers = try await client.call(API.servers)
         try planName(servers)
@@ -80,16 +82,16 @@ struct ApplyPlan {
         guard status.clusterName != file.name else { return }
         let hint = "correct the keys cluster and nodes in the file"
         if let name = status.clusterName {
-            throw ToolError(.failure, "the nodes belong to \(name), and not to \(file.name)", hint: hint, apiCode: .otherCluster)
+            throw ToolError(.failure, "the nodes belong to the cluster \(name), not \(file.name)", hint: hint, apiCode: .otherCluster)
         }
         // Without a name, only its servers show that this is the right cluster.
         let urls = (file.servers ?? []).map(\.addition.url)
         guard servers.servers.isEmpty || servers.servers.contains(where: { urls.contains($0.url ?? "") }) else {
             throw ToolError(
-                .failure, "the nodes belong to a cluster without a name, and the file has none of its servers",
-                hint: "\(hint), or begin with the file that kingbus-ctl export writes", apiCode: .otherCluster)
+                .failure, "the nodes belong to an unnamed cluster, and the file lists none of that cluster's servers",
+                hint: "\(hint), or start from the output of kingbus-ctl export", apiCode: .otherCluster)
         }
-        add(["give the cluster the name \(file.name)"]) { [client, file] () throws(ToolError) in
+        add(["set the cluster name to \(file.name)"]) { [client, file] () throws(ToolError) in
             try await client.request(API.nameCluster, ClusterNaming(name: file.name))
         }
     }
@@ -108,14 +110,14 @@ struct ApplyPlan {
             Self.difference("segment-size", present.segmentSize, wanted.segmentSize.map { $0.count }, Wording.bytes),
         ].compactMap(\.self)
         if !changes.isEmpty, mayChange, let purge = try await wanted.largestPurge(client) {
-            warnings.append("the new limits purge \(purge.summary) on all nodes now")
+            warnings.append("the new retention limits immediately purge \(purge.summary) on all nodes")
         }
         if let limit = wanted.retainBytes?.amount?.count, limit != present.retainBytes {
             let stored = try await client.call(API.briefSegments).reduce(0) { $0 + $1.bytes }
             let small = status.members.filter { $0.diskFreeBytes.map { $0 + stored < limit } == true }.map(\.name)
             if !small.isEmpty {
                 warnings.append(
-                    "retain-bytes is more than the disk of \(Wording.list(small)) can take; all commits wait if the disks are full")
+                    "retain-bytes exceeds the available disk space on \(Wording.list(small)); all commits block if the disks fill up")
             }
         }
         add(changes.map { "log: \($0)" }) { [client] () throws(ToolError) in try await client.request(API.setRetention, wanted) }
@@ -130,7 +132,7 @@ struct ApplyPlan {
         let present = try await client.call(API.archive)
         // A new archive must not begin without its key.
         if isDryRun || setup.isSamePlace(as: present.url) {
-            for path in setup.leaveOutMissingFiles(keeping: present.url) { warnOnce("\(path) is missing, so it is not compared") }
+            for path in setup.leaveOutMissingFiles(keeping: present.url) { warnOnce("\(path) does not exist, so it is not compared") }
         }
         let (command, wanted) = (setup, try await setup.change(client))
         let url = wanted.url.flatMap { try? StoreURL(parsing: $0).description }
@@ -152,7 +154,7 @@ struct ApplyPlan {
 
     private mutating func planFailover(_ present: ServersAnswer) {
         guard !present.servers.isEmpty || file.servers?.isEmpty == false else {
-            if file.isAutomatic == true { warnings.append("failover needs servers, and the file has none") }
+            if file.isAutomatic == true { warnings.append("failover requires MySQL servers, but the file lists none") }
             return
         }
         var first = FailoverPolicy()
@@ -163,7 +165,8 @@ struct ApplyPlan {
         if change.refusedAfter == .unlimited, old.refusedAfter == nil { change.refusedAfter = nil }
         // A new kingbus-ctl can set up nodes of an older release, and its init writes this key.
         if status.featureLevel ?? 0 < FeatureLevel.eight.rawValue, change.targetLag.take()?.amount != nil {
-            warnings.append("target-lag is not set, because flow control needs all members to run \(FeatureLevel.eight.release) or newer")
+            warnings.append(
+                "target-lag is not set, because flow control requires release \(FeatureLevel.eight.release) or newer on all nodes")
         }
         let (wanted, client) = (change, client)
         let changes = [
@@ -179,7 +182,7 @@ struct ApplyPlan {
         ].compactMap(\.self)
         add(changes.map { "failover: \($0)" }) { () throws(ToolError) in try await client.request(API.setFailoverSettings, wanted) }
         guard let isAutomatic = file.isAutomatic, isAutomatic != present.automatic else { return }
-        add(["failover: \(isAutomatic ? "replace a primary that fails automatically" : "only on request")"]) { () throws(ToolError) in
+        add(["failover: \(isAutomatic ? "enable automatic failover" : "disable automatic failover")"]) { () throws(ToolError) in
             try await client.request(API.setFailover, FailoverChange(automatic: isAutomatic))
         }
     }

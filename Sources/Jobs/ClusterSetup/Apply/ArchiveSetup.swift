@@ -66,7 +66,8 @@ package struct ArchiveSetup {
     package func perform(_ change: ArchiveChange, _ client: AdminClient) async throws(ToolError) -> AdminClient.Reply<ArchiveAnswer> {
         let answer = try await client.changeArchive(API.setArchive, change)
         if let expiry = try answer.decoded().expiry {
-            dialogue.warn("a rule of the bucket deletes objects (\(expiry)); set --retain-age to a shorter time, or the archive gets holes")
+            dialogue.warn(
+                "a lifecycle rule of the bucket deletes objects (\(expiry)); set a shorter --retain-age, or the archive will have gaps")
         }
         return answer
     }
@@ -100,10 +101,10 @@ package struct ArchiveSetup {
     package func losses(_ change: ArchiveChange, _ client: AdminClient) async throws(ToolError) -> [String] {
         var losses = [try await lossByBeginning(change, client), try await lossByLimits(client)].compactMap(\.self)
         if let forgetKey = settings.forgetKey {
-            losses.append("Forgets the key \(forgetKey); replicas can then no longer get what it has encrypted")
+            losses.append("Removes the key \(forgetKey); replicas can then no longer read the segments encrypted with it")
         }
         if mayMeanMonths, let seconds = settings.retainAge?.amount?.seconds {
-            losses.append("Keeps the archive for only \(seconds / 60) minutes; m does not mean months")
+            losses.append("Keeps the archive for only \(seconds / 60) minutes; m means minutes, not months")
         }
         return losses
     }
@@ -113,10 +114,10 @@ package struct ArchiveSetup {
         var trial = change
         trial.dryRun = true
         if let hidden = try await client.hiddenTransactions(API.setArchive, trial, dialogue) {
-            return "Begins the archive again; \(hidden)"
+            return "Starts a new archive; \(hidden)"
         }
         guard try await client.call(API.archive).segments > 0 else { return nil }
-        return "Begins the archive again; replicas can then no longer get what only the former one has"
+        return "Starts a new archive; replicas can then no longer get transactions that are only in the old archive"
     }
 
     private func lossByLimits(_ client: AdminClient) async throws(ToolError) -> String? {
@@ -138,7 +139,7 @@ extension StoreCredentials {
     /// What a person must know before the cluster stores this key; nil if it does not expire.
     var warningIfStored: String? {
         guard sessionToken != nil else { return nil }
-        return "the key has a session token, so it is temporary: the archive stops when it expires. Only credentials that the nodes "
-            + "find themselves are renewed; --no-credentials lets them do that"
+        return "the access key has a session token, so it is temporary: archiving stops when it expires. Only credentials that the nodes "
+            + "obtain themselves are renewed; use --no-credentials for that"
     }
 }

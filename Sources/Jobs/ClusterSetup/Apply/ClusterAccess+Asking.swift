@@ -23,7 +23,7 @@ extension ClusterAccess {
                             logLevel: logLevel, question))
                 } catch { return .failure(error) }
             }.wait()
-        } catch { throw ToolError(.failure, file: option, "the cluster cannot be asked: \(error)") }
+        } catch { throw ToolError(.failure, file: option, "failed to query the cluster: \(error)") }
         do { return try result.get() } catch {
             // If a node calls the request wrong, the user's command line is not the cause.
             throw ToolError(error.code == .usage ? .failure : error.code, file: option, error.description)

@@ -34,12 +34,12 @@ package struct ClusterAccess: Hashable, Sendable {
     package func explained(_ error: ToolError) -> ToolError {
         var error = error
         if isTokenWithheld, error.code == .notPermitted {
-            error.hint = "the token of ctl.yaml is sent only to the addresses in that file; add this one there, or use --token-file"
+            error.hint = "the token in ctl.yaml is sent only to the addresses in that file; add this address to it, or use --token-file"
         } else if error.hint == AdminClient.noAnswer([]).hint, let first = knownNames.first {
-            let others = knownNames.count > 1 ? "; known are \(Wording.list(knownNames))" : ""
-            error.hint = "name the cluster, as in kingbus-ctl -c \(first)\(others)"
+            let others = knownNames.count > 1 ? "; known clusters: \(Wording.list(knownNames))" : ""
+            error.hint = "specify the cluster, as in kingbus-ctl -c \(first)\(others)"
         } else if let hint = error.hint, hint == AdminClient.noAnswer([]).hint, let name {
-            error.hint = "\(hint); if commits wait meanwhile, kingbus-ctl -c \(name) bypass lets them go on"
+            error.hint = "\(hint); if commits are blocked in the meantime, kingbus-ctl -c \(name) bypass unblocks them"
         }
         return error
     }

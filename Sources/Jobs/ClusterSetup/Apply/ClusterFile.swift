@@ -45,7 +45,7 @@ package struct ClusterFile {
         let text: String?
         do throws(ToolError) { text = try TextFile.read(path) } catch { throw ToolError(.usage, "\(error)") }
         guard let text else {
-            throw ToolError(.usage, "\(path) does not exist", hint: "kingbus-ctl init or kingbus-ctl export makes such a file")
+            throw ToolError(.usage, "\(path) does not exist", hint: "create it with kingbus-ctl init or kingbus-ctl export")
         }
         try self.init(parsing: text, path: path, parseArchive: parseArchive)
     }
@@ -57,7 +57,7 @@ package struct ClusterFile {
             throw ToolError(.usage, "\(path), line \(error.line): \(error.reason.onOneLine)")
         }
         guard !name.isEmpty, !access.endpoints.isEmpty else {
-            throw ToolError(.usage, "\(path) lacks the key \(name.isEmpty ? "cluster" : "nodes")", hint: "see kingbus-ctl apply --help")
+            throw ToolError(.usage, "\(path) has no key \(name.isEmpty ? "cluster" : "nodes")", hint: "see kingbus-ctl apply --help")
         }
         // The names that init gives these files.
         let folder = self.folder
@@ -119,10 +119,12 @@ package struct ClusterFile {
 
     // A number without a unit would keep almost nothing of the log.
     private static let size: YAMLNode.Kind<ByteAmount> = (
-        "a size of at least 1MiB, as 400GiB",
+        "a size of at least 1MiB, such as 400GiB",
         { QuantityText.bytes($0).flatMap { $0 < ByteAmount.smallestLikely ? nil : ByteAmount(count: $0) } }
     )
-    private static let age: YAMLNode.Kind<AgeAmount> = ("a time, as 30s, 12h or 7d", { QuantityText.seconds($0).map(AgeAmount.init) })
+    private static let age: YAMLNode.Kind<AgeAmount> = (
+        "a duration such as 30s, 12h or 7d", { QuantityText.seconds($0).map(AgeAmount.init) }
+    )
 
     private static func endpoint(_ text: String) -> String? {
         if text.contains("://") { return (try? AdminClient.endpoints(parsing: text))?.first }
@@ -130,7 +132,7 @@ package struct ClusterFile {
     }
 
     private func resolved(_ node: YAMLNode, _ key: String) throws(Problem) -> String {
-        let path = try node.parsed(key, "the name of a file") { $0 }
+        let path = try node.parsed(key, "a file path") { $0 }
         if path.hasPrefix("~/") { return (Environment()["HOME"] ?? "") + path.dropFirst() }
         return path.hasPrefix("/") ? path : folder + path
     }
@@ -149,7 +151,7 @@ package struct ClusterFile {
                     let url = try node.parsed(key, "a URL like mysql://kingbus@db1:3306") {
                         (try? MySQLURL(parsing: $0)).flatMap { $0.user.isEmpty ? nil : $0 }
                     }
-                    guard url.password == nil else { throw Problem(node.line, "a password must not be in this file; name a password-file") }
+                    guard url.password == nil else { throw Problem(node.line, "passwords are not allowed in this file; use password-file") }
                     addition.url = url.withoutPassword
                 case "priority": addition.priority = WholeNumber(try node.parsed(key, "a whole number") { UInt64($0) })
                 case "zone":
@@ -161,7 +163,7 @@ package struct ClusterFile {
             }
             guard !addition.url.isEmpty else { throw Problem(node.line, "\(name) has no url") }
             if let same = servers.first(where: { $0.addition.url == addition.url }) {
-                throw Problem(node.line, "\(name) has the URL of \(same.addition.name)")
+                throw Problem(node.line, "\(name) has the same URL as \(same.addition.name)")
             }
             servers.append((addition, file))
         }
@@ -174,7 +176,8 @@ package struct ClusterFile {
             switch key {
             case "mode": isAutomatic = try node.parsed("failover", "auto or manual") { ["auto": true, "manual": false][$0] }
             case "detect-after": policy.detectAfter = try node.parsed(key, Self.age.wanted, Self.age.parse)
-            case "refused-after": policy.refusedAfter = try node.limit(key, ("a time, as 300ms or 2s", { ShortAgeAmount(parsing: $0) }))
+            case "refused-after":
+                policy.refusedAfter = try node.limit(key, ("a duration such as 300ms or 2s", { ShortAgeAmount(parsing: $0) }))
             case "stuck-after": policy.stuckAfter = try node.limit(key, Self.age)
             case "max-per-hour": policy.maxPerHour = WholeNumber(try node.parsed(key, "a whole number") { UInt64($0) })
             case "enable-events": policy.enableEvents = try node.flag(key)
@@ -207,9 +210,10 @@ package struct ClusterFile {
             guard !options.isEmpty else { return nil }
             let mode = options["ssl-mode"].flatMap(MySQLURL.SSLMode.init) ?? (options["ssl-ca"] == nil ? .required : .verifyCA)
             let link = LinkTLS(mode: mode, authority: options["ssl-ca"], certificate: options["ssl-cert"], key: options["ssl-key"])
-            guard (link.certificate == nil) == (link.key == nil) else { throw Problem(line, "ssl-cert and ssl-key belong together") }
+            guard (link.certificate == nil) == (link.key == nil) else { throw Problem(line, "ssl-cert and ssl-key must be set together") }
             guard link.isVerified == (link.authority != nil) else {
-                throw Problem(line, link.isVerified ? "ssl-mode \(mode.rawValue) needs ssl-ca" : "ssl-mode required checks no ssl-ca")
+                throw Problem(
+                    line, link.isVerified ? "ssl-mode \(mode.rawValue) requires ssl-ca" : "ssl-ca cannot be used with ssl-mode required")
             }
             return link
         }
@@ -231,7 +235,8 @@ package struct ClusterFile {
         var arguments: [String] = []
         for (key, node) in try node.settings(keys, short: "url") {
             switch key {
-            case "url": arguments.append(try node.parsed(key, "s3://BUCKET/PREFIX or file:///FOLDER") { $0.contains("://") ? $0 : nil })
+            case "url":
+                arguments.append(try node.parsed(key, "s3://BUCKET/PREFIX or file:///DIRECTORY") { $0.contains("://") ? $0 : nil })
             case "insecure": if try node.flag(key) { arguments.append("--insecure") }
             case "key-file", "credentials-file": arguments.append("--\(key)=\(try resolved(node, key))")
             case "retain-bytes" where try node.limit(key, Self.size).amount == nil: arguments.append("--\(key)=none")
@@ -247,7 +252,7 @@ package struct ClusterFile {
     private func readUsers(_ node: YAMLNode) throws(Problem) -> [User] {
         let entries = try node.named("users", example: "cdc: {password-file: cdc.password}")
         guard entries.count <= ClusterSettings.maxUsers else {
-            throw Problem(node.line, "a cluster has at most \(ClusterSettings.maxUsers) users")
+            throw Problem(node.line, "a cluster can have at most \(ClusterSettings.maxUsers) users")
         }
         return try entries.map { (name, node) throws(Problem) in
             var user = User(name: name)
@@ -265,19 +270,20 @@ extension YAMLNode {
 
     fileprivate func named(_ key: String, example: String) throws(Problem) -> [(String, YAMLNode)] {
         if case .mapping(let entries) = content { return entries.map { ($0.key, $0.value) } }
-        guard content == .text("") else { throw Problem(line, "\(key) must have lines like \(example)") }
+        guard content == .text("") else { throw Problem(line, "\(key) must have entries such as \(example)") }
         return []
     }
 
     /// - Parameter short: the key whose value may stand in place of the mapping.
     fileprivate func settings(_ keys: [String], short: String? = nil) throws(Problem) -> [(String, YAMLNode)] {
         if let short, case .text = content { return [(short, self)] }
-        let entries = try named("this", example: "\(keys[0]): …")
+        let entries = try named("this section", example: "\(keys[0]): …")
         for (key, node) in entries where !keys.contains(key) {
             let name = key.wholeMatch(of: /[\w-]{1,40}/) == nil ? "the key" : key
             throw Problem(
                 node.line,
-                "\(name) is not a setting here\(Similarity.question(key.lowercased(), among: keys)); known are \(keys.joined(separator: ", "))"
+                "\(name) is not a valid setting here\(Similarity.question(key.lowercased(), among: keys)); "
+                    + "valid settings: \(keys.joined(separator: ", "))"
             )
         }
         return entries
@@ -286,7 +292,7 @@ extension YAMLNode {
     /// A list, or values with commas between them.
     fileprivate func items(_ key: String) throws(Problem) -> [YAMLNode] {
         if case .list(let items) = content { return items }
-        return try parsed(key, "a list, as [kb1, kb2, kb3]") {
+        return try parsed(key, "a list such as [kb1, kb2, kb3]") {
             $0.split { $0 == "," || $0 == " " }.map { YAMLNode(.text(String($0)), line: line) }
         }
     }

@@ -72,16 +72,16 @@ package struct ConfigurationFile: Hashable {
             let looksLikeToken = value.map { $0.count >= 32 && $0.allSatisfy(\.isHexDigit) } ?? false
             guard name != "token", name != Setting.tokenFile.rawValue || !looksLikeToken else {
                 throw problem(
-                    in: line, "a token must not be in this file",
-                    hint: "write it to a file of its own, and name that file: token-file: PATH")
+                    in: line, "tokens are not allowed in this file",
+                    hint: "store the token in a separate file, and specify it with token-file: PATH")
             }
             guard let setting = Setting(rawValue: name) else {
                 let names = Setting.allCases.map(\.rawValue)
                 throw problem(
-                    in: line, "'\(name)' is not a setting\(Similarity.question(name, among: names))",
-                    hint: "the settings are \(names.joined(separator: ", "))")
+                    in: line, "unknown setting '\(name)'\(Similarity.question(name, among: names))",
+                    hint: "valid settings: \(names.joined(separator: ", "))")
             }
-            guard let value else { throw problem(in: line, "\(name) needs one value; only admin can have a list") }
+            guard let value else { throw problem(in: line, "\(name) must be a single value; only admin can have a list") }
             guard !value.isEmpty || setting == .admin || lines[line - 1].contains(where: { "'\"".contains($0) }) else {
                 throw problem(in: line, "a value is missing")
             }

@@ -41,8 +41,8 @@ package struct KnownClusters {
         let file = try path(of: name).map { (path) throws(ToolError) in try ConfigurationFile(reading: path, home: Environment()["HOME"]) }
         guard let file, let admin = file[.admin] else {
             throw ToolError(
-                .usage, file: "--cluster", "the cluster \(name) is not known here",
-                hint: "kingbus-ctl apply FILE makes it known" + (names.isEmpty ? "" : "; known are \(Wording.list(names))"))
+                .usage, file: "--cluster", "the cluster \(name) is not registered on this host",
+                hint: "kingbus-ctl apply FILE registers it" + (names.isEmpty ? "" : "; known clusters: \(Wording.list(names))"))
         }
         var access = ClusterAccess(
             endpoints: try AdminClient.endpoints(parsing: admin), tokenFile: file[.tokenFile], authority: file[.authority])
@@ -77,7 +77,7 @@ package struct KnownClusters {
         let path = "\(folder)/\(name).yaml"
         let present = try? ConfigurationFile(reading: path, home: nil)[.admin].map(AdminClient.endpoints(parsing:))
         guard present.map({ !Set($0).isDisjoint(with: cluster.endpoints) }) != false else {
-            return "-c \(name) leads to other nodes; remove \(path) if that cluster is gone"
+            return "-c \(name) refers to different nodes; remove \(path) if that cluster no longer exists"
         }
         let files = [
             ("token-file", cluster.tokenFile), ("tls-ca", cluster.authority), ("password-file", cluster.passwordFile),

@@ -69,7 +69,7 @@ private struct YAMLParser {
         }
         guard next != nil else { return YAMLNode(.mapping([]), line: 1) }
         let node = try block()
-        guard next == nil else { throw Problem(line, "the indentation does not fit the lines before") }
+        guard next == nil else { throw Problem(line, "the indentation does not match the preceding lines") }
         return node
     }
 
@@ -89,13 +89,13 @@ private struct YAMLParser {
             skipSpaces()
         }
         guard allowsTabs || next == nil || !characters[lineStart..<offset].contains("\t") else {
-            throw Problem(line, "it is indented with a tab; use spaces")
+            throw Problem(line, "the line is indented with a tab; use spaces")
         }
     }
 
     /// A mapping or a list that begins here, with all its lines.
     private mutating func block() throws(Problem) -> YAMLNode {
-        guard depth < Self.maxDepth else { throw Problem(line, "it is nested too deeply") }
+        guard depth < Self.maxDepth else { throw Problem(line, "the value is nested too deeply") }
         depth += 1
         defer { depth -= 1 }
         let (indentation, first) = (column, line)
@@ -130,10 +130,10 @@ private struct YAMLParser {
         let key = try scalar(isInFlow: isInFlow)
         skipSpaces()
         guard next == ":", !key.isEmpty else {
-            throw Problem(line, "this is not a setting; write NAME: VALUE, with a space after the colon")
+            throw Problem(line, "expected NAME: VALUE, with a space after the colon")
         }
         offset += 1
-        guard keys.insert(key).inserted else { throw Problem(line, "\(key.prefix(40)) is given twice") }
+        guard keys.insert(key).inserted else { throw Problem(line, "\(key.prefix(40)) is specified twice") }
         return key
     }
 
@@ -144,7 +144,7 @@ private struct YAMLParser {
         guard next == "\n" || next == nil else {
             throw Problem(
                 line,
-                next == ":" ? "a second setting begins in this line; put a value with a colon in quotes" : "there is text after the value")
+                next == ":" ? "two settings on one line; quote a value that contains a colon" : "unexpected text after the value")
         }
         try skipLines()
         return node
@@ -155,7 +155,7 @@ private struct YAMLParser {
         guard let opening = next, opening == "[" || opening == "{" else {
             return YAMLNode(.text(try scalar(isInFlow: isInFlow)), line: first)
         }
-        guard depth < Self.maxDepth else { throw Problem(line, "it is nested too deeply") }
+        guard depth < Self.maxDepth else { throw Problem(line, "the value is nested too deeply") }
         depth += 1
         defer { depth -= 1 }
         let closing: Character = opening == "[" ? "]" : "}"
@@ -178,7 +178,7 @@ private struct YAMLParser {
 
     private mutating func scalar(isInFlow: Bool) throws(Problem) -> String {
         if let quote = next, quote == "'" || quote == "\"" { return try quoted(by: quote) }
-        if let next, "“”‘’„".contains(next) { throw Problem(line, "it has typographic quotes; use ' or \"") }
+        if let next, "“”‘’„".contains(next) { throw Problem(line, "typographic quotes are not allowed; use ' or \"") }
         if let next, "&*!|>%@`".contains(next) { throw Problem(line, "a value cannot begin with \(next); put it in quotes") }
         var text = ""
         while let next, next != "\n", !(next == ":" && isGap(1)), !(next == "#" && text.last?.isWhitespace != false),
@@ -199,7 +199,7 @@ private struct YAMLParser {
             if character == quote, quote != "'" || next != "'" { return text }
             if character == quote || character == "\\" && quote == "\"" {
                 guard let escaped = next, "\\\"'/".contains(escaped) else {
-                    throw Problem(line, "a backslash cannot be read; use single quotes")
+                    throw Problem(line, "unsupported backslash escape; use single quotes")
                 }
                 offset += 1
                 text.append(escaped)

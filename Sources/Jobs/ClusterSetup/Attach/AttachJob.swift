@@ -48,7 +48,7 @@ package struct AttachJob: PlannedJob {
         let attachment = try await Self.attachment(of: session.read(ReplicaServer.init(of:)), client)
         try attachment.check()
         guard let address = HostPort(parsing: session.endpoint), !attachment.nodes.isEmpty else {
-            throw ToolError(.failure, "no node's MySQL port is known")
+            throw ToolError(.failure, "the MySQL address of the Kingbus nodes is unknown")
         }
         for warning in attachment.warnings(host: address) { dialogue.warn(warning) }
         if let loss = try await Self.loss(attachment, client) {
@@ -90,8 +90,8 @@ package struct AttachJob: PlannedJob {
         try runStatements(dialogue)
         let source = attachment.getsOnlySettings ? nil : try await waitUntilReplicating()
         try dialogue.print(result: result(source: source)) {
-            source.map { "\(session.endpoint) replicates from the cluster, now from \($0)\n" }
-                ?? "\(session.endpoint) has the settings for replication from the cluster\n"
+            source.map { "\(session.endpoint) is replicating from the cluster, currently from \($0)\n" }
+                ?? "\(session.endpoint) is configured to replicate from the cluster\n"
         }
     }
 
@@ -119,11 +119,11 @@ package struct AttachJob: PlannedJob {
         guard !own.isEmpty || !skipped.isEmpty else { return nil }
         let reason =
             own.isEmpty
-            ? "the server lacks transactions that carry its server_id \(facts.serverID), and would skip them: \(skipped)"
-            : "the server lacks transactions that it committed itself, and ignores them if it still has the same server_id: \(own)"
+            ? "the server is missing transactions that carry its server_id \(facts.serverID), and would skip them: \(skipped)"
+            : "the server is missing transactions that originated on it, and would skip them unless its server_id has changed: \(own)"
         let hint =
-            "copy the data again from another replica, as kingbus-ctl servers add --clone does; or change server_id before the server "
-            + "replicates, and run the statements by hand"
+            "re-clone it from another replica, for example with kingbus-ctl servers add --clone; or change its server_id before you "
+            + "start replication, and run the statements manually"
         return ToolError(.failure, reason, hint: hint)
     }
 
@@ -153,8 +153,9 @@ package struct AttachJob: PlannedJob {
             !SystemTimeZone.mayBeSame(own, zone)
         {
             dialogue.warn(
-                "the machine of \(session.endpoint) is in the time zone \(own), and the primary's in \(zone); with time_zone=SYSTEM on the"
-                    + " primary, a statement such as ALTER TABLE can give other values there; start its mysqld with the primary's zone in TZ"
+                "\(session.endpoint) has system_time_zone \(own), and the primary has \(zone); with time_zone=SYSTEM on the primary, a"
+                    + " statement such as ALTER TABLE can produce different values on the replica; start the replica's mysqld with TZ set"
+                    + " to the primary's time zone"
             )
         }
         for statement in attachment.statements(user: user, password: password) {
@@ -169,7 +170,8 @@ package struct AttachJob: PlannedJob {
     /// - Returns: the end of the error message, which says whether it runs.
     private func resume() -> String {
         guard let statement = attachment.resumption else { return "" }
-        return (try? session.query(statement)) == nil ? "; its replication may be stopped: run \(statement) there" : "; it replicates again"
+        return (try? session.query(statement)) == nil
+            ? "; replication may be stopped: run \(statement) on the server" : "; replication was restarted"
     }
 
     /// Checks the password before the server's replication is stopped. Nodes that cannot be reached from here are left out.
@@ -190,14 +192,15 @@ package struct AttachJob: PlannedJob {
                     guard attachment.tls.link.certificate != nil else {
                         throw ToolError(
                             .notPermitted, "nothing was changed: \(node) requires a client certificate, and \(session.endpoint) has none",
-                            hint: "set SOURCE_SSL_CERT and SOURCE_SSL_KEY there, or ssl-cert and ssl-key under tls in the cluster's file")
+                            hint: "set SOURCE_SSL_CERT and SOURCE_SSL_KEY on the server, or ssl-cert and ssl-key under tls in the cluster "
+                                + "configuration file")
                     }
-                    dialogue.warn("the password of '\(user)' is not checked first, because \(node) requires a client certificate")
+                    dialogue.warn("the password of '\(user)' is not verified in advance, because \(node) requires a client certificate")
                     return nil
                 }
                 throw ToolError(
-                    .notPermitted, "\(node): the node refuses the login of '\(user)'",
-                    hint: "give the cluster's user with --replica-user, and its password with --replica-password-file"
+                    .notPermitted, "\(node): the node denied access to user '\(user)'",
+                    hint: "specify a user of the cluster with --replica-user, and its password with --replica-password-file"
                         + (attachment.status.clusterName.map { "; or, \(NodeBundle.passwordHint(cluster: $0))" } ?? ""))
             }
         }
@@ -212,7 +215,7 @@ package struct AttachJob: PlannedJob {
         var replicatingSince: ContinuousClock.Instant?
         while true {
             do throws(ClientError) { try facts.refresh(over: session.connection) } catch { throw session.error(for: error) }
-            guard let state = facts.channel else { throw ToolError(.failure, "\(session.endpoint): the server does not replicate") }
+            guard let state = facts.channel else { throw ToolError(.failure, "\(session.endpoint): replication is not configured") }
             // One successful check is not enough: the node may still refuse to send the transactions that the server requests.
             if let since = replicatingSince, state.isConnected, state.isApplying,
                 wanted.isSubset(of: facts.executed) || Deadline.now >= since + Self.trialTime
@@ -227,18 +230,19 @@ package struct AttachJob: PlannedJob {
                     hint: attachment.replica.hintForStoppedApplier)
             }
             if state.receiverErrorCode == .accessDenied {
-                throw ToolError(.notPermitted, "\(session.endpoint) is refused: \(state.receiverError)")
+                throw ToolError(.notPermitted, "\(session.endpoint) was denied access: \(state.receiverError)")
             }
             if state.receiverErrorCode == .secureTransportRequired {
                 throw ToolError(
-                    .notPermitted, "\(session.endpoint) is refused, because the nodes require TLS",
-                    hint: "run this command again, which then switches TLS on there")
+                    .notPermitted, "\(session.endpoint) was denied access, because the nodes require TLS",
+                    hint: "run the command again; it then enables TLS for the replication channel")
             }
             guard await deadline.pause() else {
                 throw ToolError(
                     .timedOut,
-                    "\(session.endpoint) does not replicate yet: \(state.receiverError.isEmpty ? "it is still connecting" : state.receiverError)",
-                    hint: "it keeps trying; SHOW REPLICA STATUS shows the state")
+                    "\(session.endpoint) is not replicating yet: "
+                        + (state.receiverError.isEmpty ? "it is still connecting" : state.receiverError),
+                    hint: "the replica keeps retrying; check SHOW REPLICA STATUS")
             }
         }
     }

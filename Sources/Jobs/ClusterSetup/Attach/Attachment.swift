@@ -50,59 +50,59 @@ struct Attachment {
         }
         let gtidMode = replica.facts["gtid_mode"] ?? "OFF"
         guard gtidMode == "ON" else {
-            throw refuse("it has gtid_mode=\(gtidMode)", "set gtid_mode=ON there; kingbus-ctl doctor prints the statements")
+            throw refuse("it has gtid_mode=\(gtidMode)", "set gtid_mode=ON on the server; kingbus-ctl doctor prints the statements")
         }
         guard replica.facts.serverID != 0, replica.facts.serverID != status.serverID else {
             throw refuse(
-                "the cluster has the same server_id, or it is 0: \(replica.facts.serverID)", replica.facts.newServerID.hint(at: nil))
+                "its server_id \(replica.facts.serverID) is 0 or the same as the cluster's", replica.facts.newServerID.hint(at: nil))
         }
         // MySQL would report it only if the other server were the direct source.
         if let other = namesake {
             throw refuse(
-                "\(other) has the same server_id \(replica.facts.serverID), and a replica silently skips transactions with its own",
+                "\(other) has the same server_id \(replica.facts.serverID), and a replica silently skips events with its own server_id",
                 replica.facts.newServerID.hint(at: nil))
         }
         if let channel = replica.facts.channels.first(where: { !$0.name.isEmpty })?.name {
             let word = ReplicationWords(of: replica.facts.release).replica
             throw refuse(
                 "it has the replication channel '\(channel)', and only the default channel can be attached",
-                "if the cluster is to replace that channel, remove it first: STOP \(word) FOR CHANNEL \(SQLText.quoted(channel));"
+                "to replace that channel with the cluster, remove the channel first: STOP \(word) FOR CHANNEL \(SQLText.quoted(channel));"
                     + " RESET \(word) ALL FOR CHANNEL \(SQLText.quoted(channel))")
         }
         if let registered {
             guard primary != nil else {
-                throw refuse("the primary is being replaced", "run the command again when kingbus-ctl primary shows one")
+                throw refuse("a primary change is in progress", "run the command again when kingbus-ctl primary shows a primary")
             }
             guard !getsOnlySettings else { return }
             guard registered.standing == .member else {
                 throw refuse(
-                    "it was the primary, and Kingbus lets it replicate when that is safe",
-                    "kingbus-ctl servers list shows what that waits for")
+                    "it is a former primary, and Kingbus starts its replication when that is safe",
+                    "kingbus-ctl servers list shows what the rejoin is waiting for")
             }
         }
         guard !replica.replicas.contains(status.serverUUID ?? "") else {
             throw refuse(
-                "the cluster reads from it",
-                "switch the cluster to another server first: kingbus-ctl upstream switch URL; if this one is to be a replica after a failover,"
-                    + " register it first: kingbus-ctl servers add NAME URL")
+                "it is the cluster's upstream",
+                "switch the cluster to another server first: kingbus-ctl upstream switch URL; if this server should become a replica"
+                    + " after a failover, register it first: kingbus-ctl servers add NAME URL")
         }
         let unknown = try unknown().all
         guard unknown.isEmpty || status.hasLeader else {
             throw ToolError(
-                .failure, "\(status.node) knows no leader, so it is not known whether the cluster has these transactions: \(unknown)",
+                .failure, "\(status.node) has no leader, so it cannot verify that the cluster has these transactions: \(unknown)",
                 hint: "run the command again when kingbus-ctl status shows a leader")
         }
         // It is not a replica of this cluster, so no advice may change its data or its history.
         guard
             own(of: unknown).isEmpty || replica.replicas.isEmpty || replica.facts.isReplicating
                 || replica.replicas.contains(status.upstream.serverUUID ?? "")
-        else { throw refuse(replica.otherPrimaryReason, "check the address, and the cluster") }
+        else { throw refuse(replica.otherPrimaryReason, "check that you specified the right server and the right cluster") }
         guard unknown.isEmpty else {
             throw refuse("it has transactions that the cluster does not have: \(unknown)", try advice(for: unknown))
         }
         let purged = try status.set(status.purgedGTIDSet).subtracting(replica.facts.executed)
         guard purged.isEmpty else {
-            throw refuse("it lacks transactions that the cluster has purged: \(purged)", "copy newer data from another replica first")
+            throw refuse("it is missing transactions that the cluster has purged: \(purged)", "re-clone it from another replica first")
         }
     }
 
@@ -121,16 +121,16 @@ struct Attachment {
     private func advice(for unknown: GTIDSet) throws(ToolError) -> String {
         let own = own(of: unknown)
         guard !own.isEmpty, try isOnlyReplica else {
-            return "the cluster may be behind, or may not read from the primary; see kingbus-ctl status, and run the command again;"
-                + " only if the primary lacks them as well, copy the data again from another replica"
+            return "the cluster may be lagging, or not reading from the primary; check kingbus-ctl status, and run the command again;"
+                + " re-clone the server from another replica only if the primary does not have these transactions either"
         }
         let advice =
-            "it committed \(own) itself; copy the data again from another replica; if these transactions only made accounts, drop those that"
-            + " the primary has as well, and remove the transactions from its history instead: "
+            "it has the errant transactions \(own); re-clone it from another replica; or, if they only created accounts, drop the accounts"
+            + " that also exist on the primary, and remove the transactions from gtid_executed: "
         // A server that applies transactions soon has more than this set, and would apply them a second time after the reset.
         guard replica.facts.channel?.isApplying != true else {
             let word = ReplicationWords(of: replica.facts.release).replica
-            return advice + "run STOP \(word) there, and then this command again, which prints the statements"
+            return advice + "run STOP \(word) on the server, then run this command again to get the statements"
         }
         let reset = ReplicationWords(of: replica.facts.release).resetBinlog
         return advice + "\(reset); SET GLOBAL gtid_purged = '\(replica.facts.executed.subtracting(own))'"
@@ -186,25 +186,25 @@ struct Attachment {
     func warnings(host: HostPort) -> [String] {
         var warnings: [String] = []
         if isPrimary {
-            warnings.append("\(host) is the primary, so START REPLICA is left out; Kingbus runs it when another server is the primary")
+            warnings.append("\(host) is the primary, so START REPLICA is omitted; Kingbus runs it when another server becomes the primary")
         }
         let unknown = status.members.filter { $0.mysql == nil }.map(\.name)
         if !unknown.isEmpty {
-            warnings.append("the MySQL port of \(unknown.joined(separator: ", ")) is not known; run this again once it is")
+            warnings.append("the MySQL address of \(unknown.joined(separator: ", ")) is unknown; run the command again when it is known")
         }
         if !host.isLoopback, let local = nodes.first(where: { $0.isLoopback || $0.isWildcard }) {
-            warnings.append("only the machine of the node can reach \(local); set --mysql-advertise there")
+            warnings.append("\(local) is reachable only from the node's own host; set --mysql-advertise on that node")
         }
         if !ReplicationWords(of: replica.facts.release).hasSource, nodes.count > 1 {
-            warnings.append("the replica uses only one node, because automatic failover needs MySQL 8.0.23 or newer")
+            warnings.append("the replica uses only one node, because asynchronous connection failover requires MySQL 8.0.23 or newer")
         }
         if !channel.mayPersist, let timeoutStatement = channel.timeoutStatement {
             warnings.append(
-                "\(host) needs minutes to leave a node whose machine has failed; let an administrator run there: \(timeoutStatement)")
+                "\(host) takes minutes to switch nodes if a node's host fails; run on it as an administrator: \(timeoutStatement)")
         }
         if let reason = channel.reasonAgainstTLS {
             warnings.append(
-                "\(host) connects without TLS, because \(reason); nodes with --mysql-require-tls need this there: \(tlsStatement)")
+                "\(host) connects without TLS, because \(reason); if the nodes use --mysql-require-tls, run on it: \(tlsStatement)")
         }
         return warnings + replica.findings.map { "\(host): \($0.problem). \($0.meaning)" }
     }

@@ -89,9 +89,10 @@ package struct BypassJob: PlannedJob {
             throw error
         }
         answer.warnings += notes
-        let least = request.duration.map { ", and at least for \(Wording.age($0.seconds))" } ?? ""
+        let least = request.duration.map { ", and for at least \(Wording.age($0.seconds))" } ?? ""
         try dialogue.print(result: answer) {
-            "\(answer.server ?? "the primary") commits without the cluster, until the cluster has caught up and kept up for a minute\(least)\n"
+            "\(answer.server ?? "the primary") commits without the cluster (semi-sync is off) "
+                + "until the cluster has caught up and kept up for a minute\(least)\n"
                 + notes.map { "note: \($0)\n" }.joined()
         }
     }
@@ -100,7 +101,7 @@ package struct BypassJob: PlannedJob {
     ///
     /// - Returns: what the person must know; nil if all nodes know a bypass.
     private func guardAgainstOlderNodes() async -> String? {
-        let stopped = "nodes of a release before 0.7.0 ignore a bypass; if you have any, keep them stopped until they are upgraded"
+        let stopped = "nodes older than 0.7.0 ignore a bypass; if you have any, keep them stopped until they are upgraded"
         guard let endpoint = way.witness,
             let members = try? await client.request(API.members, from: endpoint, within: BypassWay.maxWait).decoded()
         else { return stopped }

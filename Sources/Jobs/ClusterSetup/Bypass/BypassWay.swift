@@ -90,8 +90,8 @@ struct BypassWay {
         nodes.sort { order($0.answer) > order($1.answer) }
         guard nodes.first?.answer.servers.isEmpty != true else {
             throw ToolError(
-                .failure, "no server is registered, so Kingbus leaves semi-synchronous replication to you",
-                hint: "run at the primary: SET GLOBAL \(Requirement.semiSyncSwitch) = OFF", apiCode: .noServers)
+                .failure, "no server is registered, so Kingbus does not manage semi-sync replication",
+                hint: "run on the primary: SET GLOBAL \(Requirement.semiSyncSwitch) = OFF", apiCode: .noServers)
         }
         return (nodes, failures)
     }
@@ -99,7 +99,8 @@ struct BypassWay {
     private static func noWayIn(_ failures: [ToolError]) -> ToolError {
         var error = AdminClient.noAnswer(failures)
         error.hint =
-            "name the cluster's file with --file, or the servers by their URLs, as in kingbus-ctl bypass mysql://root@db1 mysql://root@db2 --force"
+            "specify the cluster configuration file with --file, or the server URLs, "
+            + "as in kingbus-ctl bypass mysql://root@db1 mysql://root@db2 --force"
         return error
     }
 }

@@ -23,11 +23,11 @@ struct CertificateDetour: Sendable {
         guard !failures.isEmpty else { return nil }
         guard isReplacing else { return bypass(around: failures) }
         guard hasLeader else {
-            return "A failover has begun, and needs a leader. Start a majority of the nodes, and run this command again."
+            return "A failover is in progress, and needs a leader. Start enough nodes for a quorum, and run this command again."
         }
         // A file that is missing on this host does not show that the leader fails, too.
         let failed = registered.filter { failures[$0.name] == .server && $0.url.sslCA.map { access($0, R_OK) == 0 } != false }
-        guard failed.count == failures.count else { return "A failover has begun; kingbus-ctl status shows what it waits for." }
+        guard failed.count == failures.count else { return "A failover is in progress; kingbus-ctl status shows what it is waiting for." }
         let additions = failed.map { login in
             // The leader does not send its stored password over a weaker link.
             let isOwn = invocation.passwordFile == nil || named.allSatisfy { $0.url.user == login.url.user }
@@ -35,8 +35,9 @@ struct CertificateDetour: Sendable {
             return command(["servers", "add", login.name, Self.unverified(login.url).withoutPassword, "--yes"] + (password ?? []))
         }
         let apply = "kingbus-ctl apply \(invocation.clusterFile.map(ShellText.word) ?? "FILE")"
-        return "A failover waits for that. Or let its leader log in without verifying \(Wording.list(failed.map(\.name))); after the "
-            + "renewal, you must then run \(apply) to verify again. For that way, run: \(additions.joined(separator: " && "))"
+        return "A failover is blocked until then. Alternatively, let the leader connect without verifying the certificate of "
+            + "\(Wording.list(failed.map(\.name))); after the renewal, you must run \(apply) to enable verification again. "
+            + "To connect without verification, run: \(additions.joined(separator: " && "))"
     }
 
     private func bypass(around failures: [String: ClientError.CertificateOwner]) -> String {
@@ -51,10 +52,10 @@ struct CertificateDetour: Sendable {
         let password = isOfClient ? nil : invocation.passwordFile.map { ["--password-file", $0] }
         let unverified = logins.map(\.name).filter { failures[$0] == .server }
         let ways = [
-            unverified.isEmpty ? nil : "without verifying \(Wording.list(unverified))",
-            isOfClient ? "without the client certificate, as root or another administrator that has no REQUIRE X509" : nil,
+            unverified.isEmpty ? nil : "without verifying the certificate of \(Wording.list(unverified))",
+            isOfClient ? "without the client certificate, as root or another administrator account without REQUIRE X509" : nil,
         ]
-        return "Or log in \(ways.compactMap(\.self).joined(separator: ", and ")). For that way, run: "
+        return "Alternatively, log in \(ways.compactMap(\.self).joined(separator: ", and ")). To do so, run: "
             + command(["bypass"] + urls + (password ?? []) + invocation.options)
     }
 

@@ -30,8 +30,8 @@ struct OwnLogins: Sendable {
         guard !all.isEmpty || !servers.named.isEmpty else { return nil }
         if all.isEmpty {
             let reason =
-                "without a node and without the cluster's file, it is not known whether these are all servers that can become the primary"
-            guard isForced else { throw ToolError(BypassRefusal(.unsafe, reason, hint: "If they are, add --force.")) }
+                "without a node or the cluster configuration file, it is unknown whether the URLs include all failover candidates"
+            guard isForced else { throw ToolError(BypassRefusal(.unsafe, reason, hint: "If they do, add --force.")) }
             warnings.append(reason)
         }
         let named = servers.named.map { login in
@@ -58,7 +58,7 @@ struct OwnLogins: Sendable {
             (asked[login.url.user], hasPasswords) = (password ?? SecretBytes([]), hasPasswords || password != nil)
             let isNeeded = login.isCandidate || login.name == answer?.primary.server
             let uuid = registered.first { $0.name == login.name }?.serverUUID ?? ""
-            let doubt = login.passwordFile.map { " (after a colleague's rotate, \($0) has an old password)" } ?? ""
+            let doubt = login.passwordFile.map { " (if another operator has run rotate, \($0) contains an old password)" } ?? ""
             targets.append(
                 BypassRun.Target(
                     name: login.name, isCandidate: login.isCandidate, serverUUID: uuid,
@@ -77,7 +77,7 @@ struct OwnLogins: Sendable {
                 BypassRun.Target(
                     name: login.name, isCandidate: login.isCandidate, serverUUID: "",
                     connect: { () throws(ClientError) in
-                        throw ClientError(.unreachable, at: login.address, "no URL names its address \(login.address)")
+                        throw ClientError(.unreachable, at: login.address, "its address \(login.address) is not among the specified URLs")
                     }))
         }
         run = BypassRun(targets)

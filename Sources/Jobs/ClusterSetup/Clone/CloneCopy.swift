@@ -138,7 +138,7 @@ package struct CloneCopy {
             // The marker comes first. Otherwise the leader would take the waiting for a wrong setting, and switch it off.
             try barrier.holdCommits(with: recipient.plugins.filter { !rivals.contains($0) } + missing)
             let written = try session.gtids("@@GLOBAL.gtid_executed").subtracting(before).committed(at: facts.serverUUID)
-            guard written.isEmpty else { throw ToolError(.failure, "a client has committed \(written.brief) there just now") }
+            guard written.isEmpty else { throw ToolError(.failure, "a client has just committed \(written.brief) on the server") }
             // It would refuse the deletion of its tables. `read_only` stays on.
             if facts.isSuperReadOnly { try session.query("SET GLOBAL super_read_only = OFF") }
         } catch { throw failure(error.reason, of: recipient, behind: barrier) }
@@ -163,7 +163,7 @@ package struct CloneCopy {
                 continue
             }
             if error?.code == .server(Self.noRestart) {
-                report("the copy is complete, and nothing starts MySQL again at \(session.endpoint); start it now")
+                report("the clone is complete, but no supervisor restarts mysqld at \(session.endpoint); start it now")
             } else if let error, error.code != .closed, error.code != .unreachable, error.code != .silent {
                 throw failure(error.failure(of: clone), of: recipient, behind: barrier)
             }
@@ -183,7 +183,7 @@ package struct CloneCopy {
 
     /// - Returns: when to report again.
     private func report(_ state: State) -> ContinuousClock.Instant {
-        if case .copying(let done, let all) = state, all > 0 { report("\(Wording.bytes(done)) of \(Wording.bytes(all)) are copied") }
+        if case .copying(let done, let all) = state, all > 0 { report("\(Wording.bytes(done)) of \(Wording.bytes(all)) copied") }
         return Deadline.now + .seconds(10)
     }
 
@@ -191,31 +191,31 @@ package struct CloneCopy {
     func wait() async throws(ToolError) {
         var deadline = Deadline(after: Self.restartTime, pollingEvery: .milliseconds(500))
         var reportAt = Deadline.now + .seconds(10)
-        var reason = "it does not answer"
+        var reason = "it does not respond"
         repeat {
             do throws(ClientError) {
                 switch try Self.state(at: try connect().session) {
                 case .complete: return
                 case .failed(let message): throw ClientError(.unsupported, at: "", message)
-                case .none: throw ClientError(.unsupported, at: "", "it has restarted without the copy")
+                case .none: throw ClientError(.unsupported, at: "", "the server restarted without the cloned data")
                 case let state:
                     deadline.restart()
                     if Deadline.now > reportAt { reportAt = report(state) }
                 }
             } catch {
                 guard error.code != .unsupported else {
-                    throw ToolError(.failure, "the copy has failed: \(error.reason)", hint: "correct that, and run the command again")
+                    throw ToolError(.failure, "the clone failed: \(error.reason)", hint: "fix the problem, and run the command again")
                 }
                 reason = error.reason
             }
         } while await deadline.pause()
-        throw ToolError(.timedOut, "the server has not started with the copy: \(reason)", hint: "start it, and run the command again")
+        throw ToolError(.timedOut, "the server has not restarted after the clone: \(reason)", hint: "start it, and run the command again")
     }
 
     /// Sets the recipient back if it still has its data, and returns the error.
     private func failure(_ reason: String, of recipient: CloneSubject, behind barrier: WriteBarrier) -> ToolError {
         let facts = recipient.facts
-        let hint = "correct that, and run the command again"
+        let hint = "fix the problem, and run the command again"
         endWaitingCommits(behind: barrier)
         guard let session = try? connect().session, let now = try? CloneSubject(of: session.connection),
             (try? session.query(
@@ -223,7 +223,7 @@ package struct CloneCopy {
                     + "BEGIN_TIME > (SELECT SET_TIME FROM performance_schema.variables_info WHERE VARIABLE_NAME = '\(Self.marker)')"))?.rows
                 .isEmpty != false,
             now.databases == recipient.databases
-        else { return ToolError(.failure, "the copy has failed, and the server's data may be deleted: \(reason)", hint: hint) }
+        else { return ToolError(.failure, "the clone failed, and the server's data may have been deleted: \(reason)", hint: hint) }
         let saved = [Self.marker, "skip_replica_start", "read_only", "super_read_only"].map { name in
             facts.persisted?[name].map { "SET PERSIST_ONLY \(name) = \(name == Self.marker ? SQLText.quoted($0) : $0)" }
                 ?? "RESET PERSIST IF EXISTS \(name)"
@@ -238,6 +238,6 @@ package struct CloneCopy {
         if facts.isReplicating { statements.append("START REPLICA") }
         for statement in statements { _ = try? session.query(statement) }
         return ToolError(
-            .failure, "the copy has failed, and the server has its data: \(reason)", hint: hint, apiCode: .notCopied)
+            .failure, "the clone failed, and the server still has its data: \(reason)", hint: hint, apiCode: .notCopied)
     }
 }

@@ -8,7 +8,7 @@ import NodeBase
 
 /// `servers add --clone`: gives a server a copy of another one's data, and registers it.
 package struct CloneJob: PlannedJob {
-    private static let maintenanceReason = "it gets a copy of the data"
+    private static let maintenanceReason = "it is being re-cloned"
 
     private let join: ServerJoin
     private let copy: CloneCopy
@@ -41,23 +41,25 @@ package struct CloneJob: PlannedJob {
         let isHarmless = state == .complete(isUntouched: false) && mayGoOn ? try await join.acceptsCopy() : false
         switch state {
         case .complete(isUntouched: true) where mayGoOn, .complete where isHarmless, .copying where mayGoOn:
-            changes = ["go on with the copy that was begun"]
+            changes = ["continue with the clone that was already started"]
         case .copying:
             throw ToolError(
-                .failure, "\(name) is getting a copy of another server than the primary",
+                .failure, "\(name) is being cloned from a server other than the primary",
                 hint: "wait until it has restarted, and run the command again")
         default:
             let donor = try await checkedDonor(for: found)
             let surplus = found.surplus(try await client.call(API.status))
             let deleted =
                 found.databases.isEmpty ? "it has no databases" : "DELETE its databases \(found.databases.joined(separator: ", "))"
-            changes = ["\(deleted); replace all its data and accounts with a copy of \(donor.name), and restart it"]
-            if !surplus.isEmpty { changes.append("LOSE the transactions that only it has: \(surplus.brief)") }
-            if donor.tls.mode == .verifyIdentity { warnings.append("MySQL checks the CA of \(donor.name) for the copy, but not its name") }
+            changes = ["\(deleted); replace all its data and accounts with a clone of \(donor.name), and restart it"]
+            if !surplus.isEmpty { changes.append("LOSE its errant transactions: \(surplus.brief)") }
+            if donor.tls.mode == .verifyIdentity {
+                warnings.append("during the clone, MySQL verifies the certificate of \(donor.name) against the CA, but not its host name")
+            }
             recipient = found
         }
         if let change = found.facts.syncChange { changes.append(change) }
-        changes.append("let it replicate from the nodes, make it read-only, and register it")
+        changes.append("start replication from the nodes, make it read-only, and register it")
     }
 
     package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
@@ -79,7 +81,7 @@ package struct CloneJob: PlannedJob {
         try status.requireHandover(for: "--clone")
         let answer = try await client.request(API.servers)
         guard answer.hasLeader else {
-            throw ToolError(.unreachable, "there is no leader, so the primary is not known", hint: "see kingbus-ctl status")
+            throw ToolError(.unreachable, "the cluster has no leader, so the primary is unknown", hint: "see kingbus-ctl status")
         }
         let servers = try answer.decoded()
         let (recipient, state, address): (CloneSubject, CloneCopy.State, String)
@@ -90,7 +92,7 @@ package struct CloneJob: PlannedJob {
         } catch {
             var failure = ToolError(server: error)
             if case .refused = error.code, copy.logins.count == 1 {
-                failure.hint = "a new server does not know Kingbus's user yet; name its administrator with --login"
+                failure.hint = "a new server does not have the Kingbus account yet; specify an administrator account with --login"
             }
             throw failure
         }
@@ -121,7 +123,7 @@ package struct CloneJob: PlannedJob {
             }
             // The copy must have all transactions of a predecessor with the same server_id.
             try await client.waitUntilCaughtUp(donor.name, report: join.report)
-            join.report("\(name) gets a copy of \(donor.name)")
+            join.report("cloning \(name) from \(donor.name)")
             isUnchanged = false
             try await copy.run(at: now, from: donor.login, tls: donor.tls, plugins: donor.plugins)
         } catch {
@@ -150,17 +152,18 @@ package struct CloneJob: PlannedJob {
             let url = try? MySQLURL(parsing: donor.url ?? "")
         else {
             let versions = servers.servers.filter { $0.name != name && (!fromPrimary || $0.role != .replica) }.map {
-                "\($0.name) \($0.isSuspect == true ? "is suspect" : $0.version.map { "runs \($0)" } ?? "does not answer")"
+                "\($0.name) \($0.isSuspect == true ? "is suspect" : $0.version.map { "runs \($0)" } ?? "does not respond")"
             }
             if let primary = servers.servers.first(where: { $0.role == .primary && $0.isSuspect == true }) {
                 throw ToolError(
                     .failure,
-                    "no sound server can give a copy: the primary \(primary.name) is suspect, and no replica could take its place",
-                    hint: "kingbus-ctl status shows how to go on with \(primary.name)", apiCode: .noDonor)
+                    "no donor for the clone: the primary \(primary.name) is suspect (it may have lost rows in a crash), "
+                        + "and no replica can be used instead",
+                    hint: "kingbus-ctl status shows what to do about \(primary.name)", apiCode: .noDonor)
             }
             throw ToolError(
-                .failure, "no sound server can give a copy to MySQL \(recipient.facts.version): \(versions.joined(separator: ", "))",
-                hint: "MySQL copies only within a release series, and before 8.0.37 only within one release", apiCode: .noDonor)
+                .failure, "no suitable donor for a clone to MySQL \(recipient.facts.version): \(versions.joined(separator: ", "))",
+                hint: "MySQL clones only within a release series, and before 8.0.37 only between identical versions", apiCode: .noDonor)
         }
         let login = CloneCopy.Login(url: url, password: password)
         let session: MySQLSession
@@ -168,7 +171,7 @@ package struct CloneJob: PlannedJob {
         let subject = try session.read(CloneSubject.init(of:))
         try subject.check(asDonor: donor.name, in: session)
         guard subject.facts.serverUUID == donor.serverUUID else {
-            throw ToolError(.failure, "\(donor.address) leads to another server from this machine than from the nodes")
+            throw ToolError(.failure, "this host and the nodes reach different servers at \(donor.address)")
         }
         return (donor.name, login, replicaTLS?.atLeast(LinkTLS(of: url)) ?? LinkTLS(of: url), subject.plugins)
     }

@@ -27,51 +27,52 @@ struct CloneSubject {
     ///   - address: `host:port`, as in its URL.
     func refusal(asRecipient name: String, at address: String, _ servers: ServersAnswer, _ status: StatusAnswer) -> ToolError? {
         func refuse(_ code: APIErrorCode, _ reason: String, _ hint: String) -> ToolError {
-            ToolError(.failure, "\(address) gets no copy: \(reason)", hint: hint, apiCode: code)
+            ToolError(.failure, "cannot clone to \(address): \(reason)", hint: hint, apiCode: code)
         }
         let (same, named) = (servers.servers.first { $0.serverUUID == facts.serverUUID }, servers.servers.first { $0.name == name })
         guard let primary = servers.primary.server, servers.primary.step == .open else {
-            return refuse(.noPrimary, "no server is the primary", "register the primary first, or wait until it has been replaced")
+            return refuse(.noPrimary, "there is no primary", "register the primary first, or wait until the primary change has finished")
         }
         if name == primary || same?.name == primary {
-            return refuse(.isPrimary, "\(primary) is the primary", "make another server the primary first: kingbus-ctl failover")
+            return refuse(.isPrimary, "\(primary) is the primary", "promote another server first: kingbus-ctl switchover")
         }
         if let other = servers.servers.first(where: { $0.name != name && ($0.serverUUID == facts.serverUUID || $0.address == address) }) {
             return refuse(.serverExists, "it is registered as \(other.name)", "use that name")
         }
         if let named, same == nil, named.address != address, !named.reachedBy.isEmpty {
-            return refuse(.serverExists, "\(name) is another server, which answers at \(named.address)", "choose another name")
+            return refuse(.serverExists, "the name \(name) belongs to a running server at \(named.address)", "choose another name")
         }
         if let use = otherUse(among: servers.servers.map(\.serverUUID) + [status.serverUUID ?? ""], isRegistered: same != nil, status) {
-            return refuse(.inUse, use, "check the address; if the server is no longer needed there, end that first")
+            return refuse(.inUse, use, "check the address; if the server is no longer needed for that purpose, stop that use first")
         }
         // Its clients may connect only now and then.
         if !facts.isReadOnly, !databases.isEmpty, case let own = surplus(status), !own.isEmpty {
             return refuse(
-                .inUse, "it accepts writes, and has transactions that the cluster does not have: \(own.brief)",
-                "check the address; if nobody needs its data, run there: SET GLOBAL read_only = ON")
+                .inUse, "it is writable, and has transactions that the cluster does not have: \(own.brief)",
+                "check the address; if its data is no longer needed, run on it: SET GLOBAL read_only = ON")
         }
         let others = status.replicas.filter { $0.serverUUID != nil && $0.serverUUID != facts.serverUUID }.map(\.serverID)
         if (others + [status.serverID, status.upstream.serverID].compactMap(\.self)).contains(facts.serverID) {
-            return refuse(.serverSettings, "another server has its server_id \(facts.serverID)", facts.newServerID.hint(at: nil))
+            return refuse(.serverSettings, "another server has the same server_id \(facts.serverID)", facts.newServerID.hint(at: nil))
         }
         // The table clone_status stays empty then.
         if facts["performance_schema"] == "OFF" {
             return refuse(
-                .serverSettings, "performance_schema is OFF, so it would not report whether the copy is complete",
+                .serverSettings, "performance_schema is OFF, so the server cannot report whether the clone is complete",
                 Remedy(option: .write("performance_schema=ON")).hint(at: nil))
         }
         if let delay = facts.channel?.delaySeconds, delay > 0 {
             return refuse(
-                .serverSettings, "the copy would remove its delay of \(delay) s",
-                "stop its replication, and set SOURCE_DELAY=0 there; set the delay again after the copy")
+                .serverSettings, "the clone would remove its replication delay of \(delay) s",
+                "stop its replication, and set SOURCE_DELAY=0; restore the delay after the clone")
         }
         let privileges = [
             "CLONE_ADMIN", "SYSTEM_VARIABLES_ADMIN", "PERSIST_RO_VARIABLES_ADMIN", "REPLICATION_SLAVE_ADMIN", "PROCESS", "SELECT",
         ]
         if let grants = facts.grants, case let missing = privileges.filter({ !grants.has($0) }), !missing.isEmpty {
             return refuse(
-                .accessDenied, "\(grants.account) lacks \(missing.joined(separator: ", "))", "name an administrator with --login")
+                .accessDenied, "\(grants.account) is missing the privileges \(missing.joined(separator: ", "))",
+                "specify an administrator account with --login")
         }
         return nil
     }
@@ -83,16 +84,16 @@ struct CloneSubject {
 
     /// How another replica set uses the server, as a clause; nil if none is seen to.
     private func otherUse(among own: [String], isRegistered: Bool, _ status: StatusAnswer) -> String? {
-        if facts.isGroupMember { return "it is a member of Group Replication" }
+        if facts.isGroupMember { return "it is a Group Replication member" }
         if case let readers = replica.replicas.subtracting([status.serverUUID ?? ""]), !readers.isEmpty {
-            return "\(Wording.count(UInt64(readers.count), "replica reads", "replicas read")) from it"
+            return "\(Wording.count(UInt64(readers.count), "replica is", "replicas are")) replicating from it"
         }
         if let channel = facts.channels.first(where: {
             !$0.name.isEmpty || !isRegistered && !$0.sourceUUID.isEmpty && !own.contains($0.sourceUUID)
         }) {
-            return "it has \(channel.source) as its source, which is not a server of this cluster"
+            return "its replication source \(channel.source) is not a server of this cluster"
         }
-        return isRegistered && facts.isReadOnly || clients.isEmpty ? nil : "clients use it: \(Wording.list(Set(clients)))"
+        return isRegistered && facts.isReadOnly || clients.isEmpty ? nil : "clients are using it: \(Wording.list(Set(clients)))"
     }
 
     /// Why the server could not be registered with a copy; nil if it could. The copy brings the accounts, the plugins and the channel.
@@ -109,8 +110,8 @@ struct CloneSubject {
         for index in obstacles.indices { obstacles[index].remedy.needsCopy = false }
         guard !obstacles.isEmpty else { return nil }
         return ToolError(
-            .failure, "the server gets no copy, because it could not be registered: \(obstacles.problems)", hint: obstacles.hint(at: nil),
-            apiCode: .serverSettings)
+            .failure, "cannot clone to the server, because it could not be registered afterwards: \(obstacles.problems)",
+            hint: obstacles.hint(at: nil), apiCode: .serverSettings)
     }
 
     // MARK: - The donor
@@ -136,8 +137,8 @@ struct CloneSubject {
     func check(asDonor name: String, in session: MySQLSession) throws(ToolError) {
         if let grants = facts.grants, let grant = grants.statement(for: ["BACKUP_ADMIN"]) ?? grants.statementToSeeAllTables {
             throw ToolError(
-                .notPermitted, "\(name) cannot give a copy: its user lacks a privilege", hint: "run on the primary: \(grant)",
-                apiCode: .accessDenied)
+                .notPermitted, "cannot clone from \(name): the Kingbus account is missing a privilege",
+                hint: "run on the primary: \(grant)", apiCode: .accessDenied)
         }
         var lost: [String] = []
         for table in try NonTransactionalTable.all(in: session) {
@@ -145,8 +146,8 @@ struct CloneSubject {
         }
         guard !lost.isEmpty else { return }
         throw ToolError(
-            .failure, "\(name) cannot give a copy, because these tables would arrive empty: \(Wording.list(lost))",
-            hint: "change them with ALTER TABLE … ENGINE=InnoDB on the primary, or load a backup instead", apiCode: .notInnodb)
+            .failure, "cannot clone from \(name), because these non-InnoDB tables would be empty in the clone: \(Wording.list(lost))",
+            hint: "convert them with ALTER TABLE … ENGINE=InnoDB on the primary, or restore a backup instead", apiCode: .notInnodb)
     }
 }
 
@@ -155,7 +156,7 @@ extension CloneSubject {
     init(of connection: MySQLConnection) throws(ClientError) {
         let facts = try ObservedServer(of: connection)
         guard !facts.release.isMariaDB, facts.release >= ServerVersion(8, 0, 26), !facts.serverUUID.isEmpty else {
-            throw ClientError(.unsupported, at: connection.endpoint, "it is not a server with MySQL 8.0.26 or newer")
+            throw ClientError(.unsupported, at: connection.endpoint, "the server must run MySQL 8.0.26 or newer")
         }
         replica = try ReplicaServer(facts, over: connection)
         plugins = try ServerPlugin.active(at: connection)

@@ -66,7 +66,7 @@ struct WriteBarrier {
             guard let id = UInt32(row[0]), !own.contains(id), let refusal = try session.refusal(of: "KILL \(id)"),
                 refusal.code != .noSuchThread
             else { continue }
-            throw ToolError(.failure, "the session \(id) of \(row[1]) could write during the copy, and cannot be ended: \(refusal.message)")
+            throw ToolError(.failure, "failed to kill session \(id) of \(row[1]), which could write during the clone: \(refusal.message)")
         }
     }
 }

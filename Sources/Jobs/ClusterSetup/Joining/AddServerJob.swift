@@ -38,7 +38,9 @@ package struct AddServerJob: PlannedJob {
     package func perform(in dialogue: Dialogue) async throws(ToolError) -> AdminClient.Reply<ServersAnswer> {
         let name = join.addition.name
         let answer = plan?.changes.isEmpty == false ? try await join.run() : try await join.client.request(API.addServer, join.addition)
-        if !hasHandover, try answer.decoded().primary.server == name { dialogue.warn("all commits of \(name) wait for the cluster") }
+        if !hasHandover, try answer.decoded().primary.server == name {
+            dialogue.warn("every commit on \(name) waits for a semi-sync ACK from the cluster")
+        }
         try await join.waitForSemiSync(after: answer)
         return answer
     }

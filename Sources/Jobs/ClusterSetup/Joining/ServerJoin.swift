@@ -28,7 +28,7 @@ struct ServerJoin {
     func plan(asReplica: Bool = false, errant: GTIDSet? = nil) async throws(ToolError) -> HandoverAnswer {
         var request = ServerPreparation(addition)
         (request.errantGTIDSet, request.replicationTLS) = (errant.map { "\($0)" }, replicationTLS?.options)
-        if let errant { report("\(addition.name): searching its binlog for its own transactions \(errant.brief)") }
+        if let errant { report("\(addition.name): searching its binlog for the errant transactions \(errant.brief)") }
         (request.dryRun, request.asReplica) = (true, asReplica ? true : nil)
         return try await client.requestWithRetries(API.prepareServer(addition.name), request).decoded()
     }
@@ -78,7 +78,7 @@ struct ServerJoin {
             if upstream?.semiSync == true { return }
             if upstream?.state == .stopped || upstream?.state == .blocked { break }
         } while await deadline.pause()
-        report("the cluster does not confirm the commits of \(addition.name) yet; see kingbus-ctl status")
+        report("the cluster is not acknowledging the commits of \(addition.name) yet; see kingbus-ctl status")
     }
 
     /// Installs the plugin with which a registered server gives a copy.
@@ -108,11 +108,12 @@ struct ServerJoin {
                 guard Deadline.now < lastAt + .seconds(status.upstream.state == .running ? 120 : 15) else {
                     throw ToolError(
                         .failure,
-                        "\(addition.name) is not registered, because the cluster cannot read its binlogs: \(status.upstream.reason ?? "nothing arrives")",
+                        "\(addition.name) was not registered, because the cluster cannot read its binlogs: "
+                            + (status.upstream.reason ?? "no events are arriving"),
                         hint: "see kingbus-ctl status")
                 }
                 if !isReported, Deadline.now > begin + .seconds(3) {
-                    report("the cluster first reads the binlogs of \(addition.name); \(Wording.transactions(missing.count)) to go")
+                    report("waiting for the cluster to read the binlogs of \(addition.name); \(Wording.transactions(missing.count)) to go")
                     isReported = true
                 }
                 await Deadline.pause(for: Self.pollInterval)
@@ -164,13 +165,13 @@ extension AdminClient {
                     deadline.restart()
                 }
                 if Deadline.now > reportAt {
-                    report("\(name) catches up; \(Wording.transactions(count)) to go")
+                    report("\(name) is catching up; \(Wording.transactions(count)) to go")
                     reportAt = Deadline.now + .seconds(30)
                 }
             }
             guard await deadline.pause() else {
                 throw ToolError(
-                    .timedOut, "\(name) does not catch up" + (server?.problems.first.map { ": \($0)" } ?? ""),
+                    .timedOut, "\(name) is not catching up" + (server?.problems.first.map { ": \($0)" } ?? ""),
                     hint: "kingbus-ctl status shows its state")
             }
         }
@@ -192,7 +193,7 @@ extension ServerStatus {
         guard let old = url.flatMap(LinkTLS.init(ofURL:)), let new = LinkTLS(ofURL: addition.url), new.isWeaker(than: old) else {
             return nil
         }
-        return "WEAKEN the TLS of Kingbus's connections to it from \(old) to \(new)"
+        return "WEAKEN TLS for Kingbus's connections to this server from \(old) to \(new)"
     }
 }
 
@@ -205,7 +206,7 @@ extension StatusAnswer {
     package func requireHandover(for what: String) throws(ToolError) {
         guard !hasHandover else { return }
         throw ToolError(
-            .failure, "\(what) needs release \(FeatureLevel.six.release) or newer on all nodes", hint: "upgrade them one at a time",
+            .failure, "\(what) requires release \(FeatureLevel.six.release) or newer on all nodes", hint: "upgrade the nodes one at a time",
             apiCode: .membersTooOld)
     }
 }

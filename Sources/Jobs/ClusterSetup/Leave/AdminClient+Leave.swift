@@ -18,7 +18,7 @@ extension AdminClient {
             do throws(ToolError) {
                 guard server.standing == .member, !server.reachedBy.isEmpty else {
                     throw ToolError(
-                        .failure, server.standing == .member ? "it does not answer" : "it is not a replica again",
+                        .failure, server.standing == .member ? "it does not respond" : "it has not rejoined as a replica",
                         apiCode: .serverUnreachable)
                 }
                 return try await leave(server.name, request).warnings
@@ -30,11 +30,11 @@ extension AdminClient {
         try await request(API.removeServer(server.name))
         let reset = ["super_read_only", "skip_replica_start"].map { "RESET PERSIST IF EXISTS \($0)" }.joined(separator: "; ")
         return [
-            "nothing was changed there (\(reason)), so it starts read-only until you run there: \(isLast ? "RESET REPLICA ALL; " : "")\(reset)"
+            "it was left unchanged (\(reason)), so it starts read-only until you run on it: \(isLast ? "RESET REPLICA ALL; " : "")\(reset)"
         ]
             + (isLast
-                ? ["its commits wait for the cluster until it restarts, or you run there: SET GLOBAL rpl_semi_sync_source_enabled = OFF"]
+                ? ["its commits wait for semi-sync ACKs until it restarts, or you run on it: SET GLOBAL rpl_semi_sync_source_enabled = OFF"]
                 : [])
-            + (server.standing == .member ? [] : ["its offline mode may be on and its events off; a restart of it ends both"])
+            + (server.standing == .member ? [] : ["it may still have offline_mode=ON and event_scheduler=OFF; a restart resets both"])
     }
 }

@@ -26,30 +26,32 @@ package struct LeaveJob: PlannedJob {
         guard status.hasLeader, !servers.isEmpty || isUpstreamKnown else {
             throw ToolError(
                 status.hasLeader ? .failure : .unreachable,
-                "the cluster \(status.hasLeader ? "does not read from its upstream" : "has no leader"), so it is not known whether commits wait for it",
-                hint: "see kingbus-ctl status; leave --print has the SQL for leaving by hand")
+                "the cluster \(status.hasLeader ? "is not reading from its upstream" : "has no leader"), "
+                    + "so it is unknown whether commits wait for its semi-sync ACKs",
+                hint: "see kingbus-ctl status; leave --print prints the SQL to detach the servers manually")
         }
         guard !servers.isEmpty || !status.upstream.semiSync || status.upstream.listens == true else {
             throw ToolError(
-                .failure, "no server is registered, but the commits of \(status.upstream.host ?? "the upstream") wait for the cluster",
-                hint: "run there: SET PERSIST rpl_semi_sync_source_enabled = OFF; or let its own replicas acknowledge, and run kingbus-ctl "
-                    + "upstream acknowledge off")
+                .failure,
+                "no server is registered, but commits on \(status.upstream.host ?? "the upstream") wait for the cluster's semi-sync ACKs",
+                hint: "run on that server: SET PERSIST rpl_semi_sync_source_enabled = OFF; or enable semi-sync on its own replicas, and "
+                    + "run kingbus-ctl upstream acknowledge off")
         }
         var request = ServerLeaving()
         (request.replicaUser, request.dryRun) = (replicaUser, true)
         var changes: [String] = []
         for server in servers {
             let plan = try await client.leave(server.name, request)
-            changes += (plan.changes + ["remove it from the list"]).map { "\(server.name): \($0)" }
+            changes += (plan.changes + ["unregister it"]).map { "\(server.name): \($0)" }
         }
         (self.client, self.status, self.answer, self.changes, self.replicaUser) = (client, status, answer, changes, replicaUser)
         self.readPassword = readPassword
     }
 
     package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
-        let balancers = "load balancers that ask the nodes will refuse each server that has left; change them first"
+        let balancers = "load balancers that use the nodes' health checks will mark each detached server as down; reconfigure them first"
         let proxies = status.proxies.map {
-            "these proxies will send all clients to \(answer.primary.server ?? "the last primary"), and follow no later change: "
+            "these proxies will send all clients to \(answer.primary.server ?? "the last primary"), and not follow later primary changes: "
                 + $0.map(\.name).joined(separator: ", ")
         }
         return try dialogue.allows(changes, warnings: answer.servers.isEmpty ? [] : [balancers, proxies].compactMap(\.self))
@@ -70,27 +72,28 @@ package struct LeaveJob: PlannedJob {
                 warnings += try await client.leave(server.name, request).warnings.map { "\(server.name): \($0)" }
             } catch {
                 if answer.automatic, (try? await client.call(API.servers))?.automatic != true {
-                    dialogue.warn("automatic failover ends when the first replica has left; run leave again, or apply")
+                    dialogue.warn("automatic failover was disabled when the first replica was detached; run leave again, or apply")
                 }
                 throw error
             }
-            dialogue.report("\(server.name) has left")
+            dialogue.report("\(server.name) is detached from Kingbus")
         }
         let registered = servers.map(\.serverUUID)
         let others = status.replicas.filter { !registered.contains($0.serverUUID ?? "") }
         if others.contains(where: { $0.user == ClusterSettings.serverUser }) {
-            warnings.append("a reader still logs in as \(ClusterSettings.serverUser); kingbus-ctl users remove ends that access")
+            warnings.append(
+                "a binlog client still logs in as \(ClusterSettings.serverUser); revoke that access with kingbus-ctl users remove")
         } else {
             // Each copy of a server's data has its password.
             try await client.requestWithRetries(API.removeUser(ClusterSettings.serverUser), NoParameters())
         }
         let readers = others.map(\.shownName)
         if !readers.isEmpty {
-            warnings.append("these still read from the nodes, and need another source before you stop them: \(Wording.list(readers))")
+            warnings.append("point these binlog clients at another source before you stop the nodes: \(Wording.list(readers))")
         }
         try dialogue.print(result: ["left": servers.map(\.name), "warnings": warnings]) {
             warnings.map { "to do: \($0)\n" }.joined()
-                + "no commit waits for the cluster; you can stop its nodes, and drop its MySQL user\n"
+                + "commits no longer wait for the cluster; you can stop the nodes, and drop the Kingbus MySQL account\n"
         }
     }
 }

@@ -18,7 +18,7 @@ package enum LeaveScript {
         """
 
     private static let primaryScript = """
-        -- The first statement reports all waiting commits as done. With semisync_master.so, write master for source.
+        -- The first statement confirms all blocked commits to their clients. With semisync_master.so, replace source with master.
         SET GLOBAL rpl_semi_sync_source_enabled = OFF;
         SET GLOBAL read_only = OFF;
         RESET REPLICA ALL;
@@ -30,7 +30,7 @@ package enum LeaveScript {
         """
 
     private static let generalScript =
-        "-- The former settings are not known. Stop all nodes before you run this.\n"
+        "-- The original settings are unknown. Stop all Kingbus nodes before you run this.\n"
         + "\n-- On each replica:\n\(replicaScript)\n-- On the primary:\n\(primaryScript)"
 
     /// The SQL for each server; general SQL if the cluster cannot plan it.
@@ -48,7 +48,7 @@ package enum LeaveScript {
         guard !answer.servers.isEmpty else { return generalScript }
         var request = ServerLeaving()
         (request.replicaUser, request.dryRun) = (replicaUser, true)
-        var text = "-- For the servers as they are now. Stop all nodes first, and fill in each password.\n"
+        var text = "-- Generated for the current state of the servers. Stop all Kingbus nodes first, and fill in each password.\n"
         for server in answer.leavingOrder {
             text += "\n-- On \(server.name):\n"
             text += try await script(for: server, isPrimary: server.name == answer.primary.server, request, client)
@@ -59,13 +59,15 @@ package enum LeaveScript {
     private static func script(for server: ServerStatus, isPrimary: Bool, _ request: ServerLeaving, _ client: AdminClient)
         async throws(ToolError) -> String
     {
-        guard server.standing == .member else { return "-- It may have rows that no other server has. Give it a new copy of the data.\n" }
+        guard server.standing == .member else {
+            return "-- This server may have rows that no other server has. Re-clone it, or rebuild it from a backup.\n"
+        }
         do throws(ToolError) {
             let plan = try await client.leave(server.name, request)
             return (plan.statements.map { $0 + ";\n" } + plan.warnings.map { "-- to do: \($0.onOneLine)\n" }).joined()
         } catch {
             guard error.has(.serverUnreachable, .notReplicating, .lacksTransactions) else { throw error }
-            return "-- General SQL: \(error.message.onOneLine)\n" + (isPrimary ? primaryScript : replicaScript)
+            return "-- Generic SQL: \(error.message.onOneLine)\n" + (isPrimary ? primaryScript : replicaScript)
         }
     }
 }

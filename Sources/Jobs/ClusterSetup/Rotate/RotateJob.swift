@@ -48,10 +48,10 @@ package struct RotateJob: PlannedJob {
     ///
     /// The commands are not `apply`, because that changes only a password whose file the cluster's file names, and ends no connection.
     package static func notice(aboutUsers users: [(name: String, passwordFile: String?)], cluster: String?) -> [String] {
-        ["these users keep their passwords, which read the whole log: \(Wording.list(users.map(\.name)))"]
+        ["the passwords of these users, who can read the whole binlog, are not rotated: \(Wording.list(users.map(\.name)))"]
             + users.map { name, known in
                 let file = known ?? "\(name).password"
-                return "after a leak, write a new password into \(file), and run: "
+                return "after a leak, write a new password to \(file), and run: "
                     + ApplyPlan.command(toSetPasswordOf: name, from: file, cluster: cluster)
             }
     }
@@ -67,8 +67,8 @@ package struct RotateJob: PlannedJob {
         let (status, servers) = (try await client.call(API.status), try await client.call(API.servers))
         guard status.hasRotation else {
             throw ToolError(
-                .failure, "rotate needs release \(FeatureLevel.seven.release) or newer on all nodes", hint: "upgrade them one at a time",
-                apiCode: .membersTooOld)
+                .failure, "rotate requires release \(FeatureLevel.seven.release) or newer on all nodes",
+                hint: "upgrade the nodes one at a time", apiCode: .membersTooOld)
         }
         guard !servers.servers.isEmpty else {
             throw ToolError(.failure, "no server is registered", hint: "see kingbus-ctl upstream set and kingbus-ctl users passwd")
@@ -76,7 +76,8 @@ package struct RotateJob: PlannedJob {
         if passwords.contains(.servers) {
             guard file != nil else {
                 throw ToolError(
-                    .usage, "no file is known for the new password, which a bypass needs", hint: "name one with --password-file")
+                    .usage, "there is no file to save the new password in, and a bypass needs that password",
+                    hint: "specify a file with --password-file")
             }
             try await planServers(servers)
         }
@@ -86,12 +87,14 @@ package struct RotateJob: PlannedJob {
         }
         guard passwords.contains(.replicas) else { return }
         changes.append(
-            "\(ClusterSettings.serverUser): give the replicas a new password for the nodes, and end all other logins with the old one")
+            "\(ClusterSettings.serverUser): change the replicas' password for the nodes, and close all other sessions that used the old one"
+        )
         let registered = servers.servers.map(\.serverUUID)
         let others = status.replicas.filter { $0.user == ClusterSettings.serverUser && !registered.contains($0.serverUUID ?? "") }
         if !others.isEmpty {
             warnings.append(
-                "these are not registered, and lose their access; attach them as another user: \(Wording.list(others.map(\.shownName)))")
+                "these binlog clients are not registered servers, and will lose access; attach them with another user: "
+                    + Wording.list(others.map(\.shownName)))
         }
     }
 
@@ -102,13 +105,13 @@ package struct RotateJob: PlannedJob {
         isUnfinished = !plan.behind.isEmpty
         let change =
             isUnfinished || access(pendingFile, F_OK) == 0
-            ? "finish the change of the password that was begun" : "set a new password at the primary, and write it to \(file)"
-        changes.append("\(Wording.list(plan.accounts)): \(change); the old one stops working")
+            ? "finish the password change that is in progress" : "set a new password on the primary, and write it to \(file)"
+        changes.append("\(Wording.list(plan.accounts)): \(change); the old password stops working")
         func user(_ server: ServerStatus?) -> String? { server?.url.flatMap { try? MySQLURL(parsing: $0).user } }
         let primary = servers.servers.first { $0.name == servers.primary.server }
         account = (user(primary) ?? "", primary?.name ?? "")
         let others = servers.servers.filter { user($0) != user(primary) }.map(\.name)
-        if !others.isEmpty { warnings.append("Kingbus has another user at \(Wording.list(others)), whose password stays") }
+        if !others.isEmpty { warnings.append("Kingbus uses a different account on \(Wording.list(others)); its password is not rotated") }
     }
 
     package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool { try dialogue.allows(changes, warnings: warnings) }
@@ -124,11 +127,12 @@ package struct RotateJob: PlannedJob {
             isDone = behind.isEmpty && hasPassword
             let advice =
                 hasPassword
-                ? "give \(file) to your colleagues" : "get it from the person who has begun the change, or run: kingbus-ctl rotate servers"
+                ? "share \(file) with the other operators"
+                : "get it from the operator who started the change, or run: kingbus-ctl rotate servers"
             if behind.isEmpty { changed.append(.servers) }
             lines.append(
                 behind.isEmpty
-                    ? "Kingbus has a new password at all servers; a bypass needs it, so \(advice)"
+                    ? "the Kingbus account has a new password on all servers; a bypass needs it, so \(advice)"
                     : "the old password still works, because the new one has not reached \(Wording.list(behind)); "
                         + "when it has, run: kingbus-ctl rotate servers")
         }
@@ -136,7 +140,7 @@ package struct RotateJob: PlannedJob {
             let late = try await client.requestWithRetries(API.changeReplicaPassword, NoParameters()).decoded().behind
             changed.append(.replicas)
             behind += late.filter { !behind.contains($0) }
-            lines.append("the replicas have a new password" + (late.isEmpty ? "" : "; Kingbus gives it to \(Wording.list(late)) later"))
+            lines.append("the replicas have a new password" + (late.isEmpty ? "" : "; Kingbus sets it on \(Wording.list(late)) later"))
         }
         try dialogue.print(result: JSONResult(changed: changed.map(\.rawValue), behind: behind)) { lines.map { $0 + "\n" }.joined() }
         return isDone
