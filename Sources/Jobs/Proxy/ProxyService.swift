@@ -64,7 +64,7 @@ package struct ProxyService: Sendable {
         var sockets = ListeningSockets(inheritedFor: wanted)
         let writing = try await ClientPort(writers, for: .writer, switchboard, from: &sockets, wait: TimeAmount(wait), on: threads)
         let reading = try await ClientPort(readers, for: .reader, switchboard, from: &sockets, wait: TimeAmount(wait), on: threads)
-        log(.notice, "writers connect to \(writing.address), and readers to \(reading.address); at most \(switchboard.limit) at a time")
+        log(.notice, "writers connect to \(writing.address), and readers to \(reading.address); connection limit: \(switchboard.limit)")
         let name = "\(AdminClient.person.split(separator: "@").last ?? ""):\(writing.address.port)"
         var rules = rules
         if keepsOneReplica { rules.replicaSeed = name.utf8.reduce(0) { ($0 * 31 + Int($1)) % 1_000_003 } }

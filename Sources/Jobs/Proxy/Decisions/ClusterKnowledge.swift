@@ -113,20 +113,21 @@ struct ClusterKnowledge: Sendable {
         directions.isDraining = leaving.contains { $0.drain ?? 0 != 0 } || !leaving.isEmpty && newestSeen?.isWritable == false
         directions.cutsWaiting = leaving.contains { $0.cutsWaiting == true }
         if directions.isDraining, directions.obstacle == nil {
-            directions.obstacle = "a switchover is replacing the primary \(server.name)"
+            directions.obstacle = "a switchover from the primary \(server.name) is in progress"
         }
         return directions
     }
 
     private func servers(at now: NIODeadline) -> Directions {
         guard awaited.isEmpty else { return Directions() }
-        let silence = failures.count < Set(endpoints).count ? nil : "no node answers: \(endpoints.first.flatMap { failures[$0] } ?? "")"
+        let silence =
+            failures.count < Set(endpoints).count ? nil : "no Kingbus node responds: \(endpoints.first.flatMap { failures[$0] } ?? "")"
         guard let primary else { return silence.map { Directions(obstacle: $0) } ?? Directions() }
         guard let server = primary.server else {
             if let former = primary.former, let leaderlessSince, now - leaderlessSince >= Self.leaderlessTime {
                 return Directions(primary: former, obstacle: nil, replicas: replicas)
             }
-            let reason = primary.isRegistered ? "the primary is closed, and the next one is not open yet" : "no MySQL server is registered"
+            let reason = primary.isRegistered ? "no new primary has been promoted yet" : "no MySQL server is registered"
             return Directions(obstacle: reason + (silence.map { ", and \($0)" } ?? ""), replicas: replicas)
         }
         return Directions(primary: server, obstacle: obstacle(at: server, now), replicas: replicas)
@@ -137,10 +138,10 @@ struct ClusterKnowledge: Sendable {
 
     private func obstacle(at server: Destination, _ now: NIODeadline) -> String? {
         if let newest = newestSeen {
-            return newest.isWritable ? nil : "the primary \(server.name) does not accept writes"
+            return newest.isWritable ? nil : "the primary \(server.name) is not writable"
         }
         guard primary?.isRegistered == true, !observations.isEmpty, let learnedAt, now - learnedAt < Self.openingTime else { return nil }
-        return "no node has seen the primary \(server.name) accept writes yet"
+        return "no Kingbus node has confirmed yet that the primary \(server.name) is writable"
     }
 
     /// One node is enough for a replica, because another one may only be cut off from it.

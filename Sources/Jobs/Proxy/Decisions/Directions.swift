@@ -33,7 +33,7 @@ struct Directions: Hashable, Sendable {
     /// Nil while there is none.
     var primary: Destination?
     /// Why new writers wait, as a clause. If there is no primary, it is also the reason for readers.
-    var obstacle: String? = "no node has answered yet"
+    var obstacle: String? = "no Kingbus node has responded yet"
     /// The replicas that may get new readers, in the order of preference: those in the proxy's zone, and the others.
     var replicas: [[Destination]] = []
     /// The addresses of those that have no free connection. Such a server greets a client, and refuses it only after its login.

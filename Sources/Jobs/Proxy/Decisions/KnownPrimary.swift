@@ -35,6 +35,6 @@ struct KnownPrimary: Codable, Hashable, Sendable {
         guard let server else { return isRegistered ? "there is no primary in epoch \(epoch) yet" : "no MySQL server is registered" }
         return isRegistered
             ? "the primary is \(server.name) at \(server.address), in epoch \(epoch)"
-            : "no MySQL server is registered any more, so all clients stay at \(server.name)"
+            : "no MySQL server is registered any more, so all clients are still sent to \(server.name)"
     }
 }

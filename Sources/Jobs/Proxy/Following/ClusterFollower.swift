@@ -44,7 +44,7 @@ final class ClusterFollower: Sendable {
         (self.client, self.switchboard, self.log, self.statePath) = (client, switchboard, log, statePath)
         let file = StateFile(path: statePath, endpoints: client.endpoints)
         var saved: KnownPrimary?
-        do throws(ToolError) { saved = try file.read() } catch { log(.warning, "the saved primary is not used: \(error.message)") }
+        do throws(ToolError) { saved = try file.read() } catch { log(.warning, "ignoring the state file: \(error.message)") }
         state = Mutex(
             State(
                 knowledge: ClusterKnowledge(endpoints: client.endpoints, rules: rules, saved: saved),
@@ -159,7 +159,7 @@ final class ClusterFollower: Sendable {
             if error.code == .notPermitted { state.refusing.insert(endpoint) } else { state.refusing.remove(endpoint) }
             isHopeless = state.knowledge.primary == nil && state.refusing.isSuperset(of: client.endpoints)
         }
-        if isFirst, !isHopeless { log(.warning, "\(error.message); asking again") }
+        if isFirst, !isHopeless { log(.warning, "\(error.message); retrying") }
         return !isHopeless
     }
 
@@ -176,7 +176,7 @@ final class ClusterFollower: Sendable {
             if primary != before { unsaved.continuation.yield(primary) }
             return exchange(&state.logged, with: primary) == primary ? nil : primary
         }
-        if beginsDrain { log(.notice, "writers are held back for a switchover") }
+        if beginsDrain { log(.notice, "pausing write connections for a switchover") }
         if let news { log(.notice, news.summary) }
     }
 
@@ -184,7 +184,7 @@ final class ClusterFollower: Sendable {
         // This fails only if the task is cancelled.
         try? await NIOThreadPool.singleton.runIfActive { [file = StateFile(path: statePath, endpoints: client.endpoints), log] in
             do throws(ToolError) { try file.write(primary) } catch {
-                log(.warning, "the primary cannot be saved, so a restart of this proxy needs a node: \(error.message)")
+                log(.warning, "failed to save the current primary, so this proxy needs a reachable node after a restart: \(error.message)")
             }
         }
     }

@@ -19,7 +19,7 @@ struct StateFile: Sendable {
     func read() throws(ToolError) -> KnownPrimary? {
         guard let text = try TextFile.read(path) else { return nil }
         guard let content = try? JSON.decode(Content.self, from: Array(text.utf8)) else {
-            throw ToolError(.damaged, file: path, "it is not the state of a proxy")
+            throw ToolError(.damaged, file: path, "not a valid proxy state file")
         }
         return Set(content.nodes).isDisjoint(with: endpoints) ? nil : content.primary
     }
@@ -30,7 +30,7 @@ struct StateFile: Sendable {
         let bytes = try JSON.encode(Content(nodes: endpoints, primary: primary))
         // TextFile.write would replace the proxy's signal handlers with ones that end the process.
         do { try Data(bytes).write(to: URL(filePath: path), options: .atomic) } catch {
-            throw ToolError(.failure, file: path, "it cannot be written: \(error)")
+            throw ToolError(.failure, file: path, "write failed: \(error)")
         }
     }
 }

@@ -137,7 +137,7 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
 
     private func connect(to destination: Destination) {
         state = .connecting(destination)
-        guard let host = HostPort(parsing: destination.address) else { return retry(after: "that is not an address") }
+        guard let host = HostPort(parsing: destination.address) else { return retry(after: "invalid address") }
         // The kernel does not ask a peer that owes an acknowledgement, and no step in the log cuts the connections of a silent replica. Writers
         // have no such limit, because it would also end a large statement that the primary does not read while it waits for a lock.
         let sendTimeout = kind == .reader ? Self.keepaliveSeconds * (Self.keepaliveProbes + 1) * 1000 : 0
@@ -159,7 +159,7 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
             try channel.pipeline.syncOperations.addHandler(end)
             server = end
             let limit = max(.now() + Self.greetingTimeout, isAtPrimary ? deadline : .distantPast)
-            timer = loop.scheduleTask(deadline: limit) { [self] in retry(after: "it has sent no greeting") }
+            timer = loop.scheduleTask(deadline: limit) { [self] in retry(after: "timed out waiting for the handshake") }
         }.whenFailure { [self] error in
             if attempt == self.attempt { retry(after: ConnectionReason.describe(error)) }
         }
@@ -173,7 +173,7 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
             return chooseServer()
         }
         guard .now() < deadline else {
-            return refuse(.serverShutdown, "the primary \(destination.name) at \(destination.address) cannot be reached: \(failure)")
+            return refuse(.serverShutdown, "the primary \(destination.name) at \(destination.address) is unreachable: \(failure)")
         }
         timer = loop.scheduleTask(in: Self.retryInterval) { [self] in chooseServer() }
     }
@@ -199,7 +199,7 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
         case (_, .opened):
             client = end
             guard switchboard.add(self) else {
-                return refuse(.tooManyConnections, "too many connections: its limit of open files allows \(switchboard.limit)")
+                return refuse(.tooManyConnections, "too many connections: the proxy's open files limit allows \(switchboard.limit)")
             }
             chooseServer()
         case (.forwarding, .heldBytes): if cutsWaiting { self.end() }
@@ -217,12 +217,12 @@ final class ForwardedConnection: @unchecked Sendable {  // Only `loop` uses the 
         case (.connecting(let destination), .firstBytes(let error)):
             switchboard.noteGreeting(of: destination, error: error)
             // The primary is the last choice, so the client gets its error.
-            guard error == nil || isAtPrimary else { return retry(after: "it has sent an error instead of a greeting") }
+            guard error == nil || isAtPrimary else { return retry(after: "it sent an error instead of the handshake") }
             state = .forwarding(destination)
             timer.take()?.cancel()
             end.other = client
             client?.other = end
-        case (.connecting, .inputEnded), (.connecting, .closed): retry(after: "it has closed the connection without a greeting")
+        case (.connecting, .inputEnded), (.connecting, .closed): retry(after: "it closed the connection before the handshake")
         case (.forwarding, .inputEnded), (.forwarding, .closed): pass(event, to: client)
         default: break
         }
