@@ -10,14 +10,14 @@ import ToolArguments
 struct KingbusNode: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "kingbus-node",
-        abstract: "A highly available MySQL binlog server. It stores the binary log of a primary and sends it to replicas.",
+        abstract: "A highly available MySQL binlog server. It stores the binlog of a primary and streams it to replicas.",
         discussion: """
-            Every option can also be given in the environment (KINGBUS_DATA_DIR for --data-dir) or in the --config file (data-dir: …). \
+            Every option can also be set in the environment (KINGBUS_DATA_DIR for --data-dir) or in the --config file (data-dir: …). \
             The command line takes precedence over the environment, and the environment over the file.
 
             EXAMPLES
               Read from db1, store the log in ./kingbus-data, and serve replicas at
-              127.0.0.1:3307. The node asks for the password:
+              127.0.0.1:3307. The node prompts for the password:
                 kingbus-node --upstream mysql://repl@db1:3306
 
               With passwords from files, and a user for replicas:
@@ -25,10 +25,10 @@ struct KingbusNode: AsyncParsableCommand {
                   --upstream-password-file up.txt --mysql-listen 0.0.0.0:3307 \\
                   --replica-user repl --replica-password-file down.txt
 
-              One of three nodes, with the files that kingbus-ctl init has made:
+              One of three nodes, from a bundle created by kingbus-ctl init:
                 sudo kingbus-node install kb1.bundle
 
-              The first of three nodes, by hand. All need the same secret file:
+              The first of three nodes, set up manually. All need the same secret file:
                 (umask 077; openssl rand -hex 32 > secret)
                 kingbus-node --name n1 --secret-file secret --peer-listen 0.0.0.0:7707 \\
                   --initial-cluster n1=kb1:7707,n2=kb2:7707,n3=kb3:7707 \\
@@ -44,36 +44,36 @@ struct KingbusNode: AsyncParsableCommand {
                   GET_SOURCE_PUBLIC_KEY=1;
 
             ENVIRONMENT
-              KINGBUS_UPSTREAM_PASSWORD, or else MYSQL_PWD, is the password of the upstream if no file gives it
+              KINGBUS_UPSTREAM_PASSWORD, or else MYSQL_PWD: the upstream password, if no password file is specified
 
             EXIT CODES
-              0 stopped by a signal, 1 cannot start or continue, 64 wrong options, 65 the data directory cannot be used, \
-            77 --join was refused because of the token
+              0 stopped by a signal, 1 cannot start or continue, 64 invalid options, 65 the data directory cannot be used, \
+            77 the cluster rejected the token for --join
             """,
         version: kingbusVersion, subcommands: [InstallCommand.self]
     )
 
     @Option(help: "A YAML file with these options (data-dir for --data-dir).", completion: .file(extensions: ["yaml", "yml"]))
     var config: String?
-    @Flag(help: "Only check the options and their files, and warn about likely mistakes. The exit code is 64 if the node cannot start.")
+    @Flag(help: "Only validate the options and their files, and warn about likely mistakes. Exits with code 64 if the node cannot start.")
     var checkConfig = false
     @Option(help: "This node's name in the cluster (default: the host name).")
     var name: String?
-    @Option(help: "The name of a new cluster. Later, use kingbus-ctl apply.")
+    @Option(help: "The name of a new cluster. For an existing cluster, use kingbus-ctl apply.")
     var clusterName: String?
-    @Option(help: "The folder for the log and all other data (default: ./kingbus-data).", completion: .directory)
+    @Option(help: "The directory for the cluster log and all other data (default: ./kingbus-data).", completion: .directory)
     var dataDir: String?
-    @Option(help: "Address for the other nodes (default: 127.0.0.1:7707).")
+    @Option(help: "The listen address for the other nodes (default: 127.0.0.1:7707).")
     var peerListen: String?
     @Option(help: "The address at which other nodes reach the peer port (default: as in --initial-cluster, or else --peer-listen).")
     var peerAdvertise: String?
-    @Option(help: "Address for replicas and clients (default: 127.0.0.1:3307).")
+    @Option(help: "The listen address for replicas and other binlog clients (default: 127.0.0.1:3307).")
     var mysqlListen: String?
     @Option(help: "The address at which replicas reach the MySQL port (default: --mysql-listen).")
     var mysqlAdvertise: String?
-    @Option(help: "The most connections of one user to the MySQL port (default: 95% of all if the cluster has several users, or else all).")
+    @Option(help: "Maximum connections per user on the MySQL port (default: 95% of the total if there are several users, else the total).")
     var maxUserConnections: String?
-    @Option(help: "Address of the HTTP API (default: 127.0.0.1:8707).")
+    @Option(help: "The listen address of the HTTP API (default: 127.0.0.1:8707).")
     var adminListen: String?
     @Option(help: "The address at which kingbus-ctl reaches the HTTP API (default: --admin-listen).")
     var adminAdvertise: String?
@@ -81,58 +81,58 @@ struct KingbusNode: AsyncParsableCommand {
     var initialCluster: String?
     @Option(
         help: """
-            The admin addresses of nodes in a running cluster, as https://kb1:8707,https://kb2:8707. This node then becomes a member of it. \
-            With --initial-cluster, it joins only if the cluster exists already.
+            Join a running cluster through these admin addresses, such as https://kb1:8707,https://kb2:8707. \
+            With --initial-cluster, the node joins only if the cluster already exists.
             """)
     var join: String?
-    @Flag(help: "With --join: become a member again after the data directory was lost, or if this node was removed before its start.")
+    @Flag(help: "With --join: rejoin the cluster if the data directory was lost, or if this node was removed before it started.")
     var rejoin = false
     @Flag(
         help: """
-            After a majority of the nodes is lost for good: make this node the only member of a new cluster, with everything that it has. \
-            Give the option to one node only. It has no effect at later starts.
+            After quorum is permanently lost: make this node the only member of a new cluster, keeping all its data. \
+            Use this option on one node only. It has no effect on later starts.
             """)
     var forceNewCluster = false
-    @Option(help: "The MySQL server to read from, as mysql://user@host:3306?ssl-mode=…; for a new cluster. Repeat it for more servers.")
+    @Option(help: "For a new cluster: the MySQL server to read from, as mysql://user@host:3306?ssl-mode=…. Repeat for more servers.")
     var upstream: [String] = []
     @Option(help: "A file with the upstream's password.", completion: .file())
     var upstreamPasswordFile: String?
-    @Option(help: "The first user for replicas of a new cluster. Later, use kingbus-ctl users.")
+    @Option(help: "For a new cluster: the first user for replicas. For an existing cluster, use kingbus-ctl users.")
     var replicaUser: String?
     @Option(help: "A file with the password of --replica-user.", completion: .file())
     var replicaPasswordFile: String?
-    @Option(help: "Begin after this GTID set instead of the upstream's gtid_purged; for a new cluster.")
+    @Option(help: "For a new cluster: start after this GTID set instead of the upstream's gtid_purged.")
     var startGtidSet: String?
-    @Option(help: "The server_id of Kingbus; for a new cluster (default: derived from the cluster's id).")
+    @Option(help: "For a new cluster: the server_id of Kingbus (default: derived from the cluster ID).")
     var serverId: String?
-    @Option(help: "The server_uuid of Kingbus; for a new cluster (default: the cluster's id).")
+    @Option(help: "For a new cluster: the server_uuid of Kingbus (default: the cluster ID).")
     var serverUuid: String?
-    @Option(help: "The size of the log's files, as 64MiB; for a new cluster (default: 1GiB).")
+    @Option(help: "For a new cluster: the size of a log segment file, such as 64MiB (default: 1GiB).")
     var segmentSize: String?
-    @Option(help: "For a new cluster: purge the oldest segments while the log is larger than this, as 100GiB (default: keep all).")
+    @Option(help: "For a new cluster: purge the oldest segments while the log exceeds this size, such as 100GiB (default: keep all).")
     var retainBytes: String?
-    @Option(help: "For a new cluster: purge segments whose last event arrived longer ago than this, as 12h or 7d (default: keep all).")
+    @Option(help: "For a new cluster: purge a segment this long after its last event arrived, such as 12h or 7d (default: keep all).")
     var retainAge: String?
-    @Option(help: "Store no new events while less of the disk is free, as 5% or 10GiB (default: 5%).")
+    @Option(help: "Stop storing new events while free disk space is below this limit, such as 5% or 10GiB (default: 5%).")
     var minFree: String?
     @Option(help: "Start an election after this long without a message from the leader (default: 1000ms).")
     var electionTimeout: String?
     @Option(help: "How often the leader sends a heartbeat to the other nodes (default: 100ms).")
     var heartbeatInterval: String?
-    @Option(help: "A number from 0 to 100. Of the nodes that have caught up, the one with the highest number leads (default: 50).")
+    @Option(help: "From 0 to 100. Among the nodes that have caught up, the one with the highest priority becomes leader (default: 50).")
     var leaderPriority: String?
     @Option(
         help:
-            "Where the node runs, named as with kingbus-ctl servers add --zone. Among equal priorities, a node in the primary's zone leads."
+            "The node's zone, as in kingbus-ctl servers add --zone. At equal priority, a node in the primary's zone becomes leader."
     )
     var zone: String?
-    @Option(help: "A program that the leader runs before and after each change of the MySQL primary.", completion: .file())
+    @Option(help: "A program that the leader runs before and after each failover or switchover.", completion: .file())
     var failoverHook: String?
     @Option(help: "Kill the hook after this time, from 1s to 5m (default: 10s).")
     var failoverHookTimeout: String?
-    @Flag(help: "In an automatic failover, promote no server until the hook has succeeded for the event closed.")
+    @Flag(help: "In an automatic failover, do not promote a server until the hook has succeeded for the event 'closed'.")
     var failoverHookRequired = false
-    @Option(help: "A file with the key that encrypts passwords in the log (default: DATA-DIR/secret).", completion: .file())
+    @Option(help: "A file with the key that encrypts passwords in the cluster log (default: DATA-DIR/secret).", completion: .file())
     var secretFile: String?
     @Option(help: "Certificate of the peer port, PEM. The node also presents it when it connects to other nodes.", completion: .file())
     var peerTlsCert: String?
@@ -145,12 +145,12 @@ struct KingbusNode: AsyncParsableCommand {
     @Option(help: "Private key of the MySQL port, PEM.", completion: .file())
     var mysqlTlsKey: String?
     @Option(
-        help: "The CA of the clients' certificates, PEM. With this option, the MySQL port refuses clients without a certificate.",
+        help: "The CA of the clients' certificates, PEM. With this option, the MySQL port rejects clients without a certificate.",
         completion: .file())
     var mysqlTlsCa: String?
-    @Flag(help: "Refuse clients that connect to the MySQL port without TLS.")
+    @Flag(help: "Reject clients that connect to the MySQL port without TLS.")
     var mysqlRequireTls = false
-    @Flag(help: "Refuse all readers while the cluster has no users, also on 127.0.0.1.")
+    @Flag(help: "Reject all binlog clients while the cluster has no users, even on 127.0.0.1.")
     var mysqlRequireUser = false
     @Option(help: "Certificate of the admin port, PEM.", completion: .file())
     var adminTlsCert: String?
@@ -160,13 +160,13 @@ struct KingbusNode: AsyncParsableCommand {
     var adminTlsCa: String?
     @Option(help: "A file with the token that allows changes to the cluster.", completion: .file())
     var adminTokenFile: String?
-    @Option(help: "A file with the token that only allows reading.", completion: .file())
+    @Option(help: "A file with the token that allows read-only access.", completion: .file())
     var adminReadTokenFile: String?
-    @Flag(help: "Allow connections from other machines without TLS, users or tokens.")
+    @Flag(help: "Allow connections from other hosts without TLS, users or tokens.")
     var insecure = false
-    @Option(help: "Lowest level of the messages on stderr: trace, debug, info, notice, warning, error or critical (default: info).")
+    @Option(help: "The minimum level logged to stderr: trace, debug, info, notice, warning, error or critical (default: info).")
     var logLevel: String?
-    @Option(help: "How log lines are written: for people, or as JSON objects for programs (default: text).")
+    @Option(help: "The log format: plain text, or one JSON object per line (default: text).")
     var logFormat: LogLineFormat?
 
     static func main() async {

@@ -45,7 +45,7 @@ extension NodeConfiguration {
             throw NodeError("--cluster-name must have \(ClusterSettings.nameRule)", exitCode: 64)
         }
         dataDirectory = options.dataDir ?? "./kingbus-data"
-        guard !dataDirectory.isEmpty else { throw NodeError("--data-dir is empty; name a folder, or leave the option out", exitCode: 64) }
+        guard !dataDirectory.isEmpty else { throw NodeError("--data-dir is empty; specify a directory, or omit the option", exitCode: 64) }
         initialCluster = try options.initialCluster.map(InitialCluster.init(parsing:))
         join = try options.join.map { list in
             try list.split(separator: ",", omittingEmptySubsequences: false).map { try Self.joinURL(String($0)) }.joined(separator: ",")
@@ -65,16 +65,16 @@ extension NodeConfiguration {
             do throws(CodecError) {
                 let url = try MySQLURL(parsing: text)
                 if let password = url.password { passwordInURL = password }
-                guard !url.user.isEmpty else { throw CodecError(.invalid, at: 0, "it has no user, as in mysql://user@host:3306") }
+                guard !url.user.isEmpty else { throw CodecError(.invalid, at: 0, "the URL has no user; use mysql://user@host:3306") }
                 return url.withoutPassword
             } catch {
-                throw NodeError("--upstream cannot be used: \(error.reason)", exitCode: 64)
+                throw NodeError("invalid --upstream: \(error.reason)", exitCode: 64)
             }
         }
         if let file = options.upstreamPasswordFile {
             upstreamPassword = try Passwords.read(file: file, option: "upstream-password-file")
         } else if let password = passwordInURL {
-            optionWarnings.append("other users of this machine can see a password in a URL; use --upstream-password-file")
+            optionWarnings.append("a password in a URL is visible to other users on this host; use --upstream-password-file")
             upstreamPassword = SecretBytes(Array(password.utf8))
         } else if let password = environment["KINGBUS_UPSTREAM_PASSWORD"] ?? environment["MYSQL_PWD"] {
             upstreamPassword = SecretBytes(Array(password.utf8))
@@ -175,18 +175,19 @@ extension NodeConfiguration {
 
     private func checkJoin() throws {
         guard let join else {
-            if rejoins { throw NodeError("--rejoin needs --join, with the admin addresses of the other nodes", exitCode: 64) }
+            if rejoins { throw NodeError("--rejoin requires --join with the admin addresses of the other nodes", exitCode: 64) }
             return
         }
         guard !peerAdvertise.isWildcard else {
             throw NodeError(
-                "--join \(join) gives the cluster this node's address, but nobody can connect to \(peerAdvertise): name an address of this machine with --peer-advertise",
+                "--join \(join) would advertise \(peerAdvertise), which other nodes cannot connect to; "
+                    + "specify an address of this host with --peer-advertise",
                 exitCode: 64)
         }
         let addresses = join.split(separator: ",").compactMap { $0.split(separator: "/").last }
         if peerListen.isLoopback, addresses.contains(where: { HostPort(parsing: $0, defaultPort: 0)?.isLoopback == false }) {
             throw NodeError(
-                "--peer-listen \(peerListen) is reachable from this machine only, but the cluster of --join \(join) must connect to it",
+                "--peer-listen \(peerListen) is reachable only from this host, but the cluster at --join \(join) must connect to it",
                 exitCode: 64)
         }
     }
@@ -199,11 +200,11 @@ extension NodeConfiguration {
             throw NodeError("--initial-cluster \(initialCluster) does not contain this node, whose --name is '\(name)'", exitCode: 64)
         }
         guard own == peerAdvertise else {
-            throw NodeError("--peer-advertise is \(peerAdvertise), but --initial-cluster says \(own) for '\(name)'", exitCode: 64)
+            throw NodeError("--peer-advertise is \(peerAdvertise), but --initial-cluster lists \(own) for '\(name)'", exitCode: 64)
         }
         if peerListen.isLoopback, let other = initialCluster.entries.first(where: { !$0.address.isLoopback }) {
             throw NodeError(
-                "--peer-listen \(peerListen) is reachable from this machine only, but '\(other.name)' at \(other.address) must connect to it",
+                "--peer-listen \(peerListen) is reachable only from this host, but '\(other.name)' at \(other.address) must connect to it",
                 exitCode: 64)
         }
     }
@@ -213,17 +214,20 @@ extension NodeConfiguration {
         guard !isInsecure else { return }
         if !peerListen.isLoopback, peerTLS == nil {
             throw NodeError(
-                "--peer-listen \(peerListen) is reachable from other machines and needs --peer-tls-cert, --peer-tls-key and --peer-tls-ca (or --insecure)",
+                "--peer-listen \(peerListen) is reachable from other hosts, "
+                    + "and requires --peer-tls-cert, --peer-tls-key and --peer-tls-ca (or --insecure)",
                 exitCode: 64)
         }
         if !mysqlListen.isLoopback, let user = replicaUser, user.password.isEmpty {
             throw NodeError(
-                "--mysql-listen \(mysqlListen) is reachable from other machines, and --replica-user \(user.name) needs a password: --replica-password-file (or --insecure)",
+                "--mysql-listen \(mysqlListen) is reachable from other hosts, "
+                    + "so --replica-user \(user.name) requires a password in --replica-password-file (or --insecure)",
                 exitCode: 64)
         }
         if !adminListen.isLoopback, adminTLS == nil || adminToken == nil {
             throw NodeError(
-                "--admin-listen \(adminListen) is reachable from other machines and needs --admin-tls-cert, --admin-tls-key and --admin-token-file (or --insecure)",
+                "--admin-listen \(adminListen) is reachable from other hosts, "
+                    + "and requires --admin-tls-cert, --admin-tls-key and --admin-token-file (or --insecure)",
                 exitCode: 64)
         }
     }
@@ -232,7 +236,7 @@ extension NodeConfiguration {
         switch (certificate, key) {
         case (nil, nil): return nil
         case (let certificate?, let key?): return TLSFiles(certificate: certificate, key: key)
-        default: throw NodeError("--\(port)-tls-cert and --\(port)-tls-key must be given together", exitCode: 64)
+        default: throw NodeError("--\(port)-tls-cert and --\(port)-tls-key must be specified together", exitCode: 64)
         }
     }
 
@@ -240,7 +244,7 @@ extension NodeConfiguration {
         switch (certificate, key, authority) {
         case (nil, nil, nil): return nil
         case (let certificate?, let key?, let authority?): return PeerTLSFiles(certificate: certificate, key: key, authority: authority)
-        default: throw NodeError("--peer-tls-cert, --peer-tls-key and --peer-tls-ca must be given together", exitCode: 64)
+        default: throw NodeError("--peer-tls-cert, --peer-tls-key and --peer-tls-ca must be specified together", exitCode: 64)
         }
     }
 

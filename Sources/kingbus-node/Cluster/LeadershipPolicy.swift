@@ -52,7 +52,7 @@ final class LeadershipPolicy: Sendable {
         consensus.loop.execute { [consensus, upstream, logger] in
             guard consensus.hasCaughtUp(target) else { return }
             logger.info(
-                "leadership is transferred to a node with a higher priority, or a better way to the MySQL servers",
+                "transferring leadership to a node with a higher priority, or better connectivity to the MySQL servers",
                 metadata: ["node": "\(target.name)"])
             // This fails if the node no longer leads. The new leader then decides.
             upstream.prepareTransfer { try? consensus.transferLeadership(to: memberID(target)) { _ in } }
@@ -80,7 +80,7 @@ final class LeadershipPolicy: Sendable {
                 return stalledLeaderTimer.withLock { $0 = StalledLeaderTimer(at: .now()) }
             }
             logger.notice(
-                "leadership is transferred to a node that can read from the primary, or reaches the next one",
+                "transferring leadership to a node that can read from the primary, or can reach a failover candidate",
                 metadata: ["node": "\(target.name)"])
             // This fails if the node no longer leads. The new leader then decides.
             try? consensus.transferLeadership(to: memberID(target)) { _ in }
@@ -106,7 +106,7 @@ final class LeadershipPolicy: Sendable {
                 return true
             })
         else { return }
-        logger.notice("leadership goes to \(target.name): a file of this node's log is damaged")
+        logger.notice("transferring leadership to \(target.name): a log segment on this node is damaged")
         // This fails if this node no longer leads. Then nothing has to be transferred.
         try? consensus.transferLeadership(to: memberID(target)) { _ in }
     }

@@ -51,9 +51,9 @@ final class SecretRotation: Sendable {
             let wasWrong = sealer.report.isWrong
             if !sealer.replaceKeys(with: secrets) {
                 logger.warning(
-                    "passwords in the log still need a secret that is no longer in the secret file; this process keeps it in memory",
+                    "passwords in the cluster log still need a secret that was removed from the secret file; the node keeps it in memory",
                     metadata: [
-                        "hint": "Add it to the file as another line until kingbus-ctl status no longer reports that it is needed."
+                        "hint": "Add the secret to the file as another line until kingbus-ctl status no longer reports that it is needed."
                     ])
             }
             let settings = consensus.committed.snapshot.state.settings

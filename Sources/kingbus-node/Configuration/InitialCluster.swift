@@ -22,12 +22,12 @@ struct InitialCluster: Hashable, Sendable, CustomStringConvertible {
                 throw wrong("'\(part)' must be name=host:port")
             }
             let name = String(sides[0])
-            guard name.utf8.count <= 255 else { throw wrong("a name has at most 255 bytes") }
+            guard name.utf8.count <= 255 else { throw wrong("a name can have at most 255 bytes") }
             guard !entries.contains(where: { $0.name == name }) else { throw wrong("'\(name)' is listed twice") }
             guard !entries.contains(where: { $0.address == address }) else { throw wrong("\(address) is listed twice") }
             entries.append(Entry(name: name, address: address))
         }
-        guard entries.count <= Membership.maxMembers else { throw wrong("a cluster has at most \(Membership.maxMembers) members") }
+        guard entries.count <= Membership.maxMembers else { throw wrong("a cluster can have at most \(Membership.maxMembers) members") }
         self.entries = entries
     }
 

@@ -11,7 +11,7 @@ enum MinimumFree: Hashable, Sendable {
             return
         }
         guard let number = UInt64(text.dropLast()), number < 100 else {
-            throw NodeError("--min-free must be a share like 5% or a size like 10GiB, not \(text)", exitCode: 64)
+            throw NodeError("--min-free must be a percentage like 5% or a size like 10GiB, not \(text)", exitCode: 64)
         }
         self = .percent(number)
     }

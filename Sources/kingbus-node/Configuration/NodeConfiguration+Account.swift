@@ -10,14 +10,18 @@ extension NodeConfiguration {
         guard let (name, password) = replicaUser, !settings.users.isEmpty else { return }
         guard let user = settings.users.first(where: { $0.name == name }) else {
             return logger.notice(
-                "--replica-user is ignored: the cluster has other users; add this one with kingbus-ctl users add \(ShellText.word(name))")
+                "--replica-user is ignored: the cluster already has users; add this user with kingbus-ctl users add \(ShellText.word(name))"
+            )
         }
         // The password is empty if the option is not given.
         guard !password.isEmpty, let current = try? sealer.openVerifier(user.sealedVerifier, of: name),
             !current.accepts(password: password)
         else { return }
         logger.notice(
-            "--replica-password-file is ignored: the user '\(name)' has another password; change it with kingbus-ctl users passwd \(ShellText.word(name))"
+            """
+            --replica-password-file is ignored: the user '\(name)' has a different password; \
+            change it with kingbus-ctl users passwd \(ShellText.word(name))
+            """
         )
     }
 
@@ -34,15 +38,16 @@ extension NodeConfiguration {
         let command = state.settings.failover.primary == nil ? "upstream set URL" : "servers add NAME URL"
         logger.notice(
             """
-            the upstream's password in the options (--upstream-password-file) is ignored\(isStoredByLeader ? " unless this node leads" : ""): \
-            the cluster has stored another one; change it with kingbus-ctl \(command) --password-file FILE
+            the configured upstream password (--upstream-password-file) is \
+            ignored\(isStoredByLeader ? " unless this node is the leader" : ""): \
+            the cluster has stored a different one; change it with kingbus-ctl \(command) --password-file FILE
             """)
     }
 
     /// Logs that `--cluster-name`, `--server-id` and `--server-uuid` have no effect, if the cluster was created with other values.
     func logIgnoredIdentity(_ state: LogState, _ logger: Logger) {
         if let clusterName, clusterName != state.settings.name {
-            let name = state.settings.name.isEmpty ? "has no name; give it one with kingbus-ctl apply" : "is \(state.settings.name)"
+            let name = state.settings.name.isEmpty ? "has no name; set one with kingbus-ctl apply" : "is named \(state.settings.name)"
             logger.notice("--cluster-name \(clusterName) is ignored: the cluster \(name)")
         }
         if let serverID, serverID != state.serverID {

@@ -22,7 +22,7 @@ extension NodeConfiguration {
         let warnings = warnings(at: now) + accessWarnings + modes + ends
         for warning in warnings { LineLogHandler.report(warning, at: .warning) }
         let count = "\(warnings.count) warning\(warnings.count == 1 ? "" : "s")"
-        print(warnings.isEmpty ? "the configuration can be used" : "the node can start, but the configuration has \(count)")
+        print(warnings.isEmpty ? "the configuration is valid" : "the node can start, but the configuration has \(count)")
     }
 
     /// Refuses two ports with the same address.
@@ -38,15 +38,15 @@ extension NodeConfiguration {
     /// Refuses a hook that cannot be run. Otherwise that would show only in a failover.
     static func checkedHook(_ path: String?, timeout: String?, isRequired: Bool) throws(NodeError) -> FailoverHook? {
         guard let seconds = QuantityText.seconds(timeout ?? "10s"), FailoverHook.timeoutRange.contains(seconds) else {
-            throw NodeError("--failover-hook-timeout must be a time from 1s to 5m, in whole seconds", exitCode: 64)
+            throw NodeError("--failover-hook-timeout must be a duration from 1s to 5m, in whole seconds", exitCode: 64)
         }
         guard let path else {
-            if isRequired { throw NodeError("--failover-hook-required needs --failover-hook", exitCode: 64) }
+            if isRequired { throw NodeError("--failover-hook-required requires --failover-hook", exitCode: 64) }
             return nil
         }
         guard access(path, X_OK) == 0, access(path + "/", F_OK) != 0 else {
             throw NodeError(
-                "--failover-hook \(path) is not a program that this user may run; give its path, without arguments", exitCode: 64)
+                "--failover-hook \(path) is not executable by this user; specify the path of a program, without arguments", exitCode: 64)
         }
         return FailoverHook(path: path, timeoutSeconds: seconds, isRequired: isRequired)
     }
@@ -61,9 +61,9 @@ extension NodeConfiguration {
         // With a slash at its end, a path can only name a folder.
         func isMissing(_ folder: String) -> Bool { access(folder + "/", F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR) }
         guard isMissing(dataDirectory) else { return }
-        guard access(dataDirectory, F_OK) != 0 else { throw NodeError("--data-dir \(dataDirectory) is not a folder") }
+        guard access(dataDirectory, F_OK) != 0 else { throw NodeError("--data-dir \(dataDirectory) is not a directory") }
         if isMissing(dataDirectoryParent) {
-            throw NodeError("--data-dir \(dataDirectory) cannot be created: there is no folder \(dataDirectoryParent)")
+            throw NodeError("--data-dir \(dataDirectory) cannot be created: the directory \(dataDirectoryParent) does not exist")
         }
     }
 

@@ -6,7 +6,10 @@ extension NodeConfiguration {
     func logIgnoredRetention(_ settings: ClusterSettings, _ logger: Logger) {
         if let segmentSize, segmentSize != settings.segmentSize {
             logger.notice(
-                "--segment-size \(segmentSize) is ignored: the cluster's segments have \(settings.segmentSize) bytes; change it with kingbus-ctl retention set"
+                """
+                --segment-size \(segmentSize) is ignored: the cluster's segment size is \(settings.segmentSize) bytes; \
+                change it with kingbus-ctl retention set
+                """
             )
         }
         if let retainBytes, retainBytes != settings.retainBytes {

@@ -18,7 +18,7 @@ extension NodeConfiguration {
         let groups = Self.groups
         func problem(_ path: String) -> String? {
             guard let state = FileState(path), !state.isPrivate(groups: groups) else { return nil }
-            return "can be read by other users; run chmod 600 \(path), or give it to root and the node's group with mode 640"
+            return "is accessible to other users; run chmod 600 \(path), or use owner root, the node's group and mode 640"
         }
         if let problem = problem(secretFile) {
             let isOwn = secretFile == dataDirectory + "/secret" && FileState(secretFile)?.owner == geteuid()

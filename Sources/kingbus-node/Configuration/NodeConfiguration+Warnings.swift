@@ -28,26 +28,28 @@ extension NodeConfiguration {
 
     private var directoryWarnings: [String] {
         guard dataDirectory.hasPrefix("~") else { return [] }
-        return ["--data-dir \(dataDirectory) is in the current folder: ~ does not mean the home folder; write the whole path"]
+        return ["--data-dir \(dataDirectory) is relative to the current directory, because ~ is not expanded; use an absolute path"]
     }
 
     /// Only for `--check-config`, which may run as another user than the node. A start fails with its own message.
     var accessWarnings: [String] {
         let folder = access(dataDirectory, F_OK) == 0 ? dataDirectory : dataDirectoryParent
         guard access(folder, W_OK | X_OK) != 0, errno != ENOENT else { return [] }
-        return ["--data-dir: this user cannot write in \(folder); the node must run as a user who can"]
+        return ["--data-dir: the current user cannot write to \(folder); run the node as a user with write access"]
     }
 
     private var tokenWarnings: [String] {
         var warnings: [String] = []
         if let adminToken, adminToken == adminReadToken {
             warnings.append(
-                "--admin-token-file and --admin-read-token-file have the same token, so it allows all changes; give the second another one")
+                "--admin-token-file and --admin-read-token-file contain the same token, so the read token allows all changes; "
+                    + "use a different read token")
         }
         for case (let option, let token?) in [("admin-token-file", adminToken), ("admin-read-token-file", adminReadToken)]
         where token.withBytes(\.count) < Self.minTokenBytes {
             warnings.append(
-                "the token of --\(option) has fewer than \(Self.minTokenBytes) characters, and can be guessed; make one with openssl rand -hex 32"
+                "the token in --\(option) is shorter than \(Self.minTokenBytes) characters, and can be guessed; "
+                    + "generate one with openssl rand -hex 32"
             )
         }
         return warnings
@@ -58,7 +60,8 @@ extension NodeConfiguration {
         let inherited = ["AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"].filter { (name: String) in getenv(name) != nil }
         guard failoverHook != nil, !inherited.isEmpty else { return [] }
         return [
-            "the --failover-hook gets \(inherited.joined(separator: " and ")); if it must not, store the archive's key with kingbus-ctl archive set"
+            "the --failover-hook program inherits \(inherited.joined(separator: " and ")); "
+                + "to avoid that, store the archive credentials with kingbus-ctl archive set instead"
         ]
     }
 
@@ -70,7 +73,7 @@ extension NodeConfiguration {
         }
         if let warning = retainBytes.flatMap({ ByteAmount(count: $0).warning(asLimit: "--retain-bytes") }) { warnings.append(warning) }
         if let retainAge, retainAge < Self.minRetainAge {
-            warnings.append("--retain-age is only \(retainAge) s, so almost nothing of the log is kept; write a time like 12h or 7d")
+            warnings.append("--retain-age is only \(retainAge) s, so almost no binlog is kept; use a duration such as 12h or 7d")
         }
         return warnings
     }
@@ -80,8 +83,8 @@ extension NodeConfiguration {
         guard let peerTLS, let reason = CertificateChain(file: peerTLS.certificate)?.reasonNotToTrust(asPeerOf: peerTLS.authority) else {
             return nil
         }
-        return "nodes with the --peer-tls-ca \(peerTLS.authority) refuse the --peer-tls-cert \(peerTLS.certificate): \(reason); "
-            + "use a certificate of this CA that is for servers and for clients"
+        return "nodes that trust --peer-tls-ca \(peerTLS.authority) will reject --peer-tls-cert \(peerTLS.certificate): \(reason); "
+            + "use a certificate from this CA that is valid for both server and client authentication"
     }
 
     /// These files are read only later, when the node joins a cluster or connects to the upstream.
@@ -89,7 +92,7 @@ extension NodeConfiguration {
         let urls = upstreamURLs.compactMap { try? MySQLURL(parsing: $0) }
         let paths = ([adminAuthority] + urls.flatMap { [$0.sslCA, $0.sslCertificate, $0.sslKey] }).compactMap { $0 }
         return Set(paths).sorted().filter { access($0, F_OK) != 0 && errno == ENOENT }.map {
-            "the options name \($0), which does not exist"
+            "the options refer to \($0), which does not exist"
         }
     }
 
@@ -101,12 +104,13 @@ extension NodeConfiguration {
         if adminAdvertise.isWildcard {
             if !isAlone {
                 warnings.append(
-                    "the other nodes give \(adminAdvertise) to kingbus-ctl as this node's address; set --admin-advertise to a name in the certificate"
+                    "the other nodes report \(adminAdvertise) to kingbus-ctl as this node's address; "
+                        + "set --admin-advertise to a host name in the certificate"
                 )
             }
         } else if !hosts.contains(where: chain.isFor) {
             warnings.append(
-                "the --admin-tls-cert \(adminTLS.certificate) is not for \(adminAdvertise.host), so clients refuse it; "
+                "--admin-tls-cert \(adminTLS.certificate) is not valid for \(adminAdvertise.host), so clients will reject it; "
                     + "use this node's own certificate, or correct --admin-advertise")
         }
         return warnings

@@ -102,7 +102,8 @@ struct NodeConfiguration: Sendable {
     func checkReplicaUser() throws {
         guard replicaUser == nil, !mysqlRequiresUser, !mysqlListen.isLoopback, !isInsecure else { return }
         throw NodeError(
-            "--mysql-listen \(mysqlListen) is reachable from other machines and needs --replica-user and --replica-password-file (or --insecure)",
+            "--mysql-listen \(mysqlListen) is reachable from other hosts, "
+                + "and requires --replica-user and --replica-password-file (or --insecure)",
             exitCode: 64)
     }
 }

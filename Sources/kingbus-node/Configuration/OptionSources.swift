@@ -75,11 +75,11 @@ struct OptionSources {
     private static func parse(_ text: String, of path: String) throws -> Yams.Node? {
         func compose(_ text: String) throws -> Yams.Node? {
             do { return try Yams.compose(yaml: text) } catch {
-                throw NodeError("the configuration file \(path) is not YAML: \(reason(error))", exitCode: 64)
+                throw NodeError("the configuration file \(path) is not valid YAML: \(reason(error))", exitCode: 64)
             }
         }
         if let root = try compose(text.escaping(["*": String(aliasMark)])), let line = lineOfAliasInKey(below: root) {
-            throw NodeError("the key in line \(line) in \(path) has an alias; write the name of an option", exitCode: 64)
+            throw NodeError("the key in line \(line) in \(path) contains a YAML alias; use the name of an option", exitCode: 64)
         }
         return try compose(text)
     }
@@ -104,8 +104,8 @@ struct OptionSources {
             "line \(mark.line), column \(mark.column): \(problem)"
         case .reader(let problem, _, _, _): problem
         case .duplicatedKeysInMapping(let keys, _):
-            "\(keys.first { $0.wholeMatch(of: /[\w-]+/) != nil } ?? "a key") is given twice"
-        default: "it cannot be read"
+            "\(keys.first { $0.wholeMatch(of: /[\w-]+/) != nil } ?? "a key") is specified twice"
+        default: "it cannot be parsed"
         }
     }
 

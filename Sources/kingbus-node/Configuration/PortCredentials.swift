@@ -37,7 +37,7 @@ extension AdminTokens {
     private static func token(_ secret: SecretBytes?, _ option: String) throws(NodeError) -> AdminToken? {
         guard let secret else { return nil }
         guard let token = AdminToken(secret.withBytes { Array($0) }) else {
-            throw NodeError("the file of --\(option) has no token: one line of visible ASCII characters")
+            throw NodeError("--\(option) does not contain a valid token: expected one line of visible ASCII characters")
         }
         return token
     }

@@ -16,7 +16,8 @@ enum SelfSignedCertificate {
             configuration.minimumTLSVersion = .tlsv12
             return configuration
         } catch {
-            throw NodeError("the MySQL port has no certificate: \(error); give one with --mysql-tls-cert and --mysql-tls-key")
+            throw NodeError(
+                "failed to generate a certificate for the MySQL port: \(error); specify one with --mysql-tls-cert and --mysql-tls-key")
         }
     }
 }

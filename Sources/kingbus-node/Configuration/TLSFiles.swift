@@ -17,7 +17,7 @@ extension NodeConfiguration.TLSFiles {
         // Like MySQL since 8.0.28: older versions of TLS are not secure.
         configuration.minimumTLSVersion = .tlsv12
         do { _ = try NIOSSLContext(configuration: configuration) } catch {
-            throw NodeError("the key \(key) does not belong to the certificate \(certificate)")
+            throw NodeError("the key \(key) does not match the certificate \(certificate)")
         }
         return configuration
     }

@@ -53,7 +53,7 @@ struct TLSLinks: Equatable {
             for issuer in chain.issuers(among: authorities) where !options.contains(where: { $0.file == file && $0.end == issuer.end }) {
                 add(
                     "the CA \(issuer.name) in \(file)", issuer,
-                    hint: "Add a new CA to that file on all hosts. Then replace the certificates that the old one has signed.")
+                    hint: "Add a new CA to that file on all hosts. Then replace the certificates signed by the old CA.")
             }
         }
         for server in servers {
@@ -62,18 +62,18 @@ struct TLSLinks: Equatable {
             if let own = presented?.summaries.first, !server.isRegistered {
                 add(
                     "the certificate of the upstream \(server.name)", own,
-                    hint: "Replace the files of ssl_cert and ssl_key there, and run: \(MySQLURL.reloadTLS).")
+                    hint: "Replace the ssl_cert and ssl_key files on that server, and run: \(MySQLURL.reloadTLS).")
             }
             guard let file = server.link.certificate, let first = chains[file]?.summaries.min(by: { $0.end < $1.end }) else { continue }
-            add("the client certificate \(file) of ssl-cert", first, hint: "Replace the file on all hosts; the next login uses it.")
+            add("the client certificate \(file) (ssl-cert)", first, hint: "Replace the file on all hosts; new connections use it.")
             addIssuers(of: chains[file], in: server.link.authority)
         }
         for port in ports { addIssuers(of: chains[port.certificate], in: port.authority) }
         for (certificate, reader) in readers.sorted(by: { $0.value < $1.value }) {
             guard let chain = CertificateChain(bytes: certificate.bytes), let own = chain.summaries.first else { continue }
             add(
-                "the client certificate \(own.name) of the reader \(reader)", own,
-                hint: "Replace it on the reader's host, and let the reader connect again. At a replica, run: STOP REPLICA; START REPLICA.")
+                "the client certificate \(own.name) of the binlog client \(reader)", own,
+                hint: "Replace it on the client's host, and reconnect the client. On a replica, run: STOP REPLICA; START REPLICA.")
             addIssuers(of: chain, in: readerAuthority)
         }
         return found.sorted { $0.end < $1.end }

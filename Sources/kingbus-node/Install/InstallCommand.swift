@@ -10,13 +10,14 @@ import Terminal
 struct InstallCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "install",
-        abstract: "Installs the files of this machine's node or proxy from a bundle that kingbus-ctl init has made.",
+        abstract: "Install a node or proxy on this host from a bundle created by kingbus-ctl init.",
         discussion: """
-            The files go to /etc/kingbus/CLUSTER/, and the node will keep its log in /var/lib/kingbus-CLUSTER/. If the node is installed \
-            already, it gets its new certificate, and what init --renew has replaced. Its options stay. So do tokens and secrets that the \
-            bundle does not know; the command names them. If init --renew has replaced any, the exit code is then 2.
+            The files are installed in /etc/kingbus/CLUSTER/, and the node stores its data in /var/lib/kingbus-CLUSTER/. If the node is \
+            already installed, its certificate is updated, along with anything that init --renew has replaced. Its options are kept. \
+            Installed tokens and secrets that the bundle does not recognize are also kept, and the command lists them. In that case it \
+            exits with code 2 if init --renew has replaced any.
 
-            client.bundle is for the machines of the application, and database.bundle for those of MySQL servers without a node.
+            client.bundle is for application hosts, and database.bundle is for MySQL hosts that run no node.
 
             EXAMPLES
               sudo kingbus-node install kb1.bundle
@@ -30,13 +31,13 @@ struct InstallCommand: ParsableCommand {
     private static let user = "kingbus"
     private static let readTokenOption = "admin-read-token-file"
 
-    @Argument(help: "The file for this machine.", completion: .file(extensions: ["bundle"]))
+    @Argument(help: "The bundle file for this host.", completion: .file(extensions: ["bundle"]))
     var bundle: String
 
-    @Option(help: ArgumentHelp("Put this folder before both paths, to run a node or proxy without the service.", valueName: "folder"))
+    @Option(help: ArgumentHelp("Install under this root directory, to run a node or proxy without systemd.", valueName: "directory"))
     var prefix: String?
 
-    @Flag(help: "Take the tokens and the secret of the bundle also if it does not know the present ones.")
+    @Flag(help: "Install the bundle's tokens and secret even if the bundle does not recognize the installed ones.")
     var replace = false
 
     func run() throws {
@@ -63,15 +64,15 @@ struct InstallCommand: ParsableCommand {
         let merge = BundleMerge(bundle: bundle, isForced: replace)
         if let authority = try TextFile.read(path(.authority)), !merge.fits(authority: authority) {
             throw NodeError(
-                "\(folder) trusts no authority of this bundle, so the bundle is an old one or for another cluster with this name; "
-                    + "nothing was changed. Make a new one in the folder of this cluster: kingbus-ctl init \(bundle.cluster) --renew")
+                "\(folder) trusts no CA of this bundle, so the bundle is outdated or belongs to another cluster with the same name; "
+                    + "nothing was changed. Create a new bundle where you ran init: kingbus-ctl init \(bundle.cluster) --renew")
         }
         if !bundle.isForClient, let other = present?.firstMatch(of: /(?m)^name: *"?([^"\s]+)/)?.1, other != name {
-            throw NodeError("this machine has the node \(other) of \(bundle.cluster), and the bundle is for \(name)")
+            throw NodeError("the node \(other) of \(bundle.cluster) is installed on this host, but the bundle is for \(name)")
         }
         guard prefix != nil || getpwnam(Self.user) != nil else {
             throw NodeError(
-                "the services run as the user \(Self.user), which does not exist; make it: useradd --system --user-group \(Self.user)")
+                "the services run as the user \(Self.user), which does not exist; create it: useradd --system --user-group \(Self.user)")
         }
         let isFirst = access(path(.authority), F_OK) != 0
         try TextFile.makeFolder(folder, mode: 0o700)
@@ -95,14 +96,14 @@ struct InstallCommand: ParsableCommand {
             if bundle[.replicaPassword] != nil { paths["replica-password-file"] = path(.replicaPassword) }
             if prefix != nil { try TextFile.makeFolder("\(root)/var/lib", mode: 0o755) }
             let lines = bundle.options.merging(paths) { $1 }.sorted { $0.key < $1.key }.map { "\($0.key): \(Self.quoted($0.value))\n" }
-            try TextFile.write("# Options of kingbus-node, without their dashes.\n" + lines.joined(), to: options, mode: 0o644)
+            try TextFile.write("# Options of kingbus-node, without the leading dashes.\n" + lines.joined(), to: options, mode: 0o644)
         }
         try giveToService(options)
         let start =
             prefix == nil ? "sudo systemctl enable --now kingbus@\(bundle.cluster)" : "kingbus-node --config \(ShellText.word(options))"
         let text =
             "the node \(name) of \(bundle.cluster) is installed in \(folder)\n"
-            + (present == nil ? "start it with: \(start)\n" : "its certificate was replaced; a running node loads it by itself\n")
+            + (present == nil ? "start it with: \(start)\n" : "its certificate was replaced; a running node reloads it automatically\n")
         return (text + changes.text + note, isComplete)
     }
 
@@ -115,10 +116,10 @@ struct InstallCommand: ParsableCommand {
 
         var text: String {
             func names(_ files: [NodeBundle.File]) -> String { files.map(\.rawValue).joined(separator: ", ") }
-            return (replaced.isEmpty ? "" : "replaced: \(names(replaced)); a running node or proxy loads that by itself\n")
-                + (hasNewNodes ? "ctl.yaml has other nodes now\n" : "")
+            return (replaced.isEmpty ? "" : "replaced: \(names(replaced)); a running node or proxy reloads automatically\n")
+                + (hasNewNodes ? "the node list in ctl.yaml was updated\n" : "")
                 + (kept.isEmpty
-                    ? "" : "NOT replaced, because the bundle does not know the present one: \(names(kept)); --replace does it\n")
+                    ? "" : "NOT replaced, because the bundle does not recognize the installed version: \(names(kept)); use --replace\n")
         }
     }
 
@@ -156,17 +157,18 @@ struct InstallCommand: ParsableCommand {
     private func addReadToken(_ token: String, to text: String, at path: String, cluster: String) throws -> String {
         let line = "\(Self.readTokenOption): \(Self.quoted(token))"
         if let own = text.split(whereSeparator: \.isNewline).first(where: { $0.hasPrefix("\(Self.readTokenOption):") }) {
-            return own == line ? "" : "it keeps its own \(Self.readTokenOption), so proxies need that token\n"
+            return own == line ? "" : "the node keeps its existing \(Self.readTokenOption), so proxies need that token\n"
         }
         try TextFile.write(text + (text.last?.isNewline == false ? "\n" : "") + line + "\n", to: path, mode: 0o644)
         let reload = prefix == nil ? "sudo systemctl reload kingbus@\(cluster)" : "SIGHUP"
-        return "it has also got the read token for proxies, and accepts it after: \(reload)\n"
+        return "the read token for proxies was also installed; the node accepts it after: \(reload)\n"
     }
 
     private func clientText(_ bundle: NodeBundle, _ folder: String, isFirst: Bool) -> String {
         guard bundle.token == .readToken else {
-            return "the files for the commands of \(bundle.cluster) are installed in \(folder)\n"
-                + (isFirst && prefix == nil ? "for reboots, run: sudo systemctl enable --now kingbus-handover@\(bundle.cluster)\n" : "")
+            return "the kingbus-ctl files for \(bundle.cluster) are installed in \(folder)\n"
+                + (isFirst && prefix == nil
+                    ? "to switch over before a reboot, run: sudo systemctl enable --now kingbus-handover@\(bundle.cluster)\n" : "")
         }
         let start =
             prefix == nil
@@ -174,7 +176,7 @@ struct InstallCommand: ParsableCommand {
             : "kingbus-ctl proxy --admin \(ShellText.word(bundle.addresses)) "
                 + "--token-file \(ShellText.word("\(folder)/read-token")) --tls-ca \(ShellText.word("\(folder)/ca.pem")) "
                 + "--state-file \(ShellText.word("\(folder)/proxy.json"))"
-        return "the files for a proxy of \(bundle.cluster) are installed in \(folder)\n" + (isFirst ? "start it with: \(start)\n" : "")
+        return "the proxy files for \(bundle.cluster) are installed in \(folder)\n" + (isFirst ? "start it with: \(start)\n" : "")
     }
 
     private func read() throws -> NodeBundle {
@@ -182,8 +184,8 @@ struct InstallCommand: ParsableCommand {
         guard let found = try? JSON.decode(NodeBundle.self, from: Array(text.utf8)), ClusterSettings.isName(found.cluster),
             found.requiredFiles.allSatisfy({ found.files[$0.rawValue] != nil }), !found.files.values.contains(""),
             found.options.allSatisfy({ $0.key.wholeMatch(of: /[a-z-]+/) != nil && $0.value.onOneLine == $0.value })
-        else { throw NodeError("\(bundle) is not a complete bundle of kingbus-ctl init; copy it again") }
-        guard found.format == NodeBundle.currentFormat else { throw NodeError("\(bundle) was made by a newer release; install that one") }
+        else { throw NodeError("\(bundle) is incomplete, or is not a bundle from kingbus-ctl init; copy it again") }
+        guard found.format == NodeBundle.currentFormat else { throw NodeError("\(bundle) was created by a newer release; upgrade Kingbus") }
         return found
     }
 
@@ -195,7 +197,7 @@ struct InstallCommand: ParsableCommand {
     private func giveToService(_ path: String) throws(NodeError) {
         guard prefix == nil, let account = getpwnam(Self.user)?.pointee else { return }
         guard lchown(path, account.pw_uid, account.pw_gid) == 0 else {
-            throw NodeError("\(path) cannot be given to the user \(Self.user): \(String(cString: strerror(errno)))")
+            throw NodeError("failed to change the owner of \(path) to \(Self.user): \(String(cString: strerror(errno)))")
         }
     }
 }

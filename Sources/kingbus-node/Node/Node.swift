@@ -194,7 +194,8 @@ final class Node: Sendable {
             if state.settings.users.isEmpty { try configuration.checkReplicaUser() }
             if let user = accounts.first(where: { $0.value.verifiers(at: UnixTime.now.seconds).contains(where: \.isEmptyPassword) })?.key {
                 throw NodeError(
-                    "--mysql-listen \(configuration.mysqlListen) is reachable from other machines, and the cluster's user '\(user)' has no password; listen on 127.0.0.1, and set one with kingbus-ctl users passwd \(ShellText.word(user)) (or --insecure)",
+                    "--mysql-listen \(configuration.mysqlListen) is reachable from other hosts, and the user '\(user)' has no password; "
+                        + "listen on 127.0.0.1, and set one with kingbus-ctl users passwd \(ShellText.word(user)) (or use --insecure)",
                     exitCode: 64)
             }
         }
@@ -214,7 +215,7 @@ final class Node: Sendable {
                 requiresCertificate: configuration.mysqlAuthority != nil)
             handshake.offersSeveralStatements = true
             return handshake
-        } catch { throw NodeError("no keys can be made: \(error)") }
+        } catch { throw NodeError("failed to generate keys: \(error)") }
     }
 
     // MARK: - Life
@@ -228,7 +229,7 @@ final class Node: Sendable {
         if configuration.peerAdvertise.port != 0 { try await peers.open() }
         ports.admin.server.serve(routes)
         logger.info(
-            "admin API listens", metadata: ["address": "\(ports.admin.address)", "tls": "\(configuration.adminTLS != nil)"])
+            "admin API is listening", metadata: ["address": "\(ports.admin.address)", "tls": "\(configuration.adminTLS != nil)"])
         let services = ServiceGroup(
             configuration: ServiceGroupConfiguration(
                 services: [
@@ -258,7 +259,8 @@ final class Node: Sendable {
     /// Connects the parts, and starts consensus.
     private func wire() {
         let (consensus, upstream, failover, mysql, peers) = (consensus, upstream, failover, mysql, peers)
-        log.start(completion: { consensus.persisted(count: $0.count) }, failure: { NodeFailure().end("the log cannot be written: \($0)") })
+        log.start(
+            completion: { consensus.persisted(count: $0.count) }, failure: { NodeFailure().end("failed to write the cluster log: \($0)") })
         let (reports, proxies) = (observer.reports, observer.proxies)
         var handlers = Peers.Handlers()
         handlers.message = { [diskGuard] message in
@@ -402,10 +404,10 @@ final class Node: Sendable {
         let open = [configuration.peerListen, configuration.mysqlListen, configuration.adminListen].filter { !$0.isLoopback }
         if configuration.isInsecure, !open.isEmpty {
             logger.warning(
-                "--insecure: everyone who can connect to \(open.map(\.description).joined(separator: ", ")) can read and change everything")
+                "--insecure: anyone who can connect to \(open.map(\.description).joined(separator: ", ")) can read and change everything")
         }
         logger.info(
-            "kingbus-node \(kingbusVersion) serves",
+            "kingbus-node \(kingbusVersion) is ready for connections",
             metadata: [
                 "mysql": "\(configuration.mysqlListen)",
                 "admin": "\(configuration.adminTLS == nil ? "http" : "https")://\(configuration.adminListen)", "data": "\(log.directory)",

@@ -62,7 +62,7 @@ final class Reloader: Sendable {
                 LineLogHandler.setLevel(next.logLevel)
                 logger.notice("certificates, tokens, the secret file and the log level were reloaded")
             } catch {
-                logger.error("SIGHUP changes nothing: \(error)")
+                logger.error("reload on SIGHUP failed, so nothing was changed: \(error)")
             }
         }
     }
@@ -81,11 +81,11 @@ final class Reloader: Sendable {
                     if let distrust = next.peerDistrust { throw NodeError(distrust) }
                     try next.rereadTokens()
                     loaded = try load(next, states)
-                    logger.notice("a certificate, a token or the secret file has changed, and is in use now")
+                    logger.notice("reloaded a changed certificate, token or secret file")
                 } catch {
                     let alert = AlertAnswer(
-                        code: .reloadFailed, message: "changed files cannot be used, and the former ones stay in use: \(error)",
-                        hint: "Correct the file; the node then reads it by itself. Until then, a restart of the node may fail.")
+                        code: .reloadFailed, message: "failed to reload changed files, so the previous versions stay in use: \(error)",
+                        hint: "Correct the file; the node reloads it automatically. Until then, a restart of the node may fail.")
                     if observer.reloadAlert.value != alert { logger.error("\(alert.message)", metadata: ["hint": "\(alert.hint)"]) }
                     observer.reloadAlert.set(alert)
                 }
@@ -100,10 +100,10 @@ final class Reloader: Sendable {
         let nextCertificates = try next.certificates()
         try CertificateDates.check(nextCertificates, inUse: observer.certificates.value, at: Int64(UnixTime.now.seconds))
         guard !credentials.tokens.isEmpty || admin.tokens.value.isEmpty else {
-            throw NodeError("without a token, every client that reaches the admin port could use it; restart the node to allow that")
+            throw NodeError("without a token, any client that can reach the admin port could use it; restart the node to allow that")
         }
         guard (next.mysqlAuthority != nil) == hasMySQLAuthority else {
-            throw NodeError("--mysql-tls-ca cannot be added or removed while the node runs; restart it")
+            throw NodeError("--mysql-tls-ca cannot be added or removed at runtime; restart the node")
         }
         // If the secret file is missing now, it must still be possible to replace expired certificates.
         let secrets = try KeyFile.reread(next.secretFile)
@@ -118,7 +118,7 @@ final class Reloader: Sendable {
         if let secrets {
             secretRotation.replaceSecrets(with: secrets)
         } else {
-            logger.warning("the secret file \(next.secretFile) cannot be read again; this process keeps its secrets in memory")
+            logger.warning("failed to reload the secret file \(next.secretFile); the node keeps its secrets in memory")
         }
         for warning in warnings { logger.warning("\(warning)") }
         next.logWarnings(logger)

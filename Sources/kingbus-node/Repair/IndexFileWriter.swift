@@ -48,7 +48,7 @@ struct IndexFileWriter: Sendable {
             return
         } catch {
             catalog.suspect(error)
-            logger.warning("a file of the log cannot be indexed: \(error)")
+            logger.warning("failed to index a log segment: \(error)")
         }
     }
 

@@ -49,8 +49,8 @@ struct LogOpening: Sendable {
             } catch {
                 damage = try self.damage(error)
             }
-            let asked = damage.others.isEmpty ? "the archive is" : "the other members are"
-            logger.error("the log is damaged, and \(asked) asked for a copy: \(damage.error)")
+            let asked = damage.others.isEmpty ? "the archive" : "the other members"
+            logger.error("the cluster log is damaged; requesting a copy from \(asked): \(damage.error)")
             phase.set(.repairing)
             guard try await untilStopSignal({ try await repair(damage) }) != nil else { return nil }
             phase.set(.opening)
@@ -73,8 +73,8 @@ struct LogOpening: Sendable {
     private func refusal(_ error: LogError, isAlone: Bool, _ reason: String = "") -> NodeError {
         let way =
             isAlone
-            ? "It was the only member, and nobody else has what is lost. To begin anew, with what the upstream still has: move the data "
-                + "directory away"
+            ? "This node was the only member, so no other copy exists. To start over with the binlogs that the upstream still has, move "
+                + "the data directory away"
             : PeerAdmission.newBeginning(name: configuration.name, address: "\(configuration.peerAdvertise)")
         return NodeError("the data directory cannot be used: \(error)\(reason). \(way)", exitCode: 65)
     }
@@ -114,7 +114,8 @@ struct LogOpening: Sendable {
         let space = DiskGuard.Space(freeBytes: disk.freeBytes, minimumBytes: configuration.minimumFree.bytes(of: disk.totalBytes))
         guard !space.hasRoom(for: bytes) else { return }
         throw NodeError(
-            "a damaged file of the log can be replaced only with \(bytes) bytes of room in \(configuration.dataDirectory) beside the \(space.minimumBytes) of --min-free, and \(space.freeBytes) are free"
+            "not enough disk space in \(configuration.dataDirectory) to replace a damaged segment: \(bytes) bytes are needed in addition "
+                + "to the \(space.minimumBytes) of --min-free, and \(space.freeBytes) are free"
         )
     }
 
@@ -131,20 +132,20 @@ struct LogOpening: Sendable {
                 if failure.isPurged {
                     guard damage.mayBeLeftOut else {
                         throw refusal(
-                            damage.error, isAlone: false, "; the cluster has purged it, perhaps with other entries than this node's")
+                            damage.error, isAlone: false, "; the cluster has purged that segment, and its entries may have differed here")
                     }
-                    logger.notice("the log begins behind the damaged file, as the cluster's: \(failure)")
+                    logger.notice("skipping the damaged segment, because the cluster has already purged it: \(failure)")
                     return try damage.leaveOut()
                 }
                 if failure.isFinal, damage.others.isEmpty { throw refusal(damage.error, isAlone: true, "; \(failure)") }
                 guard !failure.isFinal || .now < end else {
                     throw refusal(damage.error, isAlone: false, "; no member has a copy: \(failure)")
                 }
-                if said != "\(failure)" { logger.warning("no member can give this node a copy yet: \(failure)") }
+                if said != "\(failure)" { logger.warning("no member can provide a copy of the segment yet: \(failure)") }
                 said = "\(failure)"
                 try await Task.sleep(for: Self.pause)
             } catch let error as LogError {
-                throw NodeError("a copy of a damaged file cannot be stored: \(error)")
+                throw NodeError("failed to store the replacement of a damaged segment: \(error)")
             }
         }
     }

@@ -130,10 +130,10 @@ final class Repair: Sendable {
         else { return }
         guard let segment = log.catalog.segment(holding: index), segment.firstIndex == index else { return }
         let reason = error.offset.map { "\(error.reason), at byte \($0)" } ?? error.reason
-        logger.error("a file of the log is damaged", metadata: ["file": "\(segment.path)", "reason": "\(reason)"])
+        logger.error("a log segment is damaged", metadata: ["file": "\(segment.path)", "reason": "\(reason)"])
         shared.withLock { $0.damaged.append(SegmentDamage(firstIndex: index, path: segment.path, reason: reason)) }
         guard let contents = log.catalog.closedSegment(at: index)?.contents else { return }
-        await attempt("the damage cannot be noted on disk") { [log] in _ = try log.incomingSegment(contents) }
+        await attempt("failed to record the damaged segment on disk") { [log] in _ = try log.incomingSegment(contents) }
     }
 
     private enum CheckResult {
@@ -167,7 +167,7 @@ final class Repair: Sendable {
             // The file may have been purged in the meantime.
             return log.catalog.segments().contains { $0.firstIndex == index } ? .damaged(error) : .gone
         } catch {
-            if !(error is CancellationError) { logger.warning("a file of the log cannot be examined: \(error)") }
+            if !(error is CancellationError) { logger.warning("failed to verify a log segment: \(error)") }
             return .unknown
         }
     }
@@ -184,16 +184,16 @@ final class Repair: Sendable {
         case .damaged(let error): change(index) { $0.reason = $0.reason ?? error.reason }
         }
         guard let contents = log.catalog.closedSegment(at: index)?.contents, contents.lastIndex < committed.visibleIndex else {
-            return change(index) { $0.obstacle = "it can be replaced only once the log goes on in the next file" }
+            return change(index) { $0.obstacle = "it can be replaced only after the log has rotated to the next segment" }
         }
         let source = source()
         guard !source.members.isEmpty || source.archive != nil else {
-            return change(index) { $0.obstacle = "there is no other member that has a copy" }
+            return change(index) { $0.obstacle = "no other member has a copy" }
         }
         do {
             let incoming = try await NIOThreadPool.singleton.runIfActive { [log] in try log.incomingSegment(contents) }
             guard hasRoom(incoming.remainingBytes) else {
-                return change(index) { $0.obstacle = "the disk has no room for \(incoming.remainingBytes) bytes more" }
+                return change(index) { $0.obstacle = "not enough disk space for another \(incoming.remainingBytes) bytes" }
             }
             try await source.complete(incoming)
             let isReplaced = try await NIOThreadPool.singleton.runIfActive { [log] in try log.install(incoming) }
@@ -202,7 +202,7 @@ final class Repair: Sendable {
                 if isReplaced { $0.replaced += 1 }
             }
             // If not, it was purged in the meantime.
-            if isReplaced { logger.notice("a damaged file of the log was replaced", metadata: ["file": "\(damage.path)"]) }
+            if isReplaced { logger.notice("a damaged log segment was replaced", metadata: ["file": "\(damage.path)"]) }
         } catch {
             if !(error is CancellationError) { change(index) { $0.obstacle = "\(error)" } }
         }
@@ -216,13 +216,13 @@ final class Repair: Sendable {
             return status.damaged[place].obstacle == before.obstacle ? nil : status.damaged[place]
         }
         if let obstacle = news?.obstacle, let path = news?.path {
-            logger.warning("a damaged file of the log cannot be replaced yet: \(obstacle)", metadata: ["file": "\(path)"])
+            logger.warning("a damaged log segment cannot be replaced yet: \(obstacle)", metadata: ["file": "\(path)"])
         }
     }
 
     /// Removes a segment from the damaged ones, because it is intact or purged.
     private func forget(_ index: UInt64) async {
-        await attempt("what has come of a file cannot be removed") { [log] in try log.removeIncomingSegment(index) }
+        await attempt("failed to remove a partially fetched segment") { [log] in try log.removeIncomingSegment(index) }
         shared.withLock { $0.damaged.removeAll { $0.firstIndex == index } }
     }
 

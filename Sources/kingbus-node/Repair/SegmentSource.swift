@@ -45,7 +45,7 @@ struct SegmentSource: Sendable {
         }
         guard let archive, !Failure(reasons: reasons).isPurged else { throw Failure(reasons: reasons) }
         do { try await archive.complete(incoming) } catch let error as ArchiveError { throw Failure(reasons: reasons, archive: error) }
-        logger.info("the archive gave this node the segment of entry \(incoming.contents.firstIndex)")
+        logger.info("fetched the segment that starts at entry \(incoming.contents.firstIndex) from the archive")
     }
 
     private func complete(_ incoming: IncomingSegment, from member: LogFormat.Member) async throws {
@@ -55,13 +55,13 @@ struct SegmentSource: Sendable {
             try await fetch.run(into: incoming)
             do {
                 try await NIOThreadPool.singleton.runIfActive { try incoming.verify() }
-                return logger.info("\(member.name) gave this node the segment of entry \(incoming.contents.firstIndex)")
+                return logger.info("fetched the segment that starts at entry \(incoming.contents.firstIndex) from \(member.name)")
             } catch let error as LogError where error.code == .corruption {
                 try await NIOThreadPool.singleton.runIfActive { try incoming.restart() }
                 // The first part may come from another member. Some bytes differ between the members' files, and checksums cover them. So two parts
                 // do not always fit together. Try again with the whole file from one member.
                 guard isContinued else {
-                    throw PeerError(.noSegment, "the file of \(member.name) is damaged, or another one: \(error.reason)")
+                    throw PeerError(.noSegment, "the copy on \(member.name) is damaged, or is a different segment: \(error.reason)")
                 }
             }
         }

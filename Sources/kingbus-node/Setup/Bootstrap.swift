@@ -25,7 +25,8 @@ enum Bootstrap {
         settings.name = configuration.clusterName ?? ""
         try fill(&settings, configuration, sealer)
         do { try settings.checkLevel() } catch {
-            throw NodeError("\(error); upgrade them, or start without it and set it later with kingbus-ctl upstream set", exitCode: 64)
+            throw NodeError(
+                "\(error); upgrade the nodes, or start without that setting and add it later with kingbus-ctl upstream set", exitCode: 64)
         }
         let derivedID = UInt32(truncatingIfNeeded: clusterID.low) & 0x7fff_ffff | 1
         let empty = LogState(

@@ -24,12 +24,15 @@ struct ForcedCluster: Sendable {
             // If the node joined a cluster now, the option would stay in force. At a later start at which no other member answers, the node would
             // leave that cluster.
             throw NodeError(
-                "--force-new-cluster is refused: the data directory \(log.directory) has no log. Start the node without the option",
+                "--force-new-cluster is refused: the data directory \(log.directory) has no cluster log. Start the node without the option",
                 exitCode: 64)
         }
         guard recovered.formerMembers.isEmpty else {
             logger.notice(
-                "--force-new-cluster is ignored: it was carried out before, and the option can be removed. To do it again: kingbus-ctl recover --force-new-cluster \(ShellText.word(log.directory))"
+                """
+                --force-new-cluster is ignored: it was already applied, and the option can be removed. To force a new cluster again, run: \
+                kingbus-ctl recover --force-new-cluster \(ShellText.word(log.directory))
+                """
             )
             return false
         }
@@ -37,10 +40,12 @@ struct ForcedCluster: Sendable {
         let running = try await running(others, log, state.clusterID)
         guard !Self.hasMajority(running, of: state.membership, with: recovered.identity) else {
             throw NodeError(
-                "--force-new-cluster is refused: the cluster has a majority, because \(running.map(\.name).joined(separator: " and ")) can be reached. Start the node without the option. If this is a copy of a member's data for another cluster, first run: kingbus-ctl recover --force-new-cluster \(ShellText.word(log.directory))",
+                "--force-new-cluster is refused: the cluster has a quorum, because \(running.map(\.name).joined(separator: " and ")) can "
+                    + "be reached. Start the node without the option. If this is a copy of a member's data for another cluster, first run: "
+                    + "kingbus-ctl recover --force-new-cluster \(ShellText.word(log.directory))",
                 exitCode: 64)
         }
-        do throws(LogError) { try log.forceNewCluster() } catch { throw NodeError("--force-new-cluster cannot be carried out: \(error)") }
+        do throws(LogError) { try log.forceNewCluster() } catch { throw NodeError("--force-new-cluster failed: \(error)") }
         log.stop()
         logger.warning(
             "this node continues as the only member of a new cluster. Transactions that only the former members have stored are missing, unless the upstream still has them",

@@ -53,8 +53,8 @@ actor Formation {
         if !others.isEmpty {
             logger.info(
                 seeds
-                    ? "this empty node waits for the others, to create a cluster with them"
-                    : "this empty node waits for another one to create the cluster",
+                    ? "the data directory is empty; waiting for the other nodes before creating the cluster"
+                    : "the data directory is empty; waiting for another node to create the cluster",
                 metadata: ["initial_cluster": "\(configuration.initialCluster.map(String.init(describing:)) ?? "")"])
         }
         while first == nil {
@@ -75,7 +75,7 @@ actor Formation {
                 case .noCluster: break
                 case .unknown(let reason):
                     mayCreate = false
-                    logLine("--join", "no cluster is created, because a node of --join may have one: \(reason)")
+                    logLine("--join", "not creating a cluster, because a node in --join may already belong to one: \(reason)")
                 }
             }
             if clusterExists, let joining {
@@ -101,7 +101,9 @@ actor Formation {
     /// name first.
     private func join(_ joining: Joining, _ phase: Reloadable<StartPhase>) async throws {
         guard first == nil else { return }
-        if !hasAskedToJoin { logger.info("this empty node asks a cluster to add it", metadata: ["join": "\(configuration.join ?? "")"]) }
+        if !hasAskedToJoin {
+            logger.info("the data directory is empty; requesting to join the cluster", metadata: ["join": "\(configuration.join ?? "")"])
+        }
         hasAskedToJoin = true
         do throws(NodeError) {
             try await joining.ask()
@@ -129,22 +131,22 @@ actor Formation {
     func accept(_ entry: LogEntry) throws {
         guard !isStopped else { throw NodeError("this node is stopping") }
         if let first {
-            guard first.header.chain == entry.header.chain else { throw NodeError("this node has the first entry of another cluster") }
+            guard first.header.chain == entry.header.chain else { throw NodeError("this node has the first log entry of another cluster") }
             return
         }
         guard entry.header.kind == .segment, case .bytes(let payload) = entry.payload else {
-            throw NodeError("a log cannot begin with this entry")
+            throw NodeError("not a valid first entry of a cluster log")
         }
         let state: LogState
         do { state = try LogState(beginningWith: entry.header, payload: payload.span.bytes) } catch {
-            logLine("the first entry", "the cluster's first entry cannot be used: \(error)")
+            logLine("the first entry", "the first entry of the cluster log is invalid: \(error)")
             throw error
         }
         // The entry may be older than the cluster's present secret. If the secret file is wrong, an alert reports it once the log is copied.
         configuration.logIgnoredRetention(state.settings, logger)
         do { try log.storeFirst(entry) } catch let error as LogError {
             // After a disk error, the log accepts no more writes.
-            NodeFailure().end("the cluster's first entry cannot be stored: \(error)")
+            NodeFailure().end("failed to store the first entry of the cluster log: \(error)")
         }
         first = entry
         begin(state)
@@ -169,15 +171,15 @@ actor Formation {
         do {
             let hello = try await peers.probe(other.address, expecting: nil)
             guard hello.name == other.name else {
-                logLine(other.name, "the node at \(other.address) is '\(hello.name)', but --initial-cluster says '\(other.name)'")
+                logLine(other.name, "the node at \(other.address) is '\(hello.name)', but --initial-cluster lists '\(other.name)'")
                 return .unknown
             }
             guard hello.clusterID == nil else {
-                logLine(other.name, "'\(other.name)' belongs to a cluster already")
+                logLine(other.name, "'\(other.name)' already belongs to a cluster")
                 return .hasCluster
             }
             guard hello.initialCluster == configuration.initialCluster.map(String.init(describing:)) else {
-                logLine(other.name, "'\(other.name)' has another --initial-cluster: \(hello.initialCluster)")
+                logLine(other.name, "'\(other.name)' has a different --initial-cluster: \(hello.initialCluster)")
                 return .unknown
             }
             said[other.name] = nil

@@ -42,7 +42,7 @@ struct NodeStart {
             log = again
         }
         let recovered = log.recovered
-        if let cut = recovered.cutOff { logger.notice("a crash had left the log's end incomplete: \(cut)") }
+        if let cut = recovered.cutOff { logger.notice("crash recovery truncated the incomplete end of the cluster log: \(cut)") }
         let isAlone = configuration.isAlone
         let sealer = try Sealer(
             file: configuration.secretFile, makesKey: recovered.state.map(\.settings.keyCheck.isEmpty) ?? isAlone,
@@ -58,10 +58,10 @@ struct NodeStart {
             memoryFile: PeerMemoryFile(path: log.directory + "/peers.json"))
         if let state = recovered.state {
             if let initialCluster = configuration.initialCluster {
-                logger.info("--initial-cluster \(initialCluster) is ignored: the data directory belongs to a cluster already")
+                logger.info("--initial-cluster \(initialCluster) is ignored: the data directory already belongs to a cluster")
             }
             if let join = configuration.join, !configuration.rejoins {
-                logger.info("--join \(join) is ignored: the data directory belongs to a cluster already")
+                logger.info("--join \(join) is ignored: the data directory already belongs to a cluster")
             }
             configuration.logIgnoredRetention(state.settings, logger)
             configuration.logIgnoredUser(state.settings, sealer, logger)
@@ -92,7 +92,7 @@ struct NodeStart {
         }
         phase.set(.opening)
         guard let firstSegment = log.catalog.segments().first else { preconditionFailure("a node that was founded has a log") }
-        logger.info("this node belongs to a cluster now", metadata: ["cluster_id": "\(state.clusterID)", "directory": "\(log.directory)"])
+        logger.info("this node is now a cluster member", metadata: ["cluster_id": "\(state.clusterID)", "directory": "\(log.directory)"])
         return NodeStart(
             configuration: configuration, log: log, sealer: sealer, peers: peers, core: core, state: state,
             termRuns: firstSegment.startState.termRunsBefore + state.segment.termRuns, hardState: StoredHardState(term: state.term),

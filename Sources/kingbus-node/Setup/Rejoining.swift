@@ -45,7 +45,8 @@ struct Rejoining: Service {
                 if isRemoved {
                     guard let reason = moveAside() else { return }
                     problem =
-                        "this node was removed, and \(directory) cannot be renamed: \(reason). Stop it, move its data away, and start it"
+                        "this node was removed from the cluster, and \(directory) cannot be renamed: \(reason). "
+                        + "Stop the node, move its data away, and start it again"
                 }
                 if problem != logged { logger.log(level: isRemoved ? .warning : .info, "\(problem)") }
                 logged = problem
@@ -62,7 +63,7 @@ struct Rejoining: Service {
         let aside = "\(path).removed-\(time(nil))"
         // With the slash, a symbolic link is refused. Otherwise the new directory could be on another disk.
         guard rename(path + "/", aside) == 0 else { return String(cString: strerror(errno)) }
-        end("this node was removed from its cluster. Its data is now in \(aside), which can be deleted. Start it again to let it join")
+        end("this node was removed from its cluster. Its data was moved to \(aside), which can be deleted. Start the node again to rejoin")
         return nil
     }
 }

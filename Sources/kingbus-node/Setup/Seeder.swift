@@ -35,7 +35,7 @@ final class Seeder: Sendable {
             defer { hasCompared = true }; return hasCompared
         }
         if isFirstTime, hasUpstream, !configuration.upstreamURLs.isEmpty, configuration.upstreamURLs != state.settings.upstream.urls {
-            logger.notice("--upstream is ignored: the cluster has one; change it with kingbus-ctl upstream set")
+            logger.notice("--upstream is ignored: the cluster already has an upstream; change it with kingbus-ctl upstream set")
         }
         do {
             var wanted = state.settings
@@ -50,7 +50,7 @@ final class Seeder: Sendable {
                 if case .committed = outcome { isSeeded.withLock { $0 = true } }
             }
         } catch {
-            logger.error("the upstream and the user of the options cannot be stored: \(error)")
+            logger.error("failed to store the configured upstream and replica user: \(error)")
         }
     }
 }
