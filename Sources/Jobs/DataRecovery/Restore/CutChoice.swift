@@ -26,15 +26,17 @@ struct CutChoice {
     mutating func cut(for replay: BackupReplay) async throws(ToolError) -> RestoreLog.Cut {
         let (log, selection) = (replay.log, replay.selection)
         if let gtid = request.before {
-            guard !replay.gtids.contains(gtid) else { throw .unusable(replay.path, "is too new: it has \(gtid)", "use an older backup") }
+            guard !replay.gtids.contains(gtid) else {
+                throw .unusable(replay.path, "is too new: it already contains \(gtid)", "use an older backup")
+            }
             return try await log.cut(at: .gtid(gtid))
         }
         if let time = request.time {
             let cut = try await log.cut(at: .time(time.microseconds), after: replay.gtids)
             guard cut.next != nil else {
                 throw ToolError(
-                    .conflict, "nothing was changed: the log has no transaction at or after \(time.understood)",
-                    hint: "check --time-zone, or leave out --until to find the last accident")
+                    .conflict, "nothing was changed: the cluster log has no transaction at or after \(time.understood)",
+                    hint: "check --time-zone, or omit --until to search for the last incident")
             }
             return cut
         }
@@ -53,9 +55,10 @@ struct CutChoice {
         try replay.check(try await log.cut(at: .end))
         throw ToolError(
             search.renaming == nil ? .failure : .conflict,
-            "nothing was changed: the log has no DROP, TRUNCATE, dropped column or swap of \(selection.text) after this backup",
-            hint: search.renaming.map { "\($0.text) has renamed it; for the moment before that, add --before \($0.gtid)" }
-                ?? "check the spelling; if the accident was before the backup, it is too new; for another moment, give --before or --until")
+            "nothing was changed: the cluster log has no DROP, TRUNCATE, dropped column or RENAME swap of \(selection.text)"
+                + " after this backup",
+            hint: search.renaming.map { "\($0.text) renamed the table; to stop before that statement, add --before \($0.gtid)" }
+                ?? "check the spelling; if the incident was before the backup, use an older backup; or specify --before or --until")
     }
 
     /// Nil if there is none. Among several, only a person can choose.
@@ -65,15 +68,15 @@ struct CutChoice {
         let lines = shown.enumerated().map { index, accident in
             "\(index + 1). \(request.zone.text(microseconds: accident.statement.microseconds))  \(accident.statement.gtid)  \(accident.text)"
         }
-        let more = accidents.count > shown.count ? ", of which these are the last" : ""
-        dialogue.show(["The log has \(accidents.count) accidents of \(selection.text)\(more):"] + lines)
+        let more = accidents.count > shown.count ? "; these are the most recent" : ""
+        dialogue.show(["The cluster log has \(accidents.count) incidents that affect \(selection.text)\(more):"] + lines)
         guard dialogue.asks, !dialogue.isJSON else {
             let cuts = shown.map { "--before \($0.statement.gtid) (\($0.statement.text))" }
             throw ToolError(
-                .conflict, "nothing was changed: the log does not show which of \(accidents.count) accidents is meant",
-                hint: "name the harmed tables, or give one of: \(cuts.joined(separator: "; "))")
+                .conflict, "nothing was changed: cannot determine which of \(accidents.count) incidents to recover from",
+                hint: "specify the affected tables, or one of: \(cuts.joined(separator: "; "))")
         }
-        let chosen = dialogue.ask("Cut before which? [1-\(shown.count)] ", help: "Type one of the numbers.") { text in
+        let chosen = dialogue.ask("Stop before which incident? [1-\(shown.count)] ", help: "Type one of the numbers.") { text in
             Int(text.filter { !$0.isWhitespace }).flatMap { shown.indices.contains($0 &- 1) ? shown[$0 - 1] : nil }
         }
         guard let chosen else { throw ToolError(.conflict, "nothing was changed") }

@@ -47,7 +47,7 @@ struct RestoreJob: PlannedJob {
 
     func perform(in dialogue: Dialogue) async throws(ToolError) {
         var report = planned
-        dialogue.show(["Loading \(Wording.count(UInt64(plan.part.tables.count), "table", "tables")) into a private server …"])
+        dialogue.show(["Loading \(Wording.count(UInt64(plan.part.tables.count), "table", "tables")) into a temporary MySQL server …"])
         let loaded = try replay.load(plan, collations: delivery.target?.collations ?? [:])
         report.backup?.acceptedFaults = loaded.acceptedFaults
         dialogue.show(["Applying \(Wording.transactions(report.transactions)) …"])
@@ -74,8 +74,8 @@ struct RestoreJob: PlannedJob {
         dialogue.show(report.sameConnection.map { [""] + $0.lines(in: delivery.request.zone) } ?? [])
         guard case .failed(let reason) = report.trial else { return }
         throw ToolError(
-            .failure, "the tables are restored, but the script for the way back has failed on the private server: \(reason)",
-            hint: "production's table does not fit the restored one; adapt the script")
+            .failure, "the tables are restored, but the recovery script failed when tested on the temporary MySQL server: \(reason)",
+            hint: "the production table is not compatible with the restored table; edit the script")
     }
 
     /// A hole in an archive may hide the log after the cut. The tables are right without it.
@@ -100,7 +100,7 @@ struct RestoreJob: PlannedJob {
             let action = try await replay.log.action(at: cut, replay.selection, after: replay.gtids)
             return action.flatMap { ActionReport($0, replay.selection, arguments: request.arguments) }
         } catch {
-            dialogue.warn("it is not known what else the accident's connection did: \(error.message)")
+            dialogue.warn("cannot determine what else the connection that caused the incident changed: \(error.message)")
             return nil
         }
     }
@@ -109,7 +109,8 @@ struct RestoreJob: PlannedJob {
         guard let gone = selection.names.first(where: analysis.dropped.contains) else { return }
         let removal = analysis.removals.last { $0.tables.contains(gone) }?.statement
         throw ToolError(
-            .conflict, "nothing was changed: \(gone.plain) does not exist at that cut" + (removal.map { ", because of \($0.text)" } ?? ""),
-            hint: removal.map { "for the moment before that, give --before \($0.gtid)" } ?? "choose an earlier cut")
+            .conflict,
+            "nothing was changed: \(gone.plain) does not exist at that recovery point" + (removal.map { ", because of \($0.text)" } ?? ""),
+            hint: removal.map { "to stop before that statement, specify --before \($0.gtid)" } ?? "choose an earlier recovery point")
     }
 }

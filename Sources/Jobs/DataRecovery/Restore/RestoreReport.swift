@@ -27,7 +27,8 @@ struct RestoreReport: Encodable {
         }
 
         var text: String {
-            "The private server runs on, read-only. To use it: mysql --socket \(ShellText.word(socket)) --user \(PrivateServer.user) --skip-password\n"
+            "The temporary MySQL server is still running, read-only. To connect: "
+                + "mysql --socket \(ShellText.word(socket)) --user \(PrivateServer.user) --skip-password\n"
                 + "To remove it: kill -9 \(processID); rm -r \(ShellText.word(folder))"
         }
     }
@@ -114,10 +115,10 @@ struct RestoreReport: Encodable {
     ///   - earlierCount: how many earlier removals there are.
     func planText(in zone: Zone, isAccident: Bool, earlierCount: Int) -> String {
         var lines = backup.map { [$0.text(in: zone)] } ?? []
-        if let next { lines.append("\(isAccident ? "The last accident" : "The cut is before"): \(next.text(in: zone))") }
+        if let next { lines.append("\(isAccident ? "The last incident" : "The restore stops before"): \(next.text(in: zone))") }
         if !earlierRemovals.isEmpty {
             lines.append(
-                "These earlier statements remove rows, too, and are applied. To cut before one of them, give its GTID with --before:")
+                "These earlier statements also remove rows, and are replayed. To stop before one of them, specify its GTID with --before:")
             if earlierCount > earlierRemovals.count { lines.append("- (\(earlierCount - earlierRemovals.count) more before these)") }
             lines += earlierRemovals.map { "- \($0.text(in: zone))" }
         }
@@ -125,29 +126,29 @@ struct RestoreReport: Encodable {
     }
 
     var resultText: String {
-        let place = server.map { "at \($0)" } ?? dump.map { "in \($0)" } ?? ""
+        let place = server.map { "on \($0)" } ?? dump.map { "in \($0)" } ?? ""
         var text = tables.map { "\($0.restoredAs) \(place) has \(Wording.count($0.rows, "row", "rows")), as they were \(moment).\n" }
             .joined()
         text += (backup?.faultText ?? "") + TableShape.note(onRounded: roundedColumns)
         if !changedJSONColumns.isEmpty {
             text +=
-                "JSON is copied as text, so dates have become strings, or long decimals doubles, in: \(Wording.list(changedJSONColumns))\n"
+                "JSON is copied as text, so dates became strings, or long decimals became doubles: \(Wording.list(changedJSONColumns))\n"
         }
-        if !leftOut.isEmpty { text += "Left out, because the backup has no rows of their own: \(Wording.list(leftOut))\n" }
+        if !leftOut.isEmpty { text += "Skipped, because the backup stores no rows for these tables: \(Wording.list(leftOut))\n" }
         text += SkippedStatement.text(of: skippedStatements) + (backup?.omissionText.map { $0 + "\n" } ?? "")
-        if let dump, server != nil { text += "\(dump) has the same as SQL.\n" }
+        if let dump, server != nil { text += "\(dump) has the same tables as a SQL dump.\n" }
         guard !script.isEmpty else { return TerminalText.lines(text + (explanation + shortfalls).map { $0 + "\n" }.joined()) }
         let tried =
             switch trial {
-            case .passed: "It was tried on the private server."
-            case .failed: "It has failed on the private server, so adapt it first."
-            case .notTried(let reason): "It was not tried, because \(reason.onOneLine)."
-            case nil: "It was not tried."
+            case .passed: "It was tested on the temporary MySQL server."
+            case .failed: "It failed on the temporary MySQL server, so edit it first."
+            case .notTried(let reason): "It was not tested, because \(reason.onOneLine)."
+            case nil: "It was not tested."
             }
         let first = server == nil ? dump.map { "load \($0), and then " } : nil
         text += "\n" + (explanation + orphans + shortfalls).map { $0 + "\n" }.joined()
-        if hasLeftCopies { text += "When production is right again, drop the copies that the script leaves.\n" }
-        text += "For the way back, \(first ?? "")run this script at the primary. \(tried)\n" + PastedSQL.text(of: script)
+        if hasLeftCopies { text += "After you have verified production, drop the copies that the script leaves behind.\n" }
+        text += "To repair production, \(first ?? "")run this recovery script on the primary. \(tried)\n" + PastedSQL.text(of: script)
         return TerminalText.lines(text)
     }
 }

@@ -38,12 +38,12 @@ extension RestoreRequest {
         let selection = selection(ignoresLetterCase: false)
         let recorded = try await client?.checkDrillReports() == false ? nil : selection
         guard recorded != nil || schedule.window == nil && schedule.maxAge == nil else {
-            throw ToolError(.failure, "--window and --max-age need all members to run 0.7.0 or newer", apiCode: .membersTooOld)
+            throw ToolError(.failure, "--window and --max-age require all members to run 0.7.0 or newer", apiCode: .membersTooOld)
         }
         let report: @Sendable (String, String) -> DrillReport = { path, reason in
             schedule.completing(DrillReport(failed: path, reason: reason), of: recorded)
         }
-        if !dialogue.isDryRun, let client, case let stopped = report(path, "it was ended by a signal") {
+        if !dialogue.isDryRun, let client, case let stopped = report(path, "the drill was terminated by a signal") {
             StopCleanup.change { $0.lastWords["drill"] = { _ = try? await client.request(API.recordDrill, stopped) } }
         }
         defer { StopCleanup.change { $0.lastWords["drill"] = nil } }
@@ -76,11 +76,11 @@ extension RestoreRequest {
             } catch {
                 dialogue.warn("the failed drill was not recorded: \(error)")
             }
-            throw ToolError(error.code, "the drill has failed: \(reason)", hint: error.hint)
+            throw ToolError(error.code, "the restore drill failed: \(reason)", hint: error.hint)
         }
         let summary = answer.map { $0.selections?.first { $0.selection == selection.recordName }?.summary ?? $0.summary }
         try dialogue.print(result: result) {
-            TerminalText.lines(result.text + (summary.map { "The cluster: \($0)\n" } ?? "With --from, no cluster records this.\n"))
+            TerminalText.lines(result.text + (summary.map { "The cluster: \($0)\n" } ?? "With --from, no cluster records the result.\n"))
         }
     }
 
@@ -89,11 +89,11 @@ extension RestoreRequest {
         let name = selection(ignoresLetterCase: false).recordName
         var isOfOne = !tables.isEmpty
         if isOfOne { isOfOne = try await client.call(API.drill).selections != nil }
-        let drills = isOfOne ? "the drills of \(name)" : "all drills"
-        guard try dialogue.allows("Removes the results of \(drills), and ends their alerts", needsYes: false) else { return }
+        let drills = isOfOne ? "the restore drills of \(name)" : "all restore drills"
+        guard try dialogue.allows("Removes the results of \(drills), and clears their alerts", needsYes: false) else { return }
         let answer = try await client.request(isOfOne ? API.forgetSelection(name) : API.forgetDrills)
         try dialogue.print(result: try answer.decoded()) {
-            (answer.raw.changedCluster.map { "\($0): " } ?? "") + "The cluster has forgotten \(isOfOne ? drills : "its drills").\n"
+            (answer.raw.changedCluster.map { "\($0): " } ?? "") + "Removed the results of \(drills).\n"
         }
     }
 }

@@ -153,7 +153,7 @@ package struct RestoreRequest {
         // A folder of backups may also have the command's own files.
         guard let backup, resolved(folder).hasPrefix(resolved(backup)), try BackupFormat(of: backup) != nil else { return }
         throw ToolError(
-            .usage, "the command would write into the backup \(backup)", hint: "name another place for --dump and --temp-dir")
+            .usage, "the command would write into the backup \(backup)", hint: "specify a different location for --dump and --temp-dir")
     }
 
     /// Finds out before the long load whether the file can be written, and removes what a killed command has left of it.

@@ -14,12 +14,13 @@ struct RestoreSpareJob: PlannedJob {
         guard spare.note == nil, !spare.facts.channels.contains(where: \.isApplying), try source.value("SELECT @@GLOBAL.read_only") == "1"
         else {
             throw ToolError(
-                .failure, "nothing was changed: the data of \(source.name) can still change",
-                hint: "let kingbus-ctl pitr finish there; a spare server must be read-only, and must not replicate")
+                .failure, "nothing was changed: the data on \(source.name) can still change",
+                hint: "let kingbus-ctl pitr finish on that server; a spare server must be read-only, and must not be replicating")
         }
         if let filter = spare.usedFilter, let other = delivery.selection.databases?.first(where: { !filter.includes($0) }) {
             throw ToolError(
-                .failure, "nothing was changed: \(source.name) was recovered with \(filter.optionText), so \(other) is not at the cut",
+                .failure,
+                "nothing was changed: \(source.name) was recovered with \(filter.optionText), so \(other) is not at the recovery point",
                 hint: "restore the backup again, and add --database \(ShellText.word(other)) to kingbus-ctl pitr")
         }
     }

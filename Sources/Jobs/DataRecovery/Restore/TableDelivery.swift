@@ -26,7 +26,7 @@ struct TableDelivery {
     func propose(_ planned: RestoreReport, in dialogue: Dialogue) throws(ToolError) -> Bool {
         let databases = Wording.list((selection.databases ?? []).map { CopyTarget.database(for: $0) })
         let change = target.map {
-            "Create \(selection.text) as it was \(planned.moment), in \(databases) at \($0.name); no table that exists is changed"
+            "Create \(selection.text) as it was \(planned.moment), in \(databases) on \($0.name); no existing table is changed"
         }
         if dialogue.isDryRun {
             try dialogue.print(result: planned) { (change.map { "would do: \($0.onOneLine)\n" } ?? "") + "Nothing was changed.\n" }
@@ -56,8 +56,8 @@ struct TableDelivery {
         if let absent = selection.names.first(where: { !names.contains(where: TableSelection(names: [$0]).contains) }) {
             throw ToolError(
                 .failure,
-                "nothing was changed: there is no table \(TableSelection(names: [absent]).text) with rows of its own \(report.moment)",
-                hint: "check the spelling, and the cut")
+                "nothing was changed: there is no table \(TableSelection(names: [absent]).text) that stores its own rows \(report.moment)",
+                hint: "check the spelling and the recovery point")
         }
         guard target != nil || request.dump != nil else { return [] }
         dialogue.show(["Copying \(Wording.count(UInt64(names.count), "table", "tables")) …"])
@@ -121,8 +121,9 @@ struct TableDelivery {
     private func checkLabels(of shapes: [TableShape]) throws(ToolError) -> [String] {
         let columns = shapes.flatMap(\.maskedLabels)
         guard !columns.isEmpty else { return [] }
-        let reason = "an ENUM or SET label of \(Wording.list(columns)) has a ?, which MySQL also prints in the place of an emoji"
-        let cure = "if a label is wrong, add the right one to the copy, UPDATE its rows and remove the wrong one, before you run the script"
+        let reason = "an ENUM or SET member of \(Wording.list(columns)) contains a ?, which MySQL also prints in place of an emoji"
+        let cure =
+            "if a member is wrong, add the correct one to the copy, UPDATE the rows and remove the wrong member before running the script"
         guard request.claims.trusted.contains(.characters) else {
             throw ToolError(.failure, "nothing was changed: \(reason)", hint: "add --trust characters; \(cure)")
         }
@@ -154,7 +155,8 @@ struct TableDelivery {
         var notes: [String] = []
         if tables.contains(where: { $0.isSetAside }), grants?.has("REFERENCES") == false {
             notes.append(
-                "The user of --into may not see the foreign keys of all tables. Those that the script does not name follow the RENAME.")
+                "The --into account may not see the foreign keys of all tables. Foreign keys that the script does not list follow the"
+                    + " renamed table.")
         }
         var (databases, objects) = ([String](), [(object: StoredObject, creating: [String])]())
         for database in (selection.databases ?? []).sorted() {

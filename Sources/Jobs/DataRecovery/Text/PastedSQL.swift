@@ -28,7 +28,7 @@ enum PastedSQL {
         // A routine that was written on Windows has these line ends. mysql changes them in the same way.
         let text = all.map { "  \(indenting($0.replacingBytes(of: "\r\n", with: "\n")))\n" }.joined()
         let shown = TerminalText.lines(text)
-        return shown == text ? shown : "  -- Do not run this: a ? stands for a control character. Use --output json.\n" + shown
+        return shown == text ? shown : "  -- Do not run this: control characters were replaced with ?. Use --output json.\n" + shown
     }
 
     /// Indents the later lines of a statement. Inside a string, spaces would change the value, so its line ends are escaped.

@@ -18,7 +18,7 @@ struct Accident: Hashable {
     /// The statement, and the rest of its series.
     var text: String {
         let tables = Wording.list(harms.keys.map(\.plain))
-        return statement.text + (count > 1 ? "  (the first of \(count) statements, which harm \(tables))" : "")
+        return statement.text + (count > 1 ? "  (the first of \(count) statements that affect \(tables))" : "")
     }
 }
 

@@ -56,19 +56,19 @@ struct ActionReport: Encodable {
 
     /// No line is indented, so that none is taken for a part of the script before it.
     func lines(in zone: Zone) -> [String] {
-        var lines = ["The accident's connection (thread \(threadID)) did more, and this restore does not undo that:"]
+        var lines = ["The connection that caused the incident (thread \(threadID)) made other changes, which this restore does not undo:"]
         lines += statements.prefix(Self.maxShownStatements).map { "- \($0.text(in: zone))" }
         if statements.count > Self.maxShownStatements {
             lines.append("- and \(statements.count - Self.maxShownStatements) more; --output json lists all")
         }
         if !changedTables.isEmpty {
-            lines.append("- It changed rows of \(Wording.list(changedTables)). flashback --repair with --thread \(threadID) lists them.")
+            lines.append("- Row changes in \(Wording.list(changedTables)). To list them, run flashback --repair with --thread \(threadID).")
         }
         if !writtenSince.isEmpty {
             lines.append(
-                "The following command cuts before the first of them. Its copies of \(Wording.list(writtenSince)) lack the rows that were "
-                    + "changed since, so restore these tables separately.")
+                "The following command stops before the first of these statements. Its copies of \(Wording.list(writtenSince)) do not "
+                    + "include later row changes, so restore these tables separately.")
         }
-        return lines + (widerCommand.map { ["To restore the rows that these statements have removed, too, run this instead:", $0] } ?? [])
+        return lines + (widerCommand.map { ["To also restore the rows that these statements removed, run this instead:", $0] } ?? [])
     }
 }

@@ -70,7 +70,7 @@ enum BackupFormat {
     /// - Throws: also for a folder of `mysqldump --tab`.
     init?(of path: String) throws(ToolError) {
         var status = stat()
-        guard path == "-" || stat(path, &status) == 0 else { throw .system("the backup \(path) cannot be read") }
+        guard path == "-" || stat(path, &status) == 0 else { throw .system("cannot read the backup \(path)") }
         guard status.st_mode & S_IFMT == S_IFDIR else {
             self = .dumpFile
             return
@@ -86,7 +86,7 @@ enum BackupFormat {
             definitions.count(where: { names.contains($0.dropLast(3) + "txt") }) * 2 > definitions.count
         {
             throw .unusable(
-                path, "was made with mysqldump --tab, which notes no place in the log among these files",
+                path, "was taken with mysqldump --tab, whose files record no GTID set or binlog position",
                 "load it on an empty spare server, never on the primary; then use kingbus-ctl pitr and restore --spare")
         } else {
             return nil

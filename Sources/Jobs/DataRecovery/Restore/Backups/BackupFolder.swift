@@ -32,8 +32,8 @@ enum BackupFolder {
         }
         guard !found.isEmpty else {
             throw .unusable(
-                path, "is a folder without a backup\(databases == nil ? "" : " of these databases")",
-                "name a file of mysqldump, a folder of mydumper or MySQL Shell, a data directory, or a folder that has such backups")
+                path, "is a directory that contains no backup\(databases == nil ? "" : " of these databases")",
+                "specify a mysqldump file, a mydumper or MySQL Shell dump directory, a data directory, or a directory of such backups")
         }
         // Copying changes the times of files.
         let hasGTIDs = found.allSatisfy { $0.gtids != nil }

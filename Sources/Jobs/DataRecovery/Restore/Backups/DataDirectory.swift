@@ -34,8 +34,8 @@ final class DataDirectory: Backup {
         isClone = names.contains("#clone")
         if names.contains(where: { $0.hasPrefix("xtrabackup_checkpoints") }), !text("xtrabackup_checkpoints").contains("full-prepared") {
             throw .unusable(
-                path, "is an XtraBackup that is not prepared",
-                "copy it, run xtrabackup --prepare on the copy, and name the copy; a backup that was prepared takes no more increments")
+                path, "is an XtraBackup backup that has not been prepared",
+                "copy it, run xtrabackup --prepare on the copy, and specify the copy; incrementals cannot be applied to a prepared backup")
         }
         try server.program.check(
             fits: ServerVersion(names.contains("mysql.ibd") ? 8 : 5, names.contains("mysql.ibd") ? 0 : 7, 0), of: "the backup")
@@ -58,7 +58,7 @@ final class DataDirectory: Backup {
         if let binlog {
             let index = "\(server.dataPath)/\(binlog.log).index"
             guard FileManager.default.createFile(atPath: index, contents: Data("./\(binlog.last)\n".utf8)) else {
-                throw .system("\(index) cannot be written")
+                throw .system("cannot write \(index)")
             }
             try server.start(forBytes: estimatedBytes, binlog: binlog.log)
             recovered = try server.connect().gtids()
@@ -72,7 +72,7 @@ final class DataDirectory: Backup {
         // From 8.0.17 on, InnoDB itself stores the GTID of each transaction. XtraBackup's note can be behind the data on a busy server.
         let storesGTIDs = session.release >= ServerVersion(8, 0, 17)
         let inconsistency = (
-            reason: "it has no binlog, so its GTIDs may be older than its rows; its last binlog and the index file belong into the folder",
+            reason: "it has no binlog, so its GTID set may be older than its data; put its last binlog and the index file in the directory",
             condition: "its server was shut down before the copy"
         )
         place = BackupPlace(
@@ -125,7 +125,7 @@ final class DataDirectory: Backup {
             lock.l_type = Int16(F_RDLCK)
             guard fcntl(file, F_GETLK, &lock) == 0, lock.l_type != F_UNLCK else { continue }
             throw .unusable(
-                path, "is the data directory of a server that runs, so a copy would be damaged", "name a snapshot or a clone of it")
+                path, "is the data directory of a running server, so a copy would be corrupt", "specify a snapshot or a clone of it")
         }
     }
 
@@ -137,7 +137,7 @@ final class DataDirectory: Backup {
     }
 
     private static func external(_ path: String, _ file: String) -> ToolError {
-        .unusable(path, "has a tablespace outside of its folder: \(file)", "restore it on a spare server, and use kingbus-ctl pitr")
+        .unusable(path, "has a tablespace outside its directory: \(file)", "restore it on a spare server, and use kingbus-ctl pitr")
     }
 
     /// Shares the blocks with the original if the file system can do that.
@@ -154,22 +154,22 @@ final class DataDirectory: Backup {
         }
         func attempt(_ reflink: String) throws(ToolError) -> String? {
             try? FileManager.default.removeItem(atPath: server.dataPath)
-            guard mkdir(server.dataPath, 0o700) == 0 else { throw .system("\(server.dataPath) cannot be created") }
+            guard mkdir(server.dataPath, 0o700) == 0 else { throw .system("cannot create \(server.dataPath)") }
             let process = try BoundProcess(
                 "cp", ["-RL", "--no-preserve=mode", "--reflink=\(reflink)", "--"] + sources + [server.dataPath],
                 environment: server.program.environment, output: "\(server.folder.path)/cp-\(reflink).log")
-            return process.wait {} == 0 ? nil : process.lastLines.first ?? "cp has failed"
+            return process.wait {} == 0 ? nil : process.lastLines.first ?? "cp failed"
         }
         if try attempt("always") == nil { return byteCount }
         let free = server.folder.freeBytes
         guard byteCount + SpaceMonitor.reservedBytes <= free else {
             throw .unusable(
                 path,
-                "needs \(Wording.bytes(byteCount)) for its copy, and the disk of \(server.folder.path) has only \(Wording.bytes(free))",
-                "name a folder with more space with --temp-dir")
+                "needs \(Wording.bytes(byteCount)) for a working copy, but \(server.folder.path) has only \(Wording.bytes(free)) free",
+                "use --temp-dir to specify a directory with more space")
         }
         if let reason = try attempt("auto") {
-            throw .unusable(path, "cannot be copied: \(reason)", "run the command as a user who may read it")
+            throw .unusable(path, "cannot be copied: \(reason)", "run the command as a user who can read the backup")
         }
         return byteCount
     }

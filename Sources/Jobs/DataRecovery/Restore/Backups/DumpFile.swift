@@ -29,8 +29,8 @@ final class DumpFile: Backup {
 
     var place: BackupPlace {
         let inconsistency = (
-            reason: "it was made without --source-data, so its tables may be from different moments",
-            condition: "mysqldump 8.0.32 or newer has made it with --single-transaction, or nothing was written meanwhile"
+            reason: "it was taken without --source-data, so its tables may be from different points in time",
+            condition: "it was taken by mysqldump 8.0.32 or newer with --single-transaction, or there were no writes during the dump"
         )
         return BackupPlace(gtids: head.gtids, position: head.position, inconsistency: head.position == nil ? inconsistency : nil)
     }
@@ -50,7 +50,8 @@ final class DumpFile: Backup {
             guard reader.skippedCount == 0 else { throw ToolError(.damaged, file: path, "it has rows before the first table") }
         } catch { throw error.asRefusal(of: path) }
         guard head.first == nil || !head.isOfOneDatabase || !head.database.isEmpty else {
-            throw .unusable(path, "does not name its database, because it has no comments", "name it with --backup-database")
+            throw .unusable(
+                path, "does not record its database name, because it has no comments", "specify the database with --backup-database")
         }
     }
 
@@ -78,8 +79,8 @@ final class DumpFile: Backup {
         } catch { throw error.asRefusal(of: path) }
         guard survey.isComplete else {
             throw .unusable(
-                path, "is cut off: it lacks the last \(head.hasComments ? "line, \"-- \(Self.lastLine)\"" : "statements of a dump")",
-                "mysqldump may still run, or its disk was full; use another backup")
+                path, "is truncated: it is missing the last \(head.hasComments ? "line, \"-- \(Self.lastLine)\"" : "statements of a dump")",
+                "mysqldump may still be running, or its disk was full; use another backup")
         }
         return survey.finished()
     }
@@ -87,7 +88,7 @@ final class DumpFile: Backup {
     func check(_ part: BackupPart) throws(ToolError) {
         guard let kept = spool?.databases, case let others = part.databases.subtracting(kept), !others.isEmpty else { return }
         let options = others.sorted().map { "--database \(ShellText.word($0))" }.joined(separator: " ")
-        throw .unusable(path, "can be read only once, and foreign keys lead to other databases", "add \(options)")
+        throw .unusable(path, "can be read only once, and has foreign keys that involve other databases", "add \(options)")
     }
 
     func load(_ part: BackupPart, into server: PrivateServer, _ tally: LoadTally) throws(ToolError) {
@@ -107,7 +108,7 @@ final class DumpFile: Backup {
         } else {
             let reader = try reader(meter)
             guard FileState(path) == file else {
-                throw .unusable(path, "was changed while it was read", "run the same command again")
+                throw .unusable(path, "was modified while it was being read", "run the same command again")
             }
             let names = part.tables.union(part.wholeDatabases.map { TableName(database: $0, table: "") })
             try load.run(reader, upTo: names.compactMap { lastLines[$0] }.max() ?? 0)
@@ -133,8 +134,8 @@ final class DumpFile: Backup {
         }
         guard gtids == head.gtids, gtids != nil || !survey.hasTable || position ?? head.position == head.position else {
             throw .unusable(
-                path, "has another place in the log in line \(reader.line), so its tables are from different moments",
-                "if it consists of several dumps, keep each in a file of its own, and name their folder")
+                path, "has a different GTID set or binlog position on line \(reader.line), so its tables are from different points in time",
+                "if it consists of several dumps, keep each in a separate file, and specify their directory")
         }
         guard case .statement(let statement) = piece else {
             if case .comment(let text) = piece { survey.take(comment: text) }

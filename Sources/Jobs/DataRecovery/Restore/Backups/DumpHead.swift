@@ -66,7 +66,7 @@ struct DumpHead: Hashable {
         guard reader.begins(with: "SET @@GLOBAL.GTID_PURGED") || reader.begins(with: "/* SET @@GLOBAL.GTID_PURGED") else { return nil }
         let text = reader.head(16 << 20).split(separator: "'", omittingEmptySubsequences: false).dropLast().last ?? ""
         do { return try GTIDSet(parsing: text.drop { $0 == "+" }) } catch {
-            throw .unusable(path, "has GTIDs that cannot be read in line \(reader.line): \(error)", "use another backup")
+            throw .unusable(path, "has an invalid GTID set on line \(reader.line): \(error)", "use another backup")
         }
     }
 
@@ -74,20 +74,20 @@ struct DumpHead: Hashable {
     private static func checkBeginning(_ bytes: [UInt8], of path: String) throws(ToolError) {
         let text = String(decoding: bytes, as: UTF8.self)
         guard !["-- MySQL dump", "-- MariaDB dump", "/*!40101 SET @OLD_CHARACTER_SET_CLIENT"].contains(where: text.contains) else { return }
-        if bytes.isEmpty { throw .unusable(path, "is empty", "look at the job that makes it, and use another backup") }
+        if bytes.isEmpty { throw .unusable(path, "is empty", "check the backup job, and use another backup") }
         if bytes.starts(with: "XBSTCK".utf8) {
             throw .unusable(
-                path, "is a stream of XtraBackup",
-                "unpack it with xbstream -x into an empty folder, run xtrabackup --prepare there, and name that folder")
+                path, "is an XtraBackup stream (xbstream)",
+                "extract it with xbstream -x into an empty directory, run xtrabackup --prepare there, and specify that directory")
         }
         if bytes.starts(with: [0xFF, 0xFE]) || bytes.starts(with: [0xFE, 0xFF]) {
             throw .unusable(
-                path, "is in UTF-16, as PowerShell writes it; that may have changed all characters beyond ASCII",
-                "if they are right, pipe iconv -f UTF-16 -t UTF-8 into this command, with --backup - and --yes")
+                path, "is encoded in UTF-16, as PowerShell writes files; this may have corrupted all non-ASCII characters",
+                "if the characters are intact, pipe iconv -f UTF-16 -t UTF-8 into this command, with --backup - and --yes")
         }
         throw .unusable(
-            path, "does not begin as a file of mysqldump does",
-            "if it is encrypted, pipe the dump into this command, with --backup - and --yes; if it is a packed folder, unpack it, and name"
-                + " the folder; a dump that was made with --compact does not show that it is whole")
+            path, "does not start with a mysqldump header",
+            "if it is encrypted, pipe the decrypted dump into this command, with --backup - and --yes; if it is an archive of a directory,"
+                + " extract it, and specify the directory; a dump taken with --compact cannot be checked for completeness")
     }
 }

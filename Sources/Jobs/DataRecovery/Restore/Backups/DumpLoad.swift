@@ -63,7 +63,7 @@ struct DumpLoad {
         // The server may read only in its own folder, and only plain files.
         let plain = "\(folder)/rows-\(UInt64.random(in: 0 ... .max))"
         let descriptor = open(plain, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw .system("\(plain) cannot be written") }
+        guard descriptor >= 0 else { throw .system("cannot write \(plain)") }
         defer {
             close(descriptor)
             unlink(plain)
@@ -127,11 +127,11 @@ struct DumpLoad {
                 try insertWithGeneratedValues(reader, into: table)
             }
         case .rowsInFile(let name, let restAt):
-            guard let found = file(name) else { throw .unusable(path, "lacks its file \(name)", "use another backup") }
+            guard let found = file(name) else { throw .unusable(path, "is missing the file \(name)", "use another backup") }
             try use(reader.database)
             let clauses = Array(reader.text(upTo: .max).dropFirst(restAt))
             guard let table = RowsHead(clauses, in: reader.database).table else {
-                throw .unusable(path, "names no table for its file \(name)", "use another backup")
+                throw .unusable(path, "specifies no table for the file \(name)", "use another backup")
             }
             try loadRows(from: found, into: reader.folded(table), clauses)
         case .object(let object, let definer)
@@ -218,7 +218,7 @@ struct DumpLoad {
         guard case .refused(let error) = answer else { return answer }
         session.lastRefusal = error.code
         throw .unusable(
-            path, "cannot be loaded at \(subject()): \(error.message.prefix(300))",
-            "name the backup's release with --mysqld, and give settings that its data needs with --mysqld-option")
+            path, "failed to load at \(subject()): \(error.message.prefix(300))",
+            "specify a mysqld of the backup's version with --mysqld, and any settings that its data needs with --mysqld-option")
     }
 }

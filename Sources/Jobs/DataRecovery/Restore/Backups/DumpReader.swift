@@ -115,7 +115,9 @@ final class DumpReader {
     private func appendLines(upTo end: [UInt8]) throws(ToolError) {
         while !statement.unsafeBytes.suffix(end.count).elementsEqual(end) {
             statement.append(UInt8(ascii: "\n"))
-            guard try appendLine() else { throw ToolError(.damaged, file: input.path, "it ends inside the statement of line \(line)") }
+            guard try appendLine() else {
+                throw ToolError(.damaged, file: input.path, "unexpected end of file in the statement on line \(line)")
+            }
         }
         statement.truncate(to: statement.count - end.count)
     }
@@ -144,7 +146,7 @@ final class DumpReader {
             isComplete = length != nil
             _ = try input.move(length ?? count, into: &statement)
             guard statement.count + skippedCount <= Self.maxStatementBytes else {
-                throw ToolError(.damaged, file: input.path, "the statement of line \(line) is longer than 1 GiB")
+                throw ToolError(.damaged, file: input.path, "the statement on line \(line) exceeds 1 GiB")
             }
             guard !holdsLongStatements, statement.count > Self.heldBytes + Self.tailBytes else { continue }
             try skipMiddle()
@@ -165,6 +167,6 @@ extension ToolError {
     /// The refusal of a backup, if this error says that one of its files is damaged.
     func asRefusal(of backup: String) -> ToolError {
         guard code == .damaged else { return self }
-        return .unusable(backup, "is cut off or damaged: \(file == backup ? reason : message)", "use another backup")
+        return .unusable(backup, "is truncated or corrupt: \(file == backup ? reason : message)", "use another backup")
     }
 }

@@ -38,7 +38,7 @@ final class DumpSpool: ByteSource {
     func read(at offset: UInt64, into space: UnsafeMutableRawBufferPointer) throws(ToolError) -> Int {
         while true {
             let count = readCount == nil ? 0 : Glibc.read(descriptor, space.baseAddress, space.count)
-            guard count >= 0 else { throw .system("the dump's copy in \(folder) cannot be read") }
+            guard count >= 0 else { throw .system("cannot read the temporary copy of the dump in \(folder)") }
             guard count == 0, case let next = readCount ?? 0, next < fileCount else { return count }
             try open(next, O_RDONLY)
             unlink(path(next))
@@ -51,7 +51,7 @@ final class DumpSpool: ByteSource {
     private func open(_ number: Int, _ flags: Int32) throws(ToolError) {
         close(descriptor)
         descriptor = Glibc.open(path(number), flags | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw .system("\(path(number)) cannot be opened") }
+        guard descriptor >= 0 else { throw .system("cannot open \(path(number))") }
     }
 
     /// Appends a part of a statement that goes on.

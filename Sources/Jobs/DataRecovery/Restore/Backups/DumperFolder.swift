@@ -19,7 +19,7 @@ final class DumperFolder: Backup {
         let text = String(decoding: (try? ShortFile.read("\(path)/metadata", upTo: 64 << 20)) ?? [], as: UTF8.self)
         guard text.contains("Finished dump at") else {
             throw .unusable(
-                path, "is cut off: its file metadata does not say \"Finished dump\"", "mydumper may still run; use another backup")
+                path, "is incomplete: its metadata file has no \"Finished dump\" line", "mydumper may still be running; use another backup")
         }
         names = try FolderListing.names(in: path)
         folder = FolderDump(path: path, ignoresLetterCase: ignoresLetterCase, keepsSpaces: true)
@@ -137,7 +137,7 @@ final class DumperFolder: Backup {
                 if case .rowsInFile(let name, _) = statement, file(called: name) == nil { missing = name }
                 return true
             }
-            if let missing { throw .unusable(folder.path, "lacks its file \(missing)", "use another backup") }
+            if let missing { throw .unusable(folder.path, "is missing the file \(missing)", "use another backup") }
         }
     }
 

@@ -13,7 +13,7 @@ struct FolderDump {
     }
 
     /// The ``BackupContents/Table/damage`` of a table that the dump lists or has rows of, but does not create.
-    static let lostDefinition: String = "lacks the file with its definition"
+    static let lostDefinition: String = "is missing its table definition file"
 
     let path: String
     let ignoresLetterCase: Bool

@@ -28,7 +28,7 @@ enum PackedFile {
         for _ in 0..<maxLayers {
             guard let command = try command(for: &input) else { break }
             guard let program = BoundProcess.path(of: command[0]) else {
-                throw .unusable(path, "is packed, and there is no program \(command[0]) on this machine", "install it")
+                throw .unusable(path, "is compressed or archived, and \(command[0]) was not found on this host", "install \(command[0])")
             }
             input = ByteInput(path: path, source: try Unpacker(program, Array(command.dropFirst()), reading: input), readBytes: 1 << 18)
         }
@@ -62,7 +62,7 @@ private final class Unpacker: ByteSource {
         var (fed, read): ([Int32], [Int32]) = ([-1, -1], [-1, -1])
         let type = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
         guard socketpair(AF_UNIX, type, 0, &fed) == 0, socketpair(AF_UNIX, type, 0, &read) == 0 else {
-            throw .system("\(program) cannot be started")
+            throw .system("cannot start \(program)")
         }
         defer { for end in [fed[1], read[1]] { close(end) } }
         let environment = ProcessInfo.processInfo.environment.filter { $0.key == "PATH" }
@@ -90,7 +90,9 @@ private final class Unpacker: ByteSource {
             if count < 0, errno == EINTR { continue }
             // tar ends before its input does, and the packer before it has its checksum there.
             while case let rest = try packed.fill(atLeast: 1), rest > 0 { _ = try packed.skip(UInt64(rest)) }
-            guard process.wait(meanwhile: {}) == 0 else { throw ToolError(.damaged, file: packed.path, "\(name) cannot unpack all of it") }
+            guard process.wait(meanwhile: {}) == 0 else {
+                throw ToolError(.damaged, file: packed.path, "\(name) failed to extract the entire file")
+            }
             return 0
         }
     }

@@ -82,11 +82,13 @@ final class ShellDump: Backup {
 
     init(_ path: String, ignoresLetterCase: Bool) throws(ToolError) {
         guard FileState("\(path)/@.done.json") != nil else {
-            throw .unusable(path, "is cut off: it has no file @.done.json", "MySQL Shell may still run; use another backup")
+            throw .unusable(path, "is incomplete: @.done.json is missing", "MySQL Shell may still be running; use another backup")
         }
         folder = FolderDump(path: path, ignoresLetterCase: ignoresLetterCase, keepsSpaces: false)
         (start, end) = (try Self.decoded("@.json", in: path), try Self.decoded("@.done.json", in: path))
-        let inconsistency = (reason: "MySQL Shell has made it without a consistent snapshot", condition: "nothing was written meanwhile")
+        let inconsistency = (
+            reason: "MySQL Shell took it without a consistent snapshot", condition: "there were no writes during the dump"
+        )
         place = BackupPlace(
             gtids: start.gtidExecuted.flatMap { try? GTIDSet(parsing: $0) }.flatMap { $0.isEmpty ? nil : $0 },
             inconsistency: start.consistent == true && start.gtidExecutedInconsistent != true ? nil : inconsistency)
@@ -138,7 +140,7 @@ final class ShellDump: Backup {
             var files: [String] = []
             for base in details.basenames.flatMap({ $0.isEmpty ? nil : Array($0.values) }) ?? [base] {
                 let found = Self.files(beginningWith: base, ending: details.extension, among: names)
-                if found == nil { contents.note(damage: "lacks a file that begins with \(base)@", of: table) }
+                if found == nil { contents.note(damage: "is missing a data file whose name starts with \(base)@", of: table) }
                 files += found ?? []
             }
             for file in files { contents.tables[table]?.byteCount += try folder.byteCount(of: file) }

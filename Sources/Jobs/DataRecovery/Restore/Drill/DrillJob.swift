@@ -39,21 +39,21 @@ struct DrillJob: PlannedJob {
         }
 
         private var objectText: String {
-            let lacking = missingObjects.isEmpty ? nil : "The backup lacks \(Wording.list(missingObjects))."
+            let lacking = missingObjects.isEmpty ? nil : "The backup is missing \(Wording.list(missingObjects))."
             let unseen =
                 unseenObjects.isEmpty
-                ? nil : "Not compared, because that user lacks the privileges TRIGGER or EVENT: \(unseenObjects.joined(separator: " and "))"
+                ? nil : "Not compared, because the account has no TRIGGER or EVENT privilege: \(unseenObjects.joined(separator: " and "))"
             return [lacking, unseen, comparedWith == nil || unseen != nil ? backup.omissionText : nil].compactMap { $0.map { $0 + "\n" } }
                 .joined()
         }
 
         var text: String {
             let count = Wording.count(UInt64(tables), "table", "tables")
-            let compared = comparedWith.map { "Their rows equal those at \($0)." } ?? "Their rows were not compared; --compare does that."
+            let compared = comparedWith.map { "The rows match those on \($0)." } ?? "The rows were not compared; use --compare to do so."
             let rest =
                 notCompared.isEmpty
-                ? "" : "Not compared, because they changed meanwhile or are only in memory: \(Wording.list(notCompared))\n"
-            return "The drill has passed: \(count) and \(Wording.transactions(transactions)) in \(seconds) s. \(compared)\n" + rest
+                ? "" : "Not compared, because they changed during the drill or exist only in memory: \(Wording.list(notCompared))\n"
+            return "The restore drill passed: \(count) and \(Wording.transactions(transactions)) in \(seconds) s. \(compared)\n" + rest
                 + backup.faultText + TableShape.note(onRounded: roundedColumns) + SkippedStatement.text(of: skippedStatements) + objectText
         }
     }
@@ -86,8 +86,8 @@ struct DrillJob: PlannedJob {
         dialogue.show([backup.text(in: zone)])
         guard dialogue.isDryRun else { return true }
         _ = try plan(for: try replay.analysis(to: firstEnd))
-        let comparison = compared.map { ", for a comparison with \(HostPort(host: $0.url.host, port: $0.url.port))" } ?? ""
-        return try dialogue.allows("Restores \(replay.selection.text) up to now in a private server\(comparison)")
+        let comparison = compared.map { ", for comparison with \(HostPort(host: $0.url.host, port: $0.url.port))" } ?? ""
+        return try dialogue.allows("Restores \(replay.selection.text) up to the present on a temporary MySQL server\(comparison)")
     }
 
     /// - Throws: why the backup is not proved.
@@ -96,7 +96,7 @@ struct DrillJob: PlannedJob {
         var (backup, comparing) = (backup, Duration.zero)
         var snapshot: ReplicaSnapshot?
         if let compared {
-            dialogue.show(["Reading the tables at \(HostPort(host: compared.url.host, port: compared.url.port)) …"])
+            dialogue.show(["Reading the tables on \(HostPort(host: compared.url.host, port: compared.url.port)) …"])
             let began = ContinuousClock.now
             snapshot = try ReplicaSnapshot(of: compared, replay.selection, after: replay.gtids, asDumped: replay.backup.isSQL)
             if let snapshot { try await waitForLog(toHave: snapshot) }
@@ -107,7 +107,7 @@ struct DrillJob: PlannedJob {
         try replay.startServer(for: analysis)
         let plan = try plan(for: analysis)
         backup.add(plan, isSQL: replay.backup.isSQL)
-        dialogue.show([backup.placing, "Loading the backup into a private server …"].compactMap(\.self))
+        dialogue.show([backup.placing, "Loading the backup into a temporary MySQL server …"].compactMap(\.self))
         let loaded = try replay.load(plan)
         backup.acceptedFaults = loaded.acceptedFaults
         let count = end.goal.subtracting(replay.gtids).count
@@ -128,9 +128,9 @@ struct DrillJob: PlannedJob {
         missing.subtract(try StoredObjects(in: session).all())
         if let snapshot, !missing.isEmpty {
             try replay.choices.claims.require(
-                .objects, of: replay.path, "lacks what \(snapshot.name) has: \(Wording.list(missing.map(\.text)))",
-                if: "that is on purpose",
-                or: "otherwise make backups with --triggers, --routines and --events")
+                .objects, of: replay.path, "is missing objects that \(snapshot.name) has: \(Wording.list(missing.map(\.text)))",
+                if: "this is intentional",
+                or: "otherwise take backups with --triggers, --routines and --events")
         }
         let tables = try session.tables().keys.filter(replay.selection.contains)
         guard !tables.isEmpty else { throw noTables }
@@ -149,7 +149,7 @@ struct DrillJob: PlannedJob {
         return plan
     }
 
-    private var noTables: ToolError { .unusable(replay.path, "has no tables", "make backups with: \(DumpFile.command)") }
+    private var noTables: ToolError { .unusable(replay.path, "has no tables", "take backups with: \(DumpFile.command)") }
 
     /// The primary, or a replica of it, can be ahead of the log. Its own transactions never arrive there.
     private func waitForLog(toHave snapshot: ReplicaSnapshot) async throws(ToolError) {
@@ -159,8 +159,9 @@ struct DrillJob: PlannedJob {
         {
             guard await deadline.pause() else {
                 throw ToolError(
-                    .failure, "\(snapshot.name) has transactions that the log lacks: \(snapshot.final.subtracting(log).briefText)",
-                    hint: "see kingbus-ctl status; with --from, the archive may be behind")
+                    .failure,
+                    "\(snapshot.name) has transactions that are not in the cluster log: \(snapshot.final.subtracting(log).briefText)",
+                    hint: "check kingbus-ctl status; with --from, the archive may be lagging")
             }
         }
     }
@@ -182,7 +183,7 @@ struct DrillJob: PlannedJob {
         let session = try replay.server.connect()
         let all = Set(try session.tables().keys.filter(replay.selection.contains)).union(snapshot.engines.keys)
         guard all.isEmpty || !all.allSatisfy(isUnstable) else {
-            throw ToolError(.failure, "no table could be compared, because all were changed meanwhile", hint: "run the drill again")
+            throw ToolError(.failure, "no table could be compared, because all changed during the drill", hint: "run the drill again")
         }
         var (cut, different) = (first, try differences(of: all.filter { !isUnstable($0) }, snapshot, session))
         let last = try await log.cut(after: snapshot.most)
@@ -197,15 +198,16 @@ struct DrillJob: PlannedJob {
         let isInOrder = snapshot.least.intersection(try log.executed()) == first.goal
         guard different.isEmpty || isInOrder else {
             throw ToolError(
-                .failure, "\(snapshot.name) commits transactions in another order than the log, so its tables cannot be compared",
-                hint: "set replica_preserve_commit_order=ON there, or name another server with --compare")
+                .failure,
+                "\(snapshot.name) commits transactions in a different order than the cluster log, so its tables cannot be compared",
+                hint: "set replica_preserve_commit_order=ON on that server, or specify another server with --compare")
         }
         guard different.isEmpty else {
             throw ToolError(
                 .failure,
                 "the restored backup differs from \(snapshot.name): \(Wording.list(different.map { "\($0.key.plain) \($0.value)" }))",
-                hint: "one of the two is wrong: compare with another server, and make a new backup; if the backup should have only some"
-                    + " databases, name them, such as 'shop.*'; leave out single tables with --exclude")
+                hint: "either the backup or that server has wrong data: compare with another server, and take a new backup; if the backup"
+                    + " is meant to have only some databases, specify them, such as 'shop.*'; omit individual tables with --exclude")
         }
         return all.filter(isUnstable).sorted()
     }
@@ -218,19 +220,19 @@ struct DrillJob: PlannedJob {
         for table in tables {
             if let failure = snapshot.failures[table] { throw failure }
             guard let (columns, theirs) = snapshot.checksums[table] else {
-                found[table] = "is missing there, or its user may not read it"
+                found[table] = "is missing on that server, or the account cannot read it"
                 continue
             }
             guard try session.has(table) else {
-                found[table] = "is missing in the backup"
+                found[table] = "is missing from the backup"
                 continue
             }
             let shape = try TableShape(of: table, in: session)
             let ours = try shape.checksum(of: table, in: session, asDumped: replay.backup.isSQL)
             if shape.columns != columns {
-                found[table] = "has other columns"
+                found[table] = "has different columns"
             } else if ours != theirs {
-                found[table] = ours.rows == theirs.rows ? "has other values" : "has \(ours.rows) rows instead of \(theirs.rows)"
+                found[table] = ours.rows == theirs.rows ? "has different values" : "has \(ours.rows) rows instead of \(theirs.rows)"
             }
         }
         return found

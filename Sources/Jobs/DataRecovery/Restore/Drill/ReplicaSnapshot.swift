@@ -38,7 +38,7 @@ struct ReplicaSnapshot {
         name = best.name
         guard try best.wait(for: backup, seconds: Self.waitSeconds) else {
             throw ToolError(
-                .failure, "\(name) does not have all transactions of the backup", hint: "name a replica that is up to date with --compare")
+                .failure, "\(name) is missing transactions that are in the backup", hint: "specify an up-to-date replica with --compare")
         }
         var bounds = try Self.begin(in: best)
         for _ in 1..<Self.maxAttempts where bounds.least != bounds.most {

@@ -24,14 +24,14 @@ struct BackupPlacing {
         (self.path, self.claims) = (path, claims)
         let own = place.gtids.flatMap { $0.isEmpty && (claims.gtids != nil || place.position != nil) ? nil : $0 }
         guard own == nil || claims.gtids ?? own == own && claims.position == nil else {
-            throw .unusable(path, "has GTIDs of its own", "leave out --backup-gtid-set and --backup-position")
+            throw .unusable(path, "already records its GTID set", "omit --backup-gtid-set and --backup-position")
         }
         gtids = own ?? claims.gtids ?? GTIDSet()
-        if own == nil, claims.gtids != nil { note = "Its place in the log is that of --backup-gtid-set." }
+        if own == nil, claims.gtids != nil { note = "The replay starts from the GTID set specified with --backup-gtid-set." }
         if own == nil, claims.gtids == nil { try await find(claims.position ?? place.position, in: log) }
         try keepKnown(try log.executed())
         if let (reason, condition) = place.inconsistency {
-            try claims.require(.snapshot, of: path, "may not fit its GTIDs: \(reason)", if: condition)
+            try claims.require(.snapshot, of: path, "may not match its GTID set: \(reason)", if: condition)
         }
         if place.mayHaveGaps { try await closeGaps(ofServer: place.serverUUID, in: log) }
     }
@@ -43,35 +43,36 @@ struct BackupPlacing {
         guard let end, let (position, cut) = assumed else { return }
         let (before, after) = (cut.previous.map { $0.microseconds / 1_000_000 } ?? 0, cut.transaction.map { $0.microseconds / 1_000_000 })
         guard before > end + Self.maxOffsetSeconds || after.map({ $0 + Self.maxDumpSeconds < end }) == true else { return }
-        try requirePrimary(position, "which the primary's binlog has at another time than that of the dump")
+        try requirePrimary(position, "and the time of that position in the primary's binlog does not match the time of the dump")
     }
 
     private mutating func find(_ position: BinlogPosition?, in log: RestoreLog) async throws(ToolError) {
         guard let position else {
             throw .unusable(
-                path, "has no GTIDs and no binlog position at its beginning, so it is not known which transactions it contains",
-                "if you know them, give them with --backup-gtid-set; for future backups, use: \(DumpFile.command)")
+                path, "has no GTID set and no binlog position in its header, so Kingbus cannot tell which transactions it contains",
+                "if you know its GTID set, specify it with --backup-gtid-set; for future backups, use: \(DumpFile.command)")
         }
         let cut: RestoreLog.Cut
         do throws(ToolError) { cut = try await log.cut(at: position) } catch {
             guard error.code == .failure else { throw error }
             throw .unusable(
-                path, "has only the position \(position.text), and no transaction of the log begins there",
-                "if it is from a replica, give that server's GTIDs at this position with --backup-gtid-set; if it is from a later primary"
-                    + " than the first, give the nodes' name of its file with --backup-position NAME:\(position.offset); if the log has"
-                    + " purged that file, use a newer backup; the node has answered: \(error.reason)")
+                path, "records only the binlog position \(position.text), and no transaction in the cluster log starts there",
+                "if it was taken on a replica, specify that server's GTID set at this position with --backup-gtid-set; if it was taken on"
+                    + " a primary other than the first, specify the nodes' name for that binlog file with"
+                    + " --backup-position NAME:\(position.offset); if the cluster has purged that file, use a newer backup;"
+                    + " the node responded: \(error.reason)")
         }
-        (gtids, note) = (cut.goal, "Its place in the log is the primary's position \(position.text).")
+        (gtids, note) = (cut.goal, "The replay starts from the primary's binlog position \(position.text).")
         guard claims.position == nil else { return }
         assumed = (position, cut.answer)
         // The end of a transaction is hardly at the same byte of another server's file.
-        if cut.answer.previous?.file != position.file { try requirePrimary(position, "which is the beginning of a file at every server") }
+        if cut.answer.previous?.file != position.file { try requirePrimary(position, "which is the start of a binlog on any server") }
     }
 
     private func requirePrimary(_ position: BinlogPosition, _ reason: String) throws(ToolError) {
         try claims.require(
-            .position, of: path, "has only the position \(position.text), \(reason)", if: "it was made at the primary",
-            or: "for a replica, give its GTIDs at this position with --backup-gtid-set")
+            .position, of: path, "records only the binlog position \(position.text), \(reason)", if: "it was taken on the primary",
+            or: "if it was taken on a replica, specify the replica's GTID set at this position with --backup-gtid-set")
     }
 
     private mutating func keepKnown(_ executed: GTIDSet) throws(ToolError) {
@@ -79,14 +80,14 @@ struct BackupPlacing {
         gtids = gtids.intersection(executed)
         guard !gtids.isEmpty else {
             throw .unusable(
-                path, "has none of this cluster's transactions", "name a backup of this cluster's primary or of one of its replicas")
+                path, "has none of this cluster's transactions", "specify a backup of this cluster's primary or of one of its replicas")
         }
         guard unknown.isSubset(of: claims.acceptedErrant) else {
             let isLater = unknown.entries.allSatisfy { entry in executed.entries.contains { $0.tsid == entry.tsid } }
             throw .unusable(
-                path, "has transactions that the log does not have: \(unknown.briefText)",
-                (isLater ? "it may be newer than the log's end" : "a replica has committed them, as it can while mysqldump runs there")
-                    + "; if they have changed no data, add --accept-errant \(unknown.compactText)")
+                path, "has transactions that are not in the cluster log: \(unknown.briefText)",
+                (isLater ? "the backup may be ahead of the cluster log" : "a replica committed them, which can happen during mysqldump")
+                    + "; if they changed no data, add --accept-errant \(unknown.compactText)")
         }
     }
 
@@ -113,12 +114,12 @@ struct BackupPlacing {
         let hasRows = try log.scan(after: end.goal.subtracting(gaps).union(log.facts.purged), to: end, with: RowSearch()).hasFound
         if hasRows || gaps.entries.contains(where: { "\($0.source)" != uuid }) {
             try claims.require(
-                .gaps, of: path, "has no binlog, and its GTIDs have gaps: \(gaps.briefText)",
+                .gaps, of: path, "has no binlog, and its GTID set has gaps: \(gaps.briefText)",
                 if: "its server commits in order (binlog_order_commits, replica_preserve_commit_order)",
-                or: "or put its last binlog and the index file into the folder")
+                or: "or put its last binlog and the index file in the backup directory")
         }
         gtids.formUnion(gaps)
-        note = "The gaps in its GTIDs count as executed: \(gaps.briefText)"
+        note = "The gaps in the backup's GTID set are treated as executed: \(gaps.briefText)"
     }
 }
 

@@ -40,13 +40,14 @@ struct BackupReplay {
     func check(_ cut: RestoreLog.Cut) throws(ToolError) {
         let later = gtids.subtracting(cut.goal)
         guard later.isEmpty else {
-            throw .unusable(path, "is too new: it has transactions from after the cut: \(later.briefText)", "use an older backup")
+            throw .unusable(
+                path, "is too new: it has transactions from after the recovery point: \(later.briefText)", "use an older backup")
         }
         let lost = log.facts.purged.intersection(cut.goal).subtracting(gtids)
         guard lost.isEmpty else {
             throw .unusable(
-                path, "is too old: neither the nodes nor an archive have the transactions after it: \(lost.briefText)",
-                "use a newer backup; if upstream skip has left them out, choose a cut before them with --before")
+                path, "is too old: transactions that follow it are neither on the nodes nor in an archive: \(lost.briefText)",
+                "use a newer backup; if they were skipped with kingbus-ctl upstream skip, choose an earlier recovery point with --before")
         }
         try log.checkReplay(after: gtids, to: cut)
     }
@@ -60,13 +61,13 @@ struct BackupReplay {
         if let statement = analysis.systemZoneStatement, !server.program.hasPrimaryZone {
             throw ToolError(
                 .failure,
-                "nothing was changed: \(statement.gtid) depends on the time zone of the primary's machine"
+                "nothing was changed: \(statement.gtid) depends on the primary's system time zone"
                     + (log.facts.systemTimeZone.map { " (\($0))" } ?? "") + ": \(statement.text)",
-                hint: "name that zone with --server-time-zone, for example Europe/Berlin")
+                hint: "specify that time zone with --server-time-zone, for example Europe/Berlin")
         }
         // A data directory has its prepared transactions.
         if backup.isSQL, let statement = analysis.earlierXA.values.first {
-            throw .unusable(path, "lacks the rows of \(statement.gtid), \(statement.text)", ApplierFailure.earlierXAHint)
+            throw .unusable(path, "is missing the rows of \(statement.gtid), \(statement.text)", ApplierFailure.earlierXAHint)
         }
         return analysis
     }

@@ -58,21 +58,21 @@ struct BackupReport: Codable, Hashable {
         let all = Wording.count(UInt64(tables ?? 0), "table", "tables")
         let needed =
             loadedTables.count == tables
-            ? "All are needed" + (isAllNeeded ? ", because the log changes rows with statements." : ".")
+            ? "All are needed" + (isAllNeeded ? ", because the cluster log has statement-based changes." : ".")
             : "The restore needs \(loadedTables.isEmpty ? "none of them" : Wording.list(loadedTables))."
-        let zone = timeZone.flatMap { $0 == "+00:00" ? nil : "Its times are read in the zone \($0)." }
+        let zone = timeZone.flatMap { $0 == "+00:00" ? nil : "Its TIMESTAMP values are interpreted in time zone \($0)." }
         return ["The backup has \(all). \(needed)", placing, zone, omissionText].compactMap(\.self)
     }
 
     /// Nil if it lacks nothing.
     var omissionText: String? {
-        omitted.isEmpty ? nil : "The backup has no \(omitted.joined(separator: " and no ")); its tool leaves them out by default."
+        omitted.isEmpty ? nil : "The backup has no \(omitted.joined(separator: " and no ")); the backup tool omits them by default."
     }
 
     /// A line for each of the ``acceptedFaults``.
     var faultText: String { acceptedFaults.map { $0 + "\n" }.joined() }
 
     func text(in zone: Zone) -> String {
-        "The backup is \(kind)\(microseconds.map { " with the data of \(zone.text(microseconds: $0))" } ?? "")."
+        "The backup is \(kind)\(microseconds.map { " with data as of \(zone.text(microseconds: $0))" } ?? "")."
     }
 }

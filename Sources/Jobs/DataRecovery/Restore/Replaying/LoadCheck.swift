@@ -45,19 +45,19 @@ struct LoadCheck {
         case .columns:
             (
                 "has no values for \(list)",
-                "if these columns may get their defaults, add --trust columns; make backups with mysqldump, or with mydumper 1.0 and"
+                "if default values are acceptable for these columns, add --trust columns; take backups with mysqldump, or mydumper 1.0 with"
                     + " --complete-insert"
             )
         case .values:
             (
-                "has values that MySQL has changed or left out during the load: \(list)",
-                "if you accept that, as for an ENUM that really was empty, add --trust values"
+                "has values that MySQL changed or discarded during the load: \(list)",
+                "if that is acceptable, for example for an ENUM value that really was empty, add --trust values"
             )
-        case .rows: ("does not have the rows that it has counted: \(list)", "if the other rows are enough, add --trust rows")
+        case .rows: ("does not match its own row counts: \(list)", "if the loaded rows are sufficient, add --trust rows")
         default:
             (
-                "has its text in \(contents.narrowCharset ?? ""), so a ? in \(list) may stand for another character, such as an emoji",
-                "if you accept that, add --trust characters; make backups with --default-character-set=utf8mb4"
+                "uses the character set \(contents.narrowCharset ?? ""), so a ? in \(list) may have replaced a character such as an emoji",
+                "if that is acceptable, add --trust characters; take backups with --default-character-set=utf8mb4"
             )
         }
     }
@@ -80,7 +80,7 @@ struct LoadCheck {
             // The primary has computed the same value.
             case .value(let column): generated.contains(column) ? nil : "\(table.plain).\(column)"
             case .row(let warning): "\(table.plain) (warning \(warning))"
-            case .unlisted: "perhaps \(table.plain) (more warnings than MySQL lists)"
+            case .unlisted: "possibly \(table.plain) (more warnings than MySQL lists)"
             }
         }
         guard let count = contents.tables[table]?.rowCount, count != loaded.rowCount else { return }

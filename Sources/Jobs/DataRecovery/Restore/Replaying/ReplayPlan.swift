@@ -57,13 +57,14 @@ struct ReplayPlan {
         guard !contents.unknownFeatures.isEmpty else { return }
         try claims.require(
             .format, of: path, "uses features that this release cannot read: \(Wording.list(contents.unknownFeatures))",
-            if: "the tables are enough, and routines or events may be missing", or: "or load it on a spare server, and use restore --spare")
+            if: "you need only the tables, and can accept missing routines or events",
+            or: "or load the backup on a spare server, and use restore --spare")
     }
 
     /// A sentence for each thing that the backup is known to lack. Without `--trust`, there is no such plan.
     var acceptedFaults: [String] {
         (contents.unknownFeatures.isEmpty ? [] : ["Accepted with --trust format: routines and events may be missing."])
-            + (lostFiles.isEmpty ? [] : ["Accepted with --trust objects: the backup lacks \(Wording.list(lostFiles))."])
+            + (lostFiles.isEmpty ? [] : ["Accepted with --trust objects: the backup is missing \(Wording.list(lostFiles))."])
     }
 
     private var lostFiles: [String] {
@@ -75,8 +76,8 @@ struct ReplayPlan {
     private func checkObjectFiles() throws(ToolError) {
         guard !lostFiles.isEmpty else { return }
         try claims.require(
-            .objects, of: path, "lacks files with triggers, routines, events or views: \(Wording.list(lostFiles))",
-            if: "those are not needed", or: "or use another backup")
+            .objects, of: path, "is missing files with triggers, routines, events or views: \(Wording.list(lostFiles))",
+            if: "these objects are not needed", or: "or use another backup")
     }
 
     private func checkTables(harmed: Set<TableName>, isSQL: Bool) throws(ToolError) {
@@ -90,22 +91,22 @@ struct ReplayPlan {
             if case let damages = absent.compactMap(damageText), !damages.isEmpty {
                 throw .unusable(
                     path, "is incomplete: \(Wording.list(damages))",
-                    "use another backup" + (absent.isDisjoint(with: selection.names) ? "; for its other tables, add \(excluding)" : ""))
+                    "use another backup" + (absent.isDisjoint(with: selection.names) ? "; to restore the rest, add \(excluding)" : ""))
             }
             let hint =
                 !isSQL && absent.contains { contents.tables[$0] != nil }
-                ? "a clone has only the rows of InnoDB tables, and no data directory has those of MEMORY tables; use a dump"
+                ? "a clone has rows only for InnoDB tables, and no data directory has the rows of MEMORY tables; use a SQL dump"
                 : !absent.isDisjoint(with: selection.names)
                     ? "check the spelling, and use a backup of the whole database"
-                    : "if it leaves them out on purpose, add \(excluding)"
-                        + (selection.names.isEmpty ? "; or name the databases that it has, such as 'shop.*'" : "")
-            throw .unusable(path, "does not have \(Wording.list(absent.map(\.plain))), or not all of its rows", hint)
+                    : "if the backup omits these tables intentionally, add \(excluding)"
+                        + (selection.names.isEmpty ? "; or specify the databases that it has, such as 'shop.*'" : "")
+            throw .unusable(path, "is missing all or part of \(Wording.list(absent.map(\.plain)))", hint)
         }
         guard let (table, need) = scope.lacking.min(by: { $0.key < $1.key }) else { return }
         let reason =
             switch need {
             case .parent(let child): "whose changes cascade to \(child.plain)"
-            case .linked(let other): "which a statement of the log connects with \(other.plain)"
+            case .linked(let other): "which a statement in the cluster log uses together with \(other.plain)"
             case .selected: "which is selected"
             }
         let cause = damageText(of: table).map { ": \($0)" } ?? ""
@@ -121,9 +122,10 @@ struct ReplayPlan {
             guard let engine = contents.tables[table]?.engine, engine != "InnoDB" else { continue }
             try claims.require(
                 .engines, of: path,
-                "may not fit its GTIDs: \(table.plain) has the engine \(engine), which has no snapshots, and the log changes it",
-                if: "all tables were locked, or that one was not written while the backup was made",
-                or: selection.names.contains(table) ? nil : "or leave it out with --exclude")
+                "may not match its GTID set: \(table.plain) uses the \(engine) engine, which has no consistent snapshots,"
+                    + " and the cluster log changes that table",
+                if: "all tables were locked, or that table had no writes during the backup",
+                or: selection.names.contains(table) ? nil : "or omit the table with --exclude")
         }
     }
 
@@ -132,14 +134,14 @@ struct ReplayPlan {
             let table = part.tables.sorted().first(where: { contents.tables[$0]?.hasTimestamp == true })
         else { return }
         throw .unusable(
-            path, "does not say in which time zone the TIMESTAMPs of \(table.plain) are, as after --skip-tz-utc",
-            "give the time_zone of the server from which it was made with --backup-time-zone, such as +08:00 or Europe/Berlin")
+            path, "does not record the time zone of the TIMESTAMP values in \(table.plain), as happens with --skip-tz-utc",
+            "specify the time_zone of the backed-up server with --backup-time-zone, such as +08:00 or Europe/Berlin")
     }
 
     private func checkNewTables() throws(ToolError) {
         guard let table = written.first(where: { analysis.mayHaveExisted.contains($0) && contents.tables[$0] == nil }) else { return }
         try claims.require(
-            .newTables, of: path, "does not have \(table.plain), which the log creates with IF NOT EXISTS",
+            .newTables, of: path, "does not have \(table.plain), which the cluster log creates with IF NOT EXISTS",
             if: "that table is newer than the backup")
     }
 
@@ -148,8 +150,8 @@ struct ReplayPlan {
             let isNew = analysis.created.contains(TableName(database: name, table: "")) || SQLText.systemDatabases.contains(name)
             guard !isNew, contents.omitted.contains(.trigger) || !contents.databases.contains(name) else { continue }
             try claims.require(
-                .triggers, of: path, "may lack triggers of \(name), and \(statement.gtid) has no row events: \(statement.text)",
-                if: "no trigger or function there changes \(selection.text)")
+                .triggers, of: path, "may be missing triggers in \(name), and \(statement.gtid) is statement-based: \(statement.text)",
+                if: "no trigger or function in that database changes \(selection.text)")
         }
     }
 }

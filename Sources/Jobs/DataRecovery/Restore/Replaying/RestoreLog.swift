@@ -14,7 +14,7 @@ struct SkippedStatement: Codable, Hashable {
     static func text(of skipped: [SkippedStatement]) -> String {
         let shown = 10
         guard !skipped.isEmpty else { return "" }
-        return "These statements of the log have failed, and were left out. No row of the tables depends on them:\n"
+        return "These statements failed during the replay, and were skipped. No restored row depends on them:\n"
             + skipped.prefix(shown).map { "- \($0.gtid): \($0.reason.onOneLine)\n" }.joined()
             + (skipped.count > shown ? "- and \(skipped.count - shown) more; --output json lists all\n" : "")
     }
@@ -67,7 +67,7 @@ struct RestoreLog {
         let answer: LocateAnswer
         do throws(ToolError) { answer = try await source.client.locate(target, after: after).decoded() } catch {
             guard error.has(.archiveUnreadable) else { throw error }
-            let hint = "see kingbus-ctl archive verify; a newer backup needs less of the log"
+            let hint = "run kingbus-ctl archive verify; a newer backup needs less of the cluster log"
             throw ToolError(.damaged, error.message, hint: source.isCluster ? hint : nil)
         }
         return Cut(
@@ -112,10 +112,11 @@ struct RestoreLog {
                 let lacking = wanted.subtracting(try nodes.scan(at: node).read(after: held, before: cut.next, into: &fresh))
                 if lacking.isEmpty { return fresh }
                 errors.append(
-                    ToolError(.failure, "nothing was changed: \(node) has not sent \(lacking.briefText)", hint: ToolError.goOn))
+                    ToolError(.failure, "nothing was changed: \(node) did not send \(lacking.briefText)", hint: ToolError.goOn))
             } catch { errors.append(error) }
         }
-        throw errors.first { $0.code != .unreachable } ?? errors.first ?? ToolError(.failure, "no node's MySQL port is known")
+        throw errors.first { $0.code != .unreachable } ?? errors.first
+            ?? ToolError(.failure, "the MySQL address of the Kingbus nodes is unknown")
     }
 
     /// Asks the nodes again for a while if none answers. A restart of a node must not cost a load of hours.
@@ -176,7 +177,8 @@ struct RestoreLog {
             throw ToolError(
                 error.code, file: error.file, error.reason.replacing(session.endpoint, with: PrivateServer.name),
                 hint: error.code == .failure
-                    ? "nothing was changed; if a row or a table is missing or exists, the backup does not fit its GTIDs: use another one"
+                    ? "nothing was changed; if a row or table is missing or already exists, the backup does not match its GTID set:"
+                        + " use another backup"
                     : "nothing was changed; run the command again")
         }
         return skipped

@@ -11,7 +11,7 @@ package struct TableSelection: Hashable, Sendable {
 
     var databases: Set<String>? { names.isEmpty ? nil : Set(names.map(\.database)) }
     var text: String {
-        (names.isEmpty ? "all tables" : Self.text(of: names)) + (excluded.isEmpty ? "" : " without \(Self.text(of: excluded))")
+        (names.isEmpty ? "all tables" : Self.text(of: names)) + (excluded.isEmpty ? "" : " except \(Self.text(of: excluded))")
     }
 
     /// The name of its record of drills. It does not depend on the order of the names, or on what is left out.

@@ -28,7 +28,7 @@ extension MySQLSession {
         } catch {
             throw ToolError(server: error)
         }
-        guard !connection.isMariaDB else { throw ToolError(.failure, "\(connection.endpoint) runs MariaDB, and not MySQL") }
+        guard !connection.isMariaDB else { throw ToolError(.failure, "\(connection.endpoint) runs MariaDB, not MySQL") }
         return try copying(over: connection)
     }
 

@@ -24,7 +24,7 @@ extension MySQLSession {
         for name in names.sorted() where try value("SELECT CONVERT_TZ('2020-01-01', '+00:00', \(SQLText.quoted(name)))").isEmpty {
             guard let zone = Zone(named: name) else {
                 throw ToolError(
-                    .failure, "nothing was changed: this machine does not know the time zone \(name)",
+                    .failure, "nothing was changed: the time zone \(name) is unknown on this host",
                     hint: "install tzdata")
             }
             let changes = Self.changes(of: zone)

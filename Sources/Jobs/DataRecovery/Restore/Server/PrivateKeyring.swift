@@ -60,7 +60,7 @@ struct PrivateKeyring {
         }
         // From MySQL 8.4 on, only a manifest beside the program loads a keyring. For that, the path of a link counts.
         let (component, own) = ("component_keyring_file", "\(folder)/keyring")
-        guard mkdir(own, 0o700) == 0, symlink(program.executable, "\(own)/mysqld") == 0 else { throw .system("\(own) cannot be created") }
+        guard mkdir(own, 0o700) == 0, symlink(program.executable, "\(own)/mysqld") == 0 else { throw .system("cannot create \(own)") }
         for name in Self.names(in: plugins) where !Self.isConfiguration(name) { symlink("\(plugins)/\(name)", "\(own)/\(name)") }
         try Self.write(Data(#"{"components": "file://\#(component)"}"#.utf8), to: "\(own)/mysqld.my")
         try Self.write(Data(#"{"path": \#(Self.quoted(keys)), "read_only": false}"#.utf8), to: "\(own)/\(component).cnf")
@@ -81,12 +81,12 @@ struct PrivateKeyring {
         }
         guard Self.exists("\(executable).my") else { return own }
         let (original, linked) = (try Self.pluginFolder(of: executable, options: options), "\(folder)/plugin")
-        guard mkdir(linked, 0o700) == 0 else { throw .system("\(linked) cannot be created") }
+        guard mkdir(linked, 0o700) == 0 else { throw .system("cannot create \(linked)") }
         for name in Self.names(in: original) {
             if Self.isConfiguration(name) {
                 try rewrite("\(original)/\(name)", to: "\(linked)/\(name)")
             } else if symlink("\(original)/\(name)", "\(linked)/\(name)") != 0 {
-                throw .system("\(linked)/\(name) cannot be created")
+                throw .system("cannot create \(linked)/\(name)")
             }
         }
         return own + ["--plugin-dir=\(linked)"]
@@ -119,8 +119,8 @@ struct PrivateKeyring {
             return String(cString: resolved)
         }
         throw ToolError(
-            .failure, "nothing was changed: the private server needs a keyring, and the plugins of \(executable) were not found",
-            hint: "name their folder with --mysqld-option=--plugin-dir=FOLDER")
+            .failure, "nothing was changed: the temporary MySQL server needs a keyring, but the plugins of \(executable) were not found",
+            hint: "specify the plugin directory with --mysqld-option=--plugin-dir=DIR")
     }
 
     /// `plugin_dir` for `--loose-plugin-dir=/a`.
@@ -143,7 +143,7 @@ struct PrivateKeyring {
 
     private static func write(_ bytes: Data, to path: String) throws(ToolError) {
         guard FileManager.default.createFile(atPath: path, contents: bytes), chmod(path, 0o600) == 0 else {
-            throw .system("\(path) cannot be written")
+            throw .system("cannot write \(path)")
         }
     }
 }

@@ -10,7 +10,7 @@ import Terminal
 /// Only the user can reach its socket, so its account has no password. It never waits for the disk: after a crash, the command begins again.
 final class PrivateServer {
     static let user: String = "kingbus_restore"
-    static let name: String = "the private server"
+    static let name: String = "the temporary MySQL server"
     /// The address in its URL. No real server has this host, and connections use the socket.
     static let endpoint: String = "private-server.invalid:3306"
     /// A line for the user if the kernel cannot keep the server in its folder; else none.
@@ -18,7 +18,8 @@ final class PrivateServer {
         WriteLimit.isEnforced
         ? []
         : [
-            "This kernel lacks Landlock, so the private server is not confined to its folder. Run the command as a user who cannot write MySQL's files."
+            "This kernel does not support Landlock, so the temporary MySQL server is not confined to its directory. Run the command as a"
+                + " user who cannot write to MySQL's files."
         ]
     /// The longest path of a Unix socket, in bytes.
     private static let maxSocketBytes = 107
@@ -42,7 +43,8 @@ final class PrivateServer {
         self.program = program
         self.folder = folder
         guard socketPath.utf8.count <= Self.maxSocketBytes else {
-            throw ToolError(.failure, "nothing was changed: \(socketPath) is too long for a socket", hint: "name a shorter --temp-dir")
+            throw ToolError(
+                .failure, "nothing was changed: the socket path \(socketPath) is too long", hint: "specify a shorter --temp-dir")
         }
     }
 
@@ -56,7 +58,7 @@ final class PrivateServer {
     func initialize() throws(ToolError) {
         isNew = true
         try run(["--initialize-insecure", "--skip-log-bin"] + redoOptions(forBytes: 0))
-        guard running?.process.wait(meanwhile: {}) == 0 else { throw ended("could not make its data directory") }
+        guard running?.process.wait(meanwhile: {}) == 0 else { throw ended("failed to initialize its data directory") }
         end()
     }
 
@@ -82,7 +84,7 @@ final class PrivateServer {
             ] + Self.lenientOptions + redoOptions(forBytes: dataBytes) + passwordRules.map { "--loose-validate-password.\($0)=0" })
         while true {
             if let connection = try? connection() { return try addAccount(try .copying(over: connection)) }
-            guard running?.process.exitCode == nil else { throw ended("did not start") }
+            guard running?.process.exitCode == nil else { throw ended("failed to start") }
             usleep(50_000)
         }
     }
@@ -103,7 +105,7 @@ final class PrivateServer {
     /// Ends it as MySQL does, so that its data directory needs no recovery.
     func shutDown() throws(ToolError) {
         try connect().rows("SHUTDOWN")
-        guard running?.process.wait(meanwhile: {}) == 0 else { throw ended("did not shut down") }
+        guard running?.process.wait(meanwhile: {}) == 0 else { throw ended("failed to shut down") }
         end()
     }
 
@@ -125,7 +127,7 @@ final class PrivateServer {
     ///
     /// - Returns: its process id.
     func keep() throws(ToolError) -> Int32 {
-        guard let running else { throw ToolError(.failure, "\(Self.name) does not run") }
+        guard let running else { throw ToolError(.failure, "\(Self.name) is not running") }
         try folder.keep()
         running.space.end()
         return running.process.keep()
@@ -135,10 +137,10 @@ final class PrivateServer {
     func explained(_ error: ToolError) -> ToolError {
         if running?.space.hasKilled == true || folder.freeBytes < SpaceMonitor.reservedBytes {
             return ToolError(
-                .failure, "the disk of \(folder.path) is full, so the command has ended \(Self.name)",
-                hint: "name a folder with space for the loaded data and the log with --temp-dir")
+                .failure, "the file system of \(folder.path) is full, so \(Self.name) was stopped",
+                hint: "use --temp-dir to specify a directory with space for the loaded data and the replayed transactions")
         }
-        return error.file == Self.name && error.code == .unreachable ? ended("has ended") : error
+        return error.file == Self.name && error.code == .unreachable ? ended("exited") : error
     }
 
     private func run(_ arguments: [String]) throws(ToolError) {
@@ -203,12 +205,13 @@ final class PrivateServer {
         let lines = running?.process.lastLines ?? []
         let errors = lines.filter { $0.contains("[ERROR]") }
         let reasons = (errors.isEmpty ? Array(lines.suffix(2)) : Array(errors.prefix(3))).map { $0.replacing(/^.*\[ERROR\]\s/, with: "") }
-        let signal = running?.process.exitCode.flatMap { $0 > 128 ? " by the signal \($0 - 128)" : nil } ?? ""
+        let signal = running?.process.exitCode.flatMap { $0 > 128 ? " (signal \($0 - 128))" : nil } ?? ""
         return ToolError(
             .failure, "\(Self.name) (\(program.path)) \(what)\(signal): \(reasons.joined(separator: "; "))",
             hint: reasons.contains { $0.contains("Permission denied") }
-                ? "it may write only in its folder, so no tablespace or option may name a file outside of it; "
-                    + "if AppArmor or SELinux keep mysqld out of that folder, name another one with --temp-dir"
-                : "name the backup's release with --mysqld; give settings that its data needs, such as a keyring, with --mysqld-option")
+                ? "the server can write only to its own directory, so no tablespace or option may refer to a file outside it; "
+                    + "if AppArmor or SELinux denies mysqld access to that directory, specify another one with --temp-dir"
+                : "specify a mysqld of the backup's version with --mysqld, and any settings that its data needs, such as a keyring,"
+                    + " with --mysqld-option")
     }
 }

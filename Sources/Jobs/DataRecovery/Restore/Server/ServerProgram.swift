@@ -23,8 +23,8 @@ struct ServerProgram {
         guard let path = BoundProcess.path(of: name, alsoIn: ["/usr/sbin", "/usr/libexec", "/usr/local/mysql/bin"]) else {
             throw ToolError(
                 .failure,
-                "nothing was changed: there is no program \(name) on this machine, and the backup is loaded into a server of its own",
-                hint: "install the primary's release of MySQL here (it need not run), or name its mysqld with --mysqld")
+                "nothing was changed: \(name) was not found on this host; it is needed to load the backup into a temporary MySQL server",
+                hint: "install the primary's MySQL version on this host (it need not be running), or specify its mysqld with --mysqld")
         }
         var environment = ProcessInfo.processInfo.environment.filter { ["PATH", "LD_LIBRARY_PATH", "TZ", "TZDIR"].contains($0.key) }
         if let zone { environment["TZ"] = zone }
@@ -33,8 +33,8 @@ struct ServerProgram {
         let answer = asking.lastLines.joined(separator: " ")
         guard let version = answer.firstMatch(of: /Ver ([0-9]+\.[0-9]+\.[0-9]+)/), !answer.contains("MariaDB") else {
             throw ToolError(
-                .failure, "nothing was changed: \(path) is not the server of MySQL; for --version it prints: \(answer.prefix(200))",
-                hint: "name MySQL's mysqld with --mysqld")
+                .failure, "nothing was changed: \(path) is not a MySQL server binary; its --version output is: \(answer.prefix(200))",
+                hint: "specify MySQL's mysqld with --mysqld")
         }
         self.path = path
         executable = asking.lastLines.compactMap { $0.firstMatch(of: /^(\/.*?) +Ver [0-9]/) }.first.map { String($0.1) } ?? path
@@ -51,8 +51,8 @@ struct ServerProgram {
         guard (release.major < 8) != (other.major < 8) else { return }
         throw ToolError(
             .failure,
-            "nothing was changed: \(path) is MySQL \(release.major).\(release.minor), and \(owner) runs \(other.major).\(other.minor)",
-            hint: "name a mysqld of the release \(other.major).\(other.minor) with --mysqld")
+            "nothing was changed: \(path) is MySQL \(release.major).\(release.minor), but \(owner) uses \(other.major).\(other.minor)",
+            hint: "specify a MySQL \(other.major).\(other.minor) mysqld with --mysqld")
     }
 
     /// The bytes of memory that are free for this process.

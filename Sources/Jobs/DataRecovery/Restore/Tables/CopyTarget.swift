@@ -39,8 +39,9 @@ struct CopyTarget {
             for probe in ["SELECT 1 FROM \(absent)", "RENAME TABLE \(absent) TO \(absent)"] {
                 guard let error = try session.refusal(of: probe), Self.deniedErrors.contains(error.code.rawValue) else { continue }
                 throw ToolError(
-                    .notPermitted, "nothing was changed: the user \(credentials.url.user) may not create tables in \(database) at \(name)",
-                    hint: "it needs SELECT, INSERT, CREATE, ALTER and DROP on \(SQLText.identifier(database)).*")
+                    .notPermitted,
+                    "nothing was changed: the user \(credentials.url.user) is not allowed to create tables in \(database) on \(name)",
+                    hint: "grant SELECT, INSERT, CREATE, ALTER and DROP on \(SQLText.identifier(database)).*")
             }
         }
     }
@@ -75,22 +76,23 @@ struct CopyTarget {
                 try fill(working, like: shape, from: source, in: session)
                 guard try shape.checksum(of: working, in: session) == checksums[index] else {
                     throw ToolError(
-                        .failure, "the copy of \(shape.name.plain) at \(name) has another checksum than the restored table",
-                        hint: "the two servers may store a value differently; use a mysqld of the same release, or look at it with --keep")
+                        .failure, "checksum mismatch between the copy of \(shape.name.plain) on \(name) and the restored table",
+                        hint: "the two servers may store a value differently; use a mysqld of the same version, or inspect the table"
+                            + " with --keep")
                 }
                 renames.append("\(working.quoted) TO \(TableName(database: database, table: shape.name.table).quoted)")
             }
             if !renames.isEmpty { try session.rows("RENAME TABLE \(renames.joined(separator: ", "))") }
         } catch {
             try? dropUnfinished(in: database, session)
-            throw ToolError(error.code, error.message, hint: error.hint ?? "no table of yours was changed; run the command again")
+            throw ToolError(error.code, error.message, hint: error.hint ?? "no existing table was changed; run the command again")
         }
         return zip(shapes, checksums).map { TableCopy($0, as: TableName(database: database, table: $0.name.table), rows: $1.rows) }
     }
 
     private static func checkIsWritable(_ session: MySQLSession) throws(ToolError) {
         guard try session.value("SELECT @@GLOBAL.read_only") != "0" else { return }
-        throw ToolError(.failure, "nothing was changed: \(session.name) is read-only", hint: "name the primary with --into")
+        throw ToolError(.failure, "nothing was changed: \(session.name) is read-only", hint: "specify the primary with --into")
     }
 
     /// Only one command at a time works on a server, so each can remove the working tables that it finds.
@@ -106,7 +108,7 @@ struct CopyTarget {
         var isReported = false
         while try session.value("SELECT GET_LOCK('\(Self.lockName)', 5)") != "1" {
             let holder = try session.value("SELECT IS_USED_LOCK('\(Self.lockName)')")
-            if !isReported { report("Waiting for another restore at \(name), in its connection \(holder) …") }
+            if !isReported { report("Waiting for another restore on \(name) (connection \(holder)) …") }
             isReported = true
         }
         return session
@@ -139,11 +141,11 @@ struct CopyTarget {
         func execute(_ statement: RawSpan) throws(ToolError) {
             guard statement.byteCount <= maxBytes else {
                 throw ToolError(
-                    .failure, "a row of \(shape.name.plain) needs \(Wording.bytes(UInt64(statement.byteCount))), more than \(name) takes",
-                    hint: "raise max_allowed_packet there, and run the command again")
+                    .failure, "a row of \(shape.name.plain) needs \(Wording.bytes(UInt64(statement.byteCount))), more than \(name) accepts",
+                    hint: "increase max_allowed_packet on that server, and run the command again")
             }
             guard case .refused(let error) = try session.answer(to: statement) else { return }
-            throw ToolError(.failure, "\(name) refuses the copy of \(shape.name.plain): \(error.message.prefix(300))")
+            throw ToolError(.failure, "\(name) rejected the copy of \(shape.name.plain): \(error.message.prefix(300))")
         }
         let creating = shape.creating(table)
         try execute(creating.span.bytes)

@@ -45,7 +45,7 @@ enum SQLDump {
         if !script.isEmpty {
             let lines = script.joined(separator: "\n").replacingBytes(of: "\n", with: "\n--   ")
             let text = Array(
-                "-- This script then brings the tables back into production. To print it: \(scriptCommand) FILE\n--   \(lines)\n".utf8)
+                "-- This recovery script then restores the tables to production. To print it: \(scriptCommand) FILE\n--   \(lines)\n".utf8)
             try file.write(text.span.bytes)
         }
         try file.finish()

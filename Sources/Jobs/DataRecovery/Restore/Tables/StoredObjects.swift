@@ -91,7 +91,8 @@ struct StoredObjects {
         let setting = settings.isEmpty ? [] : ["SET \(settings.joined(separator: ", "))"]
         let isOfReplica = kind == .event && text.contains(/DISABLE ON (SLAVE|REPLICA)/)
         let enabling =
-            "-- A replica does not know whether this event ran. If it did: ALTER EVENT \(TableName(database: database, table: name).quoted) ENABLE;"
+            "-- A replica does not record whether this event was enabled. If it was:"
+            + " ALTER EVENT \(TableName(database: database, table: name).quoted) ENABLE;"
         return ["USE \(SQLText.identifier(database))"] + setting + [text] + (isOfReplica ? [enabling] : [])
     }
 }

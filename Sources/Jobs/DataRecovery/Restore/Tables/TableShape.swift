@@ -154,7 +154,7 @@ struct TableShape {
     /// A line about the ``shortFloats`` of a dump; empty if there are none.
     static func note(onRounded columns: [String]) -> String {
         columns.isEmpty
-            ? "" : "A dump has only six digits of a FLOAT, so values from before the backup may be rounded: \(Wording.list(columns))\n"
+            ? "" : "A SQL dump keeps only six digits of a FLOAT, so values from the backup may be rounded: \(Wording.list(columns))\n"
     }
 
     /// The statement that creates an empty table like it, without foreign keys.
@@ -166,7 +166,9 @@ struct TableShape {
     func checksum(of table: TableName, in session: MySQLSession, asDumped: Bool = false) throws(ToolError) -> Checksum {
         let values = columns.map { "IFNULL(CRC32(\(asDumped && $0.isShortFloat ? $0.quoted : $0.compared)), '')" }.joined(separator: ", ")
         let row = try session.rows("SELECT COUNT(*), IFNULL(SUM(CRC32(CONCAT_WS(',', 0, \(values)))), 0) FROM \(table.quoted)").first
-        guard let row, let count = UInt64(row[0]) else { throw ToolError(.failure, "\(session.name) has not counted \(table.plain)") }
+        guard let row, let count = UInt64(row[0]) else {
+            throw ToolError(.failure, "\(session.name) did not return a row count for \(table.plain)")
+        }
         return Checksum(rows: count, sum: row[1])
     }
 

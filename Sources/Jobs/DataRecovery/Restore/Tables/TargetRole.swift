@@ -34,7 +34,7 @@ struct TargetRole {
         (allowsUnregistered, isTrusted) = (request.backup == nil, request.claims.trusted.contains(.primary))
         let role = try await check(within: Self.electionTime)
         if role == nil || role == .unconfirmed {
-            request.dialogue.report("the cluster cannot be asked whether \(target.name) is its primary")
+            request.dialogue.report("cannot confirm with the cluster that \(target.name) is the primary")
         }
         wasPrimary = role == .primary
     }
@@ -58,12 +58,12 @@ struct TargetRole {
             }
             switch present {
             case .refused(let words):
-                throw ToolError(.failure, "nothing was changed: \(target.name) is \(words)", hint: "name the primary with --into")
+                throw ToolError(.failure, "nothing was changed: \(target.name) is \(words)", hint: "specify the primary with --into")
             case .unconfirmed where !isTrusted:
                 if await deadline.pause() { continue }
                 throw unknown(
                     because: ToolError(
-                        .unreachable, "no node that answers has a leader", hint: "kingbus-ctl status shows which nodes are missing"))
+                        .unreachable, "no reachable node has a leader", hint: "kingbus-ctl status shows which nodes are missing"))
             default: return present
             }
         }
@@ -71,7 +71,7 @@ struct TargetRole {
 
     private func unknown(because error: ToolError) -> ToolError {
         ToolError(
-            error.code, "nothing was changed: it is not known whether \(target.name) is still the primary: \(error.message)",
+            error.code, "nothing was changed: cannot confirm that \(target.name) is still the primary: \(error.message)",
             hint: (error.hint.map { "\($0); " } ?? "") + "if you know that it is the primary, add --trust primary")
     }
 
@@ -80,7 +80,7 @@ struct TargetRole {
         if status.hasServers, case let answer = try await client.call(API.servers),
             let server = answer.servers.first(where: { $0.serverUUID == target.serverUUID })
         {
-            guard server.name == answer.primary.server else { return .refused("the server \(server.name), which is not the primary now") }
+            guard server.name == answer.primary.server else { return .refused("the server \(server.name), not the current primary") }
             return status.hasLeader ? .primary : .unconfirmed
         }
         guard !allowsUnregistered, let replica = status.replicas.first(where: { $0.serverUUID == target.serverUUID }) else {

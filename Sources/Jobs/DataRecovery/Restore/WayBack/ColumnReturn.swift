@@ -101,6 +101,6 @@ struct ColumnReturn {
         }
         completing =
             restored.altering(clauses) + restored.adding(keys)
-            + restored.altering(doubtful).map { "-- Give the rows that are newer than the accident their values, and then run: \($0);" }
+            + restored.altering(doubtful).map { "-- Fill in the values of the rows inserted after the incident, and then run: \($0);" }
     }
 }

@@ -25,7 +25,7 @@ struct ScriptTrial {
         let session = try server.connect()
         do throws(ToolError) { try prepare(in: session, copy) } catch {
             guard session.lastRefusal != nil else { throw error }
-            return .notTried("the private server does not take production's tables: \(error.reason)")
+            return .notTried("the temporary MySQL server rejected the production tables: \(error.reason)")
         }
         // The script must not depend on the settings of the command's own sessions.
         let user = try server.connect()

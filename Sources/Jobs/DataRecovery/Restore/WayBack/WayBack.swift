@@ -101,7 +101,7 @@ struct WayBack {
         switch table.way {
         case .rename(let aside?):
             guard let merge = RowMerge(columns, of: aside, into: table.name, keys: table.restored.uniqueKeys) else { break }
-            steps.append(["-- If \(aside.plain) has right rows, this adds those whose keys are free: \(merge.statement);"])
+            steps.append(["-- If \(aside.plain) has valid rows, this adds the rows that have no key conflict: \(merge.statement);"])
         case .merge(let partitions):
             guard
                 let merge = RowMerge(
@@ -157,18 +157,21 @@ struct WayBack {
         let absent = tables.filter { $0.way == .rename(settingAside: nil) }
         if !absent.isEmpty {
             let (verb, pronoun) = absent.count == 1 ? ("does", "it") : ("do", "them")
-            lines.append("\(names(absent)) \(verb) not exist. The script puts \(pronoun) back.")
+            lines.append("\(names(absent)) \(verb) not exist. The script restores \(pronoun).")
         }
         lines += tables.flatMap { explanation(of: $0, facts[$0.name.plain]) }
         if case let whole = tables.filter({ $0.way == .none && !$0.isChanged }), !whole.isEmpty {
             lines.append(
-                "No DROP, TRUNCATE or swap at the cut has harmed \(names(whole)). The script adds no rows there; for a merge, name a table"
-                    + " that has a unique key.")
+                "No DROP, TRUNCATE or RENAME swap at the recovery point affected \(names(whole)). The script adds no rows there; to merge"
+                    + " rows, explicitly specify a table that has a unique key.")
         }
         let exposed = tables.filter { if case .rename = $0.way { !$0.restored.triggers.isEmpty } else { false } }
-        if !exposed.isEmpty { lines.append("Stop the writers of \(names(exposed)) meanwhile: triggers exist only after the RENAME.") }
+        if !exposed.isEmpty {
+            lines.append("Stop writes to \(names(exposed)) while the script runs: the triggers are created only after the RENAME.")
+        }
         if case let guessed = tables.filter({ !$0.isKnown && $0.isChanged }), !guessed.isEmpty {
-            lines.append("Production was not asked about \(names(guessed)). The script assumes the definitions that the log suggests.")
+            lines.append(
+                "Production was not checked for \(names(guessed)). The script assumes the definitions that the cluster log implies.")
         }
         return lines + notes
     }
@@ -181,45 +184,48 @@ struct WayBack {
         if let columns = columnReturn(of: table, from: table.name) {
             let lost = "\(name) has lost \(Wording.list(table.lostColumns))."
             if !columns.filling.isEmpty {
-                lines.append("\(lost) The script brings \(columns.unfit.isEmpty ? "the" : "some") values back, and keeps later changes.")
+                lines.append("\(lost) The script restores \(columns.unfit.isEmpty ? "the" : "some") values, and keeps later changes.")
             } else {
                 lines.append(
-                    "\(lost) The script brings no values back\(columns.unfit.isEmpty ? ", because no unique key leads to the restored rows" : "")."
+                    "\(lost) The script restores no values\(columns.unfit.isEmpty ? ", because no unique key can match the rows" : "")."
                 )
             }
             if !columns.readded.isEmpty {
                 lines.append(
-                    "Added again since: \(Wording.list(columns.readded)). Only the rows with a column's most common value get the restored one."
+                    "Re-added since the incident: \(Wording.list(columns.readded)). Only rows that have the column's most common value"
+                        + " get the restored value."
                 )
             }
             lines += columns.unfit.map {
-                "A column has another type now, and gets no values. Change it to this, and run the command again: \($0)"
+                "A column now has a different type, so its values are not restored. Change it to this, and run the command again: \($0)"
             }
         }
         switch table.way {
         case .rename(let aside?):
-            lines.append("\(exists) It is another table now. The script puts the copy in its place, and keeps it as \(aside.plain).")
+            lines.append(
+                "\(exists) It is a different table now. The script renames it to \(aside.plain), and puts the restored copy in its place.")
             let others = [present, table.moved].flatMap { $0?.triggers.map(\.name) ?? [] }.filter { name in
                 !table.restored.triggers.contains { $0.name == name }
             }
             if !others.isEmpty {
-                lines.append("The copy lacks the triggers \(Wording.list(others)). They stay with the tables that have them now.")
+                lines.append("The copy does not have the triggers \(Wording.list(others)). They stay on their current tables.")
             }
         case .merge where present.uniqueKeys.isEmpty:
             lines.append("\(exists) The script adds all restored rows. The table has no unique key, so run it only once.")
         case .merge:
-            lines.append("\(exists) The script adds the restored rows\(facts?.collidingRows == 0 ? "" : " whose keys are free").")
+            lines.append("\(exists) The script adds the restored rows\(facts?.collidingRows == 0 ? "" : " that have no key conflict").")
             guard let count = facts?.collidingRows, count > 0, let collisions = facts?.collisions else { break }
             let advice =
                 table.mergesDeletedRows
-                ? "The script changes no present row, so it does not undo an UPDATE; the copy has the former values."
-                : "If both are right, give one a new key."
+                ? "The script changes no existing row, so it does not undo an UPDATE; the copy has the old values."
+                : "If both rows are valid, give one of them a new key."
             lines.append(
-                "\(Wording.count(count, "restored row has", "restored rows have")) the key of a present one. \(advice) To see them: \(collisions)"
+                "\(Wording.count(count, "restored row has", "restored rows have")) the same key as an existing row. \(advice)"
+                    + " To list them: \(collisions)"
             )
         case .unknown:
             lines.append(
-                "Another table has the name \(name) now. For a script that swaps the two, add --into, with a user who may read it.")
+                "A different table is now named \(name). To get a script that swaps the two, add --into with an account that can read it.")
         case .rename(nil), .none: break
         }
         let changed = present.shape.parts.filter { now in
@@ -227,10 +233,14 @@ struct WayBack {
         }
         if case .merge = table.way, !changed.isEmpty {
             lines.append(
-                "These columns of \(name) have other definitions now, so MySQL may cut or round restored values: \(Wording.list(changed.map(\.name)))"
+                "These columns of \(name) now have different definitions, so MySQL may truncate or round restored values: "
+                    + Wording.list(changed.map(\.name))
             )
         }
         guard table.isChanged, !suspendedTriggers(of: table).isEmpty else { return lines }
-        return lines + ["The script locks \(name) and drops its triggers for that. If it stops in between, run its CREATE TRIGGER at once."]
+        return lines + [
+            "The script locks \(name) and temporarily drops its triggers. If the script stops midway, run its CREATE TRIGGER statements"
+                + " immediately."
+        ]
     }
 }

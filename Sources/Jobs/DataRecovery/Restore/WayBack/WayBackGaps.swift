@@ -29,7 +29,7 @@ struct WayBackGaps {
                 guard let count = count(rows) else { return nil }
                 return
                     "\(Wording.count(count, "restored row", "restored rows")) of \(table.name.plain) \(count == 1 ? "has" : "have") no parent in"
-                    + " \(key.parent.plain) any more (\(key.name)). The script keeps \(count == 1 ? "it" : "them")."
+                    + " \(key.parent.plain) anymore (foreign key \(key.name)). The script keeps \(count == 1 ? "it" : "them")."
             }
         }
     }
@@ -41,7 +41,7 @@ struct WayBackGaps {
             let gone = table.restored.columns.filter { !present.contains($0) && !table.lostColumns.contains($0) }
             guard !gone.isEmpty else { return nil }
             return
-                "\(table.name.plain) no longer has \(Wording.list(gone)), so the script leaves out these values. If a column was renamed, add"
+                "\(table.name.plain) no longer has \(Wording.list(gone)), so the script omits these values. If a column was renamed, add"
                 + " it to the script's INSERT before you run it."
         }
     }
@@ -58,15 +58,16 @@ struct WayBackGaps {
             let unmatched = "FROM \(copy(of: table)) r WHERE NOT EXISTS (SELECT 1 FROM \(table.name.quoted) p WHERE \(equal))"
             if case .none = table.way, let count = count(unmatched) {
                 lines.append(
-                    "No row of \(name) has the key (\(keyText)) of \(Wording.count(count, "restored row", "restored rows")). If a key was"
-                        + " changed, its row gets no value. To see them: SELECT r.* \(unmatched);")
+                    "No row of \(name) matches the key (\(keyText)) of \(Wording.count(count, "restored row", "restored rows")). If a row's"
+                        + " key was changed, the row gets no restored value. To list them: SELECT r.* \(unmatched);")
             }
             let same = shared.map { "CAST(p.\($0.quoted) AS BINARY) <=> CAST(r.\($0.quoted) AS BINARY)" }.joined(separator: " AND ")
             let changed = "FROM \(table.name.quoted) p JOIN \(copy(of: table)) r ON \(equal) WHERE NOT (\(same))"
             if let count = count(changed) {
                 lines.append(
-                    "\(Wording.count(count, "row", "rows")) of \(name) \(count == 1 ? "has" : "have") changed since. A new row with the key"
-                        + " (\(keyText)) of a deleted one gets that row's values. To see them: SELECT p.*, r.* \(changed);")
+                    "\(Wording.count(count, "row", "rows")) of \(name) \(count == 1 ? "has" : "have") changed since the recovery point."
+                        + " A new row that reuses the key (\(keyText)) of a deleted row gets the deleted row's values."
+                        + " To list them: SELECT p.*, r.* \(changed);")
             }
             return lines
         }
@@ -88,7 +89,7 @@ struct WayBackGaps {
         var lines: [String] = []
         if case let cleared = Set(keys.filter { $0.action == .setNull && reached.contains($0.parent) }.map(\.child)), !cleared.isEmpty {
             lines.append(
-                "A DELETE has also set foreign keys to NULL in \(Wording.list(cleared.map(\.plain))). The script does not change present rows,"
+                "A DELETE also set foreign keys to NULL in \(Wording.list(cleared.map(\.plain))). The script does not change existing rows,"
                     + " so take those values from a restored copy of each table.")
         }
         let excluded = TableSelection(names: [], excluded: request.excluded)
