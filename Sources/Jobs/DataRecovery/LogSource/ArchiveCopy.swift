@@ -9,7 +9,7 @@ import ObjectStore
 
 /// The end of an archive, from which the data directory of a ``PrivateNode`` is made. All calls block.
 package struct ArchiveCopy: Sendable {
-    static let spaceHint: String = "name a folder with space for three segments with --temp-dir"
+    static let spaceHint: String = "use --temp-dir to specify a directory with space for three segments"
 
     let cluster: LostCluster
     private let keys: ArchiveKeys
@@ -39,9 +39,9 @@ package struct ArchiveCopy: Sendable {
 
     /// What the user must know before a result can be trusted.
     package var warnings: [String] {
-        cluster.earlierHoles.map { "the archive has a hole\($0.withGTIDs), which no recovery can pass: \($0.cause)" }
-            + (cluster.hole.map { ["only the log before a hole can be read: \($0)"] } ?? [])
-            + cluster.hidden.map { "this timeline lacks \($0); to read that one, add timeline=\($0.timeline) to the URL" }
+        cluster.earlierHoles.map { "the archive has a gap\($0.withGTIDs), and no recovery can continue past it: \($0.cause)" }
+            + (cluster.hole.map { ["the archive can be read only up to a gap: \($0)"] } ?? [])
+            + cluster.hidden.map { "this timeline is missing \($0); to read the other timeline, add timeline=\($0.timeline) to the URL" }
     }
 
     /// Makes the data directory of a detached copy that has no limits, and only the user and the secrets of this command.

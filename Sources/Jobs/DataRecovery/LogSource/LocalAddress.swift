@@ -10,10 +10,10 @@ enum LocalAddress {
     static func host(towards server: HostPort) throws(ToolError) -> String {
         guard !server.isLoopback else { return loopback }
         guard let remote = try? SocketAddress.makeAddressResolvingHost(server.host, port: Int(server.port)) else {
-            throw ToolError(.unreachable, "\(server): the name has no address")
+            throw ToolError(.unreachable, "\(server): cannot resolve the host name")
         }
         guard let host = ownAddress(ofSocket: SOCK_DGRAM, after: connect, remote)?.ipAddress else {
-            throw ToolError(.unreachable, "\(server): this machine has no route to it")
+            throw ToolError(.unreachable, "\(server): no route to host")
         }
         return host
     }
@@ -23,7 +23,7 @@ enum LocalAddress {
     /// - Parameter host: an IP address of this machine.
     static func freePort(at host: String) throws(ToolError) -> HostPort {
         guard let any = try? SocketAddress(ipAddress: host, port: 0), let port = ownAddress(ofSocket: SOCK_STREAM, after: bind, any)?.port
-        else { throw .system("no port can be opened at \(host)") }
+        else { throw .system("cannot open a port on \(host)") }
         return HostPort(host: host, port: UInt16(port))
     }
 

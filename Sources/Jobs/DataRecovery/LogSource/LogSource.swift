@@ -18,7 +18,7 @@ package struct LogSource: Sendable {
     /// Why the private node's log ends before the archive does. The node does not know that.
     var lastHole: ArchiveError?
 
-    private static let holeHint = "put the object back from a copy, or choose a cut before the hole"
+    private static let holeHint = "restore the archive object from a copy, or choose a recovery point before the gap"
 
     /// Whether the nodes are those of a cluster.
     var isCluster: Bool { login == nil }
@@ -33,8 +33,8 @@ package struct LogSource: Sendable {
         let needed = (try? GTIDSet(parsing: cut.gtidSetBefore))?.subtracting(held) ?? GTIDSet()
         guard let hole = holes.first(where: { $0.gtids?.intersection(needed).isEmpty == false }) else { return }
         throw ToolError(
-            .damaged, "the archive has a hole\(hole.withGTIDs) between the backup and the cut: \(hole.cause)",
-            hint: Self.holeHint + ", or a backup after it")
+            .damaged, "the archive has a gap\(hole.withGTIDs) between the backup and the recovery point: \(hole.cause)",
+            hint: Self.holeHint + ", or a backup taken after the gap")
     }
 
     /// The user at the nodes' MySQL ports.
@@ -50,9 +50,9 @@ package struct LogSource: Sendable {
     /// Refuses a cut that only seems to be at the end of the log.
     package func checkIsNotAtHole(_ cut: LocateAnswer) throws(ToolError) {
         guard cut.transaction == nil, let lastHole else { return }
-        let last = cut.previous.map { " after \($0.gtid) of \($0.time)" } ?? ""
+        let last = cut.previous.map { " after \($0.gtid) at \($0.time)" } ?? ""
         throw ToolError(
-            .damaged, "the end of the log is not known, because the archive has a hole\(last): \(lastHole)", hint: Self.holeHint)
+            .damaged, "cannot determine the end of the cluster log, because the archive has a gap\(last): \(lastHole)", hint: Self.holeHint)
     }
 }
 

@@ -33,7 +33,7 @@ package final class PrivateNode {
         let beside = own.prefix(upTo: own.lastIndex(of: "/") ?? own.startIndex) + "/kingbus-node"
         guard let program = BoundProcess.path(of: String(beside)) ?? BoundProcess.path(of: "kingbus-node") else {
             throw ToolError(
-                .failure, "--from needs the program kingbus-node, which is neither at \(beside) nor in PATH",
+                .failure, "--from requires kingbus-node, which was not found at \(beside) or in PATH",
                 hint: "install it from the same release as kingbus-ctl")
         }
         self.program = program
@@ -57,7 +57,7 @@ package final class PrivateNode {
                 client async throws(ToolError) in
                 try await body(LogSource(client: client, login: login, holes: copy.cluster.earlierHoles, lastHole: copy.cluster.hole))
             }
-        } catch { throw process?.exitCode == nil ? Self.explained(error, at: endpoint, copy.cluster) : failure("has ended") }
+        } catch { throw process?.exitCode == nil ? Self.explained(error, at: endpoint, copy.cluster) : failure("exited") }
     }
 
     private func prepare(_ copy: ArchiveCopy) async throws(ToolError) {
@@ -70,7 +70,7 @@ package final class PrivateNode {
             throw ToolError(error.code, error.message, hint: ArchiveCopy.spaceHint)
         }
         guard FileManager.default.createFile(atPath: tokenFile, contents: Data(token.utf8), attributes: [.posixPermissions: 0o600]) else {
-            throw .system("\(tokenFile) cannot be written", hint: ArchiveCopy.spaceHint)
+            throw .system("cannot write \(tokenFile)", hint: ArchiveCopy.spaceHint)
         }
     }
 
@@ -88,7 +88,7 @@ package final class PrivateNode {
                 environment: ProcessInfo.processInfo.environment.filter { Self.isPassedOn($0.key) }, output: folder.path + "/node.log")
             if try await waitUntilLeading(at: "http://\(admin)") { return "http://\(admin)" }
         }
-        throw failure("does not start")
+        throw failure("failed to start")
     }
 
     /// The node needs the variables for the store. It must not get options, or report to the service manager of the command.
@@ -109,7 +109,7 @@ package final class PrivateNode {
     }
 
     private func failure(_ what: String) -> ToolError {
-        let reason = process?.lastLines.last.map { "; its last message is: \($0)" } ?? ""
+        let reason = process?.lastLines.last.map { "; its last log message was: \($0)" } ?? ""
         let code = process?.exitCode.map { " (exit code \($0))" } ?? ""
         return ToolError(.failure, "\(program), which serves the archive, \(what)\(code)\(reason)")
     }
@@ -121,9 +121,9 @@ package final class PrivateNode {
         if error.apiCode != nil { result.hint = nil }
         switch error.apiCode.flatMap(APIErrorCode.init(rawValue:)) {
         case .archiveUnreadable?: result.code = .damaged
-        case .gtidPurged?: result.hint = "the archive begins after \(cluster.purged)"
+        case .gtidPurged?: result.hint = "the archive starts after \(cluster.purged)"
         case .gtidUnknown?:
-            if let hole = cluster.hole { return ToolError(.damaged, "\(result.message) before a hole: \(hole)", apiCode: error.apiCode) }
+            if let hole = cluster.hole { return ToolError(.damaged, "\(result.message) before a gap: \(hole)", apiCode: error.apiCode) }
             result.hint = "the archive ends with \(cluster.transactions)"
         default: break
         }

@@ -23,29 +23,29 @@ struct ApplierFailure {
 
     /// The likely cause, and what to do about it.
     func hint(for plan: PitrPlan) -> String {
-        let again = "; correct the cause and run the command again"
+        let again = "; fix the cause and run the command again"
         switch number {
         case Self.unknownXID: return Self.earlierXAHint
-        case _ where !plan.skip.isEmpty: return "it may depend on a skipped transaction" + again
+        case _ where !plan.skip.isEmpty: return "the failed transaction may depend on a skipped transaction" + again
         // An unknown database, table, routine, trigger or event.
         case 1049, 1051, 1146, 1305, 1360, 1539:
-            return "the server lacks what the transaction changes; if the backup has only some databases, name them with --database"
-                + "; else it is not fully loaded, or was made without --routines and --events"
+            return "the server is missing an object that the transaction changes; if the backup has only some databases, specify them with"
+                + " --database; otherwise the backup is not fully loaded, or was taken without --routines and --events"
         // An unknown account, role or grant.
         case 1133, 1141, 1147, 1396, 1410, 3162, 3523:
-            return "the backup lacks the primary's accounts; name its databases with --database, which leaves out changes of accounts"
-        case 1298: return "the server lacks the tables of time zones; load them with mysql_tzinfo_to_sql and sql_log_bin = 0" + again
+            return "the backup is missing the primary's accounts; specify its databases with --database, which skips account changes"
+        case 1298: return "the server's time zone tables are not loaded; load them with mysql_tzinfo_to_sql and sql_log_bin = 0" + again
         case 1205: return "a client or a prepared XA transaction holds locks on the server" + again
         // A duplicate or missing row, or a table or column that exists.
         case 1032, 1050, 1060, 1062:
-            return "the backup does not fit its GTIDs, or is not fully loaded; a dump must be made with \(PitrPlan.dumpCommand)" + again
-        default: return "correct the cause and run the command again"
+            return "the backup does not match its GTID set, or is not fully loaded; take SQL dumps with \(PitrPlan.dumpCommand)" + again
+        default: return "fix the cause and run the command again"
         }
     }
 
     /// What to do if the log ends an XA transaction that the server does not have.
     static let earlierXAHint: String =
-        "the XA transaction was prepared while the backup was made, and a dump has no prepared transactions; restore another backup"
+        "the XA transaction was in the prepared state during the backup, and SQL dumps omit prepared transactions; restore another backup"
 }
 
 extension ApplierFailure {

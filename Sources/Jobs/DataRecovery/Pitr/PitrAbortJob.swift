@@ -16,7 +16,7 @@ package struct PitrAbortJob: PlannedJob {
 
     package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
         guard server.note == nil else {
-            return try dialogue.allows("Ends the unfinished recovery of \(mysql.endpoint) where it is", needsYes: false)
+            return try dialogue.allows("Aborts the unfinished recovery of \(mysql.endpoint) at its current position", needsYes: false)
         }
         let report = PitrAbortReport(server: mysql.endpoint, executedGTIDSet: server.facts.executed.compactText)
         try dialogue.print(result: report) { report.text }
@@ -54,7 +54,7 @@ struct PitrAbortReport: Encodable {
 
     var text: String {
         guard isAborted else { return "\(server) has no unfinished recovery. Nothing was changed.\n" }
-        return "The recovery is aborted. \(server) stays read-only, and has these transactions: \(Wording.briefSet(executedGTIDSet))\n"
-            + (skippedGTIDSet.isEmpty ? "" : "These of them were skipped: \(Wording.briefSet(skippedGTIDSet))\n")
+        return "The recovery was aborted. \(server) stays read-only, and has executed: \(Wording.briefSet(executedGTIDSet))\n"
+            + (skippedGTIDSet.isEmpty ? "" : "That set includes skipped transactions: \(Wording.briefSet(skippedGTIDSet))\n")
     }
 }

@@ -29,8 +29,9 @@ struct PitrForecast {
             let removal = analysis.removals.first(where: { $0.statement.microseconds >= other.microseconds })
         else { return }
         throw .refusal(
-            "\(time.typed) is \(time.understood), so \(removal.statement.shown) would be applied; it is not before \(other.understood)",
-            "give --time-zone \(other.timeZone) for this machine's time, or --time-zone UTC")
+            "\(time.typed) is interpreted as \(time.understood), so \(removal.statement.shown) would be applied,"
+                + " although it ran at or after \(other.understood)",
+            "specify --time-zone \(other.timeZone) for this host's time zone, or --time-zone UTC")
     }
 
     /// What a person should know before the run.
@@ -39,7 +40,7 @@ struct PitrForecast {
             return []
         }
         return [
-            "the log has changes without row events, such as \(statement.shown); --database does not see what their triggers and"
+            "the cluster log has statement-based changes, such as \(statement.shown); --database cannot detect what their triggers and"
                 + " functions change"
         ]
     }
@@ -63,13 +64,13 @@ struct PitrForecast {
         let own = plan.server.systemTimeZone
         guard let upstream, !SystemTimeZone.mayBeSame(own, upstream), let statement = analysis.systemZoneStatement else { return }
         throw .refusal(
-            "its machine is in the time zone \(own) and the primary's in \(upstream), so \(statement.shown) would give other values",
-            "start its mysqld with the primary's zone in the environment, for example TZ=Europe/Berlin")
+            "its system time zone is \(own) but the primary's is \(upstream), so \(statement.shown) would produce different values",
+            "start mysqld with the primary's time zone in its environment, for example TZ=Europe/Berlin")
     }
 
     private func checkBorder(of filter: ReplayFilter) throws(ToolError) {
         if plan.server.usedFilter == nil, let unknown = filter.databases.first(where: { !databases.contains($0) }) {
-            throw .refusal("it has no database \(unknown), and the log does not create one", "check the name after --database")
+            throw .refusal("it has no database \(unknown), and the cluster log does not create it", "check the value of --database")
         }
         // Other names in a statement can be aliases.
         let known = contents.databases.union(analysis.created.union(analysis.dropped).map(\.database))
@@ -91,7 +92,7 @@ struct PitrForecast {
         guard let reason = reasons.first else { return }
         let absent = wider.subtracting(databases).sorted()
         throw .refusal(
-            "these databases cannot be recovered alone: \(reason)",
+            "the specified databases cannot be recovered on their own: \(reason)",
             (absent.isEmpty ? "" : "restore a backup that also has \(absent.briefList), and ")
                 + "use \(ReplayFilter(databases: Array(wider)).optionText)")
     }
@@ -105,13 +106,14 @@ struct PitrForecast {
         let missing = Set(absent + analysis.created.filter { !databases.contains($0.database) && !isNew($0) }).filter(includes).sorted()
         guard !missing.isEmpty else { return }
         let own = contents.databases.subtracting(SQLText.systemDatabases)
-        let hint =
+        let hint: String =
             !plan.skip.isEmpty && missing.contains { databases.contains($0.database) }
-            ? "a skipped transaction may create them; else the backup is not fully loaded"
+            ? "a skipped transaction may create these tables; otherwise the backup is not fully loaded"
             : own.isEmpty || missing.contains { databases.contains($0.database) }
-                ? "the backup is not fully loaded, or was made without them; load all of it on an empty server"
-                : "the backup is not fully loaded, or has only some databases; in that case, recover only them: \(ReplayFilter(databases: Array(own)).optionText)"
-        throw .refusal("it lacks tables that the log changes: \(missing.map(\.plainText).briefList)", hint)
+                ? "the backup is not fully loaded, or was taken without these tables; load the full backup on an empty server"
+                : "the backup is not fully loaded, or has only some databases; to recover only those databases, use "
+                    + ReplayFilter(databases: Array(own)).optionText
+        throw .refusal("it is missing tables that the cluster log changes: \(missing.map(\.plainText).briefList)", hint)
     }
 
     /// Whether the log creates a table and its database, and no rows of it can be missing. After two statements with IF NOT EXISTS, the table may
@@ -126,13 +128,14 @@ struct PitrForecast {
         let unknown = analysis.earlierXA.filter { !prepared.contains(String(decoding: $0.key, as: UTF8.self).lowercased()) }.values
             .sorted { $0.microseconds < $1.microseconds }
         if let commit = unknown.first(where: { $0.outline.object != "ROLLBACK" }) {
-            throw .refusal("it lacks the rows that \(commit.shown) commits", ApplierFailure.earlierXAHint)
+            throw .refusal("it is missing the rows that \(commit.shown) commits", ApplierFailure.earlierXAHint)
         }
         guard let rollback = unknown.first else { return }
         var skip = plan.skip
         for statement in unknown { skip.insert(statement.gtid) }
         throw .refusal(
-            "it lacks the transaction that \(rollback.shown) ends", "that changes no rows, so leave it out: --skip \(skip.compactText)")
+            "it is missing the XA transaction that \(rollback.shown) rolls back",
+            "the rollback changes no rows, so skip it with --skip \(skip.compactText)")
     }
 }
 

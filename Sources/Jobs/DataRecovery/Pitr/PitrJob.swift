@@ -58,7 +58,8 @@ package struct PitrJob: PlannedJob {
         plan.tls = source.isCluster ? status.tlsSettings.replicas : nil
         if !plan.isAtCut, nodes.tls.isVerified, plan.tls?.isVerified != true {
             dialogue.warn(
-                "\(mysql.endpoint) will not check the nodes' certificates, because the cluster's file names no ssl-ca for replicas")
+                "\(mysql.endpoint) will not verify the nodes' certificates, because the cluster configuration file sets no ssl-ca"
+                    + " for replicas")
         }
         var report = PitrReport(plan, server: mysql.endpoint, cut: cut, skipped: await Self.describe(plan.skip, client))
         if plan.isAtCut {
@@ -73,7 +74,8 @@ package struct PitrJob: PlannedJob {
             for warning in restored.warnings(at: mysql.endpoint, readingFrom: node, log) + forecast.warnings { dialogue.warn(warning) }
             if !plan.skip.isEmpty {
                 dialogue.warn(
-                    "with --skip, the server has other rows than the cluster's servers under the same GTIDs; do not use it as their replica"
+                    "with --skip, the server's data differs from that of the cluster's servers under the same GTIDs;"
+                        + " do not use it as their replica"
                 )
             }
             report.add(forecast.analysis, statements: plan.beginning(from: node, user: nodes.user, password: nil))
@@ -101,7 +103,7 @@ package struct PitrJob: PlannedJob {
         if try dialogue.confirm(warning: time?.ambiguity) { return true }
         if let time { try replay.forecast.check(unconfirmed: time) }
         return try dialogue.allows(
-            "Makes \(mysql.endpoint) read-only, and applies \(Wording.transactions(report.transactions)) there", needsYes: false)
+            "Makes \(mysql.endpoint) read-only, and applies \(Wording.transactions(report.transactions)) to it", needsYes: false)
     }
 
     package func perform(in dialogue: Dialogue) async throws(ToolError) {
@@ -114,7 +116,7 @@ package struct PitrJob: PlannedJob {
                 try mysql.gtids().subtracting(plan.server.facts.executed).isEmpty
                     || plan.server.facts.channels.contains(where: \.isApplying)
             else {
-                throw .refusal("it has got transactions since the plan was made", "run the command again")
+                throw .refusal("it has executed new transactions since the plan was made", "run the command again")
             }
         }
         var report = report
@@ -183,8 +185,8 @@ package struct PitrJob: PlannedJob {
             var (error, skip) = (error, plan.skip)
             skip.insert(gtid)
             error.hint =
-                (error.hint.map { "\($0); " } ?? "") + "only if you can do without all of the transaction (\(found.summary)),"
-                + " leave it out with --skip \(skip.compactText)"
+                (error.hint.map { "\($0); " } ?? "") + "only if you can afford to lose the entire transaction (\(found.summary)),"
+                + " skip it with --skip \(skip.compactText)"
             throw error
         }
     }
@@ -196,8 +198,8 @@ package struct PitrJob: PlannedJob {
             report.preparedXA = try mysql.connection.preparedTransactions()
         } catch {
             dialogue.warn(
-                "the recovery has ended, but its prepared XA transactions and disabled events cannot be listed (error \(error.shortText));"
-                    + " the log may have changed this user; run XA RECOVER there as another one")
+                "the recovery finished, but listing prepared XA transactions and disabled events failed (error \(error.shortText));"
+                    + " the replayed transactions may have changed this account; run XA RECOVER on the server with another account")
         }
         // One can have run after the first check, and before the server was read-only.
         try report.events.check(on: plan.server)

@@ -87,7 +87,8 @@ struct PitrNodes {
         for node in nodes {
             do throws(ToolError) { return try ask(node) } catch { errors.append(error) }
         }
-        throw errors.first { $0.code != .unreachable } ?? errors.first ?? ToolError(.failure, "no node's MySQL port is known")
+        throw errors.first { $0.code != .unreachable } ?? errors.first
+            ?? ToolError(.failure, "the MySQL address of the Kingbus nodes is unknown")
     }
 
     private func log(at node: HostPort) throws(ToolError) -> Log {
@@ -100,7 +101,7 @@ struct PitrNodes {
         let zone = session.connection.upstreamSystemTimeZone()
         guard answer.text(row: 0, column: 0) == clusterUUID, let executed = try? GTIDSet(parsing: answer.text(row: 0, column: 1) ?? ""),
             let purged = try? GTIDSet(parsing: answer.text(row: 0, column: 2) ?? "")
-        else { throw ToolError(.failure, "\(node) is not a node of this cluster", hint: "set --mysql-advertise at the nodes") }
+        else { throw ToolError(.failure, "\(node) is not a node of this cluster", hint: "set --mysql-advertise on the nodes") }
         return Log(
             executed: executed, purged: purged, lowerCaseTableNames: answer.text(row: 0, column: 3).flatMap { Int($0) } ?? 0,
             systemTimeZone: zone, binlogFormat: format.rows.isEmpty ? nil : format.text(row: 0, column: 1),
@@ -111,7 +112,7 @@ struct PitrNodes {
     private func check(_ node: HostPort, for plan: PitrPlan) throws(ToolError) {
         let executed = try log(at: node).executed
         guard plan.goal.isSubset(of: executed), plan.before.map(executed.contains) ?? true else {
-            throw ToolError(.unreachable, "\(node) does not have the log up to the cut yet")
+            throw ToolError(.unreachable, "\(node) does not have the cluster log up to the recovery point yet")
         }
         guard let before = plan.before else { return }
         let sendsMore: Bool
@@ -119,7 +120,9 @@ struct PitrNodes {
             throw (error as? ClientError).map(explained) ?? ToolError(.unreachable, "\(node): \(error)")
         }
         guard !sendsMore else {
-            throw ToolError(.failure, "\(node) does not end a dump at the cut", hint: "upgrade that node to release 0.5.0 or newer")
+            throw ToolError(
+                .failure, "\(node) does not stop the binlog dump at the recovery point", hint: "upgrade that node to release 0.5.0 or newer"
+            )
         }
     }
 
@@ -153,7 +156,7 @@ struct PitrNodes {
 
     private func url(_ node: HostPort, before: GTID?) throws(ToolError) -> MySQLURL {
         guard var url = try? MySQLURL(parsing: "mysql://\(node)") else {
-            throw ToolError(.unreachable, file: "\(node)", "this is not an address")
+            throw ToolError(.unreachable, file: "\(node)", "invalid address")
         }
         url.user = PitrPlan.login(of: user, before: before)
         return url.completed(by: tls)
@@ -164,10 +167,10 @@ struct PitrNodes {
         guard case .refused(.accessDenied) = error.code else { return result }
         result.hint =
             error.needsCertificate
-            ? "the nodes require a client certificate; name one with ssl-cert and ssl-key under tls in the cluster's file"
-            : "give the cluster's user with --replica-user, and its password with --replica-password-file; "
+            ? "the nodes require a client certificate; set ssl-cert and ssl-key under tls in the cluster configuration file"
+            : "specify the cluster's replication user with --replica-user, and its password with --replica-password-file; "
                 + (clusterName.map { "or, \(NodeBundle.passwordHint(cluster: $0))" }
-                    ?? "nodes before release 0.5.0 refuse all bounded logins")
+                    ?? "nodes older than release 0.5.0 refuse all logins of the form USER+before=GTID")
         return result
     }
 }

@@ -59,26 +59,29 @@ struct PitrPlan {
         let executed = server.facts.executed
         if server.hasDatabases, executed.intersection(log).isEmpty {
             throw .refusal(
-                "it has databases, but none of the cluster's GTIDs, so it is not known which transactions its data contains",
-                "load a dump with its SET @@GLOBAL.gtid_purged (\(Self.dumpCommand)), or run that statement with the set that the"
-                    + " backup tool has noted")
+                "it has databases but none of the cluster's GTIDs, so Kingbus cannot tell which transactions its data contains",
+                "load a SQL dump that includes SET @@GLOBAL.gtid_purged (\(Self.dumpCommand)), or run that statement with the GTID set"
+                    + " that the backup tool recorded")
         }
         let later = executed.subtracting(goal).intersection(log)
         guard later.isEmpty else {
-            throw .refusal("it has transactions from after the cut: \(later.briefText)", "restore an older backup, or choose a later cut")
+            throw .refusal(
+                "it has transactions from after the recovery point: \(later.briefText)",
+                "restore an older backup, or choose a later recovery point")
         }
         try checkErrant(executed.subtracting(log))
         try checkUnfinished()
         try checkFilter()
         let outside = skip.subtracting(goal)
         guard outside.isEmpty else {
-            throw .refusal("--skip names transactions that are not before the cut: \(outside.briefText)", "leave them out of --skip")
+            throw .refusal(
+                "--skip lists transactions that are not before the recovery point: \(outside.briefText)", "remove them from --skip")
         }
         let applied = skip.intersection(executed).subtracting(server.note?.skipped ?? GTIDSet())
         guard applied.isEmpty else {
             throw .refusal(
-                "it has these GTIDs of --skip already: \(applied.briefText)",
-                "restore an older backup; if a finished recovery has skipped them, leave them out of --skip")
+                "it has already executed GTIDs listed in --skip: \(applied.briefText)",
+                "restore an older backup; if a completed recovery already skipped these GTIDs, remove them from --skip")
         }
         guard !dialect.isOld || skip.count <= Self.maxSkipsOfOldServer else {
             throw .refusal(
@@ -87,8 +90,9 @@ struct PitrPlan {
         let lost = purged.intersection(missing)
         guard lost.isEmpty else {
             throw .refusal(
-                "it lacks transactions that the cluster has purged: \(lost.briefText)",
-                "restore a newer backup; if upstream skip has left them out, choose a cut before them, or accept their loss with --skip")
+                "it is missing transactions that the cluster has purged: \(lost.briefText)",
+                "restore a newer backup; if they were skipped with kingbus-ctl upstream skip, choose a recovery point before them,"
+                    + " or accept their loss with --skip")
         }
     }
 
@@ -98,20 +102,20 @@ struct PitrPlan {
         guard !errant.isEmpty else { return }
         let cause =
             errant.committed(at: server.facts.serverUUID).isEmpty
-            ? "they are in the backup: another server has committed them, for example a replica while mysqldump ran there"
-            : "this server has committed them; if a client or a scheduled event has written there, restore the backup again, and start it"
-                + " with --super-read-only; MySQL itself commits one at the first use of a MEMORY table"
+            ? "they came with the backup: another server committed them, for example a replica while mysqldump ran on it"
+            : "this server committed them; if a client or a scheduled event wrote to it, restore the backup again, and start the server"
+                + " with --super-read-only; MySQL itself commits a transaction on the first use of a MEMORY table"
         throw .refusal(
-            "it has transactions that the cluster does not have: \(errant.briefText)",
-            "\(cause); if they have changed no data, go on with --accept-errant \(all.compactText)")
+            "it has errant transactions that the cluster does not have: \(errant.briefText)",
+            "\(cause); if they changed no data, continue with --accept-errant \(all.compactText)")
     }
 
     /// The tables outside an earlier filter lack transactions that the server counts as executed.
     private func checkFilter() throws(ToolError) {
         guard let used = server.usedFilter, used != filter else { return }
         throw .refusal(
-            "it was recovered with \(used.optionText), so its other databases are not at its GTIDs",
-            "go on with these options; for other databases, restore the backup on an empty server")
+            "it was recovered with \(used.optionText), so its other databases do not match its gtid_executed",
+            "continue with the same options; to recover other databases, restore the backup on an empty server")
     }
 
     private func checkUnfinished() throws(ToolError) {
@@ -119,14 +123,14 @@ struct PitrPlan {
         let skipped = note.skipped.intersection(server.facts.executed)
         guard skipped.isSubset(of: skip) else {
             throw .refusal(
-                "an unfinished recovery has skipped \(skipped.briefText)", "give these in --skip, too, or restore the backup again")
+                "an unfinished recovery skipped \(skipped.briefText)", "add these GTIDs to --skip, or restore the backup again")
         }
         // Between this check and the first statement, it could apply what the new plan excludes.
         if server.ownChannel?.isApplying == true, note.before != before || skipped != skip || note.filter != filter {
             let options =
                 note.cutOption + (skipped.isEmpty ? "" : " --skip \(skipped.compactText)") + (note.filter.map { " \($0.optionText)" } ?? "")
             throw .refusal(
-                "a recovery with \(options) is running there", "go on with these options, or first end it with --abort")
+                "a recovery with \(options) is already running on it", "continue with the same options, or first cancel it with --abort")
         }
     }
 

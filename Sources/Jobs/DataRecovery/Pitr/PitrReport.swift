@@ -97,46 +97,49 @@ struct PitrReport: Encodable {
         }
         for removal in removals { table.add(["applied, removes data", removal.gtid, removal.time, removal.statement]) }
         for transaction in skipped { add("skipped", transaction) }
-        if let previous, !skipped.contains(previous) { add(next == nil ? "last in the log" : "last before the cut", previous) }
-        if let next { add("first after the cut", next) }
-        guard !isAtCut else { return table.text + "\n\(server) is at the \(place) already. Nothing was changed.\n" }
-        let earlier = removalCount > removals.count ? "\(removalCount - removals.count) earlier statements remove data, too.\n" : ""
+        if let previous, !skipped.contains(previous) { add(next == nil ? "last in the log" : "last before recovery point", previous) }
+        if let next { add("first after recovery point", next) }
+        guard !isAtCut else { return table.text + "\n\(server) is already at the \(place). Nothing was changed.\n" }
+        let earlier = removalCount > removals.count ? "\(removalCount - removals.count) earlier statements also remove data.\n" : ""
         let skipping = skippedCount == 0 ? "" : ", and skips \(skippedCount)"
         return table.text + earlier
-            + "\n\(server) \(isResumed ? "goes on with" : "needs") \(Wording.transactions(transactions))\(skipping): "
+            + "\n\(server) \(isResumed ? "resumes with" : "needs") \(Wording.transactions(transactions))\(skipping): "
             + Wording.briefSet(gtidSet) + "\n"
     }
 
-    private var place: String { next == nil ? "end of the log" : "cut" }
+    private var place: String { next == nil ? "end of the cluster log" : "recovery point" }
 
     /// A dump that was cut off has the GTIDs of a whole one.
     private var tablesText: String {
         guard let missingTables else {
-            return "Its list of tables was not compared with the primary's; the page pitr.md says how to allow that.\n"
+            return "The server's list of tables was not compared with the primary's; see pitr.md for how to enable this check.\n"
         }
         guard !missingTables.isEmpty else { return "" }
-        return "It lacks these tables of the primary, so the backup may not be fully loaded: \(missingTables.briefList.onOneLine)\n"
+        return "The server is missing tables that the primary has, so the backup may not be fully loaded: "
+            + "\(missingTables.briefList.onOneLine)\n"
     }
 
     /// What `--run` would do.
     var statementText: String {
         func lines(_ statements: [String]) -> String { statements.map { "  \($0.onOneLine);\n" }.joined() }
         let cut = next.map { "--before \($0.gtid) " } ?? ""
-        return tablesText + "\nNothing was changed. With \(cut)--run, these statements are run there:\n" + lines(statements)
-            + "  -- when it has applied these transactions:\n" + lines(finalStatements)
+        return tablesText + "\nNothing was changed. With \(cut)--run, these statements are run on the server:\n" + lines(statements)
+            + "  -- after the transactions are applied:\n" + lines(finalStatements)
     }
 
     var resultText: String {
-        var lines = ["\(server) is at the \(place), and has the server_id \(serverID)."]
-        if !databases.isEmpty { lines.append("Only \(databases.briefList) got the changes. Do not use its other databases.") }
+        var lines = ["\(server) is at the \(place), and has server_id \(serverID)."]
+        if !databases.isEmpty { lines.append("Changes were applied only to \(databases.briefList). Do not use the other databases.") }
         if let prepared = preparedXA, !prepared.isEmpty {
-            lines.append("These XA transactions are prepared, and hold their locks. End each one with XA COMMIT or XA ROLLBACK:")
+            lines.append("These XA transactions are prepared, and hold locks. Resolve each with XA COMMIT or XA ROLLBACK:")
             lines += prepared.map { "  \($0)" }
         }
-        lines.append("It is read-only. To allow writes: \(dialect.save) super_read_only = OFF; SET GLOBAL read_only = OFF")
-        if events.areDue { lines.append("Its scheduled events then run. To prevent that, first: SET GLOBAL event_scheduler = OFF") }
+        lines.append("The server is read-only. To allow writes: \(dialect.save) super_read_only = OFF; SET GLOBAL read_only = OFF")
+        if events.areDue { lines.append("Scheduled events will then run. To prevent that, first run: SET GLOBAL event_scheduler = OFF") }
         if !eventStatements.isEmpty {
-            lines.append("The events that the log has created or changed are disabled. If it becomes the primary, enable those that ran:")
+            lines.append(
+                "Events that the recovery created or altered are disabled. If this server becomes the primary, enable the events"
+                    + " that were active:")
             lines.append(String(PastedSQL.text(of: eventStatements.map { $0 + ";" }).dropLast()))
         }
         return lines.map { $0 + "\n" }.joined() + tablesText

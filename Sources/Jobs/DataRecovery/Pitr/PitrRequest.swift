@@ -43,7 +43,8 @@ package struct PitrRequest {
         let cut: LocateAnswer = try await client.locate(target, after: executed).decoded()
         guard cut.transaction != nil || toEnd else {
             throw .refusal(
-                "the log has no transaction at or after that time" + (cut.previous.map { "; its last one is from \($0.time)" } ?? ""),
+                "the cluster log has no transaction at or after that time"
+                    + (cut.previous.map { "; its last transaction was at \($0.time)" } ?? ""),
                 "check --time-zone (\(timeZone ?? "UTC")), or use --to-end")
         }
         return cut
@@ -60,15 +61,15 @@ package struct PitrRequest {
             filter: names.isEmpty ? nil : ReplayFilter(databases: names), acceptedErrant: acceptedErrant.reduce(GTIDSet()) { $0.union($1) })
         if let note = restored.note, note.before != plan.before, let until, TimeText.isTimeOfDay(until) {
             throw .refusal(
-                "an unfinished recovery has another cut, and \(until) may mean another day now",
-                "go on with \(note.cutOption), or give the date")
+                "an unfinished recovery has a different recovery point, and \(until) may now refer to a different day",
+                "continue with \(note.cutOption), or include the date")
         }
         do { try plan.check(log: log.executed.union(beforeCut), purged: log.purged) } catch {
             // A forgotten --time-zone moves the cut by hours, or to the day before.
             var error = error
             if let time, let next = cut.transaction {
-                error.hint = [error.hint, "the cut at \(time.understood) is before \(next.gtid) of \(next.time)"].compactMap(\.self)
-                    .joined(separator: "; ")
+                error.hint = [error.hint, "the recovery point \(time.understood) is just before \(next.gtid) at \(next.time)"]
+                    .compactMap(\.self).joined(separator: "; ")
             }
             throw error
         }
@@ -76,6 +77,8 @@ package struct PitrRequest {
     }
 
     private static func gtid(of transaction: LocatedTransaction) throws(ToolError) -> GTID {
-        do { return try GTID(parsing: transaction.gtid) } catch { throw ToolError(.failure, "the cut's GTID cannot be read: \(error)") }
+        do { return try GTID(parsing: transaction.gtid) } catch {
+            throw ToolError(.failure, "cannot parse the GTID of the recovery point: \(error)")
+        }
     }
 }

@@ -63,7 +63,7 @@ struct PitrRun {
             case .reportApplierError: try passApplierError(sample)
             case .changeNode(let reason):
                 guard let next = try? nodes.node(for: plan, after: node) else { break }
-                dialogue.report("the server now reads from \(next): \(reason)")
+                dialogue.report("the server now replicates from \(next): \(reason)")
                 try mysql.execute(recovery: dialect.change(to: next))
                 node = next
             }
@@ -113,11 +113,11 @@ struct PitrRun {
     }
 
     private func interruption() -> ToolError {
-        dialogue.report("stopping: the server first ends the transactions that it has begun")
+        dialogue.report("stopping: waiting for the server to finish the transactions in progress")
         mysql.cancelBlockedAppliers()
         return ToolError(
-            .failure, "the recovery was interrupted, and \(mysql.endpoint) is not at the cut",
-            hint: "\(ToolError.goOn), or end the recovery with --abort")
+            .failure, "the recovery was interrupted before \(mysql.endpoint) reached the recovery point",
+            hint: "\(ToolError.goOn), or cancel the recovery with --abort")
     }
 
     private func sample() throws(ToolError) -> PitrWatch.Sample {

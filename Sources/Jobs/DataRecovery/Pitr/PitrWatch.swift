@@ -54,13 +54,13 @@ struct PitrWatch {
         guard !plan.goal.isSubset(of: sample.executed) else { return .finish }
         guard let channel = sample.channel, channel.isApplying else {
             guard sample.channel?.applierError.isEmpty ?? true else { return .reportApplierError }
-            return .fail(ToolError(.failure, "somebody has stopped the recovery", hint: ToolError.goOn))
+            return .fail(ToolError(.failure, "another session stopped the recovery's replication channel", hint: ToolError.goOn))
         }
         guard channel.sourceUUID.isEmpty || channel.sourceUUID == clusterUUID else {
             return .fail(
                 ToolError(
-                    .failure, "the server reaches another source than the cluster at \(channel.source)",
-                    hint: "set --mysql-advertise at the nodes, and restore the backup again"))
+                    .failure, "the server connected to a source at \(channel.source) that is not this cluster",
+                    hint: "set --mysql-advertise on the nodes, and restore the backup again"))
         }
         let hasAdvanced = last.map { $0.executed != sample.executed || $0.received != sample.received } ?? true
         if hasAdvanced { refusals = 0 }
@@ -79,10 +79,10 @@ struct PitrWatch {
     private mutating func judge(_ channel: ReplicationChannel, hasWork: Bool, at now: Duration) -> Action {
         let isRefused = !channel.isReceiving || channel.isRefused
         let hasFailed = isRefused || !channel.isConnected && !channel.receiverError.isEmpty
-        let reason = hasFailed && !channel.receiverError.isEmpty ? channel.receiverError : "\(channel.source) sends nothing"
+        let reason = hasFailed && !channel.receiverError.isEmpty ? channel.receiverError : "no events received from \(channel.source)"
         if !hasWork, now - progressedAt >= Self.giveUpTime || isRefused && refusals >= nodeCount {
             let code: ToolError.Code = channel.isRefused ? .notPermitted : isRefused ? .failure : .unreachable
-            return .fail(ToolError(code, "no node sends the rest: \(reason)", hint: ToolError.goOn))
+            return .fail(ToolError(code, "cannot get the remaining transactions from any node: \(reason)", hint: ToolError.goOn))
         }
         guard hasFailed ? now - changedAt >= Self.retryTime : now - max(changedAt, progressedAt) >= Self.silenceTime else { return .wait }
         changedAt = now
@@ -96,7 +96,7 @@ extension PitrWatch.Sample {
     init(of connection: MySQLConnection, _ dialect: PitrDialect) throws(ClientError) {
         func set(_ text: String?) throws(ClientError) -> GTIDSet {
             do { return try GTIDSet(parsing: text ?? "") } catch {
-                throw ClientError(.malformed, at: connection.endpoint, "its GTID sets cannot be read: \(error)")
+                throw ClientError(.malformed, at: connection.endpoint, "cannot parse the server's GTID sets: \(error)")
             }
         }
         let rows = try connection.query(dialect.showStatus)
@@ -111,12 +111,12 @@ extension PitrWatch.Sample {
 
 extension ToolError {
     /// The hint after an interruption.
-    static let goOn: String = "run the same command again to go on"
+    static let goOn: String = "run the same command again to resume"
 
     /// The restored server has transactions that are not before the cut.
     static func surplus(_ gtids: GTIDSet) -> ToolError {
         ToolError(
-            .failure, "the server has got transactions that are not before the cut: \(gtids.briefText)",
-            hint: "do not use its data; restore the backup again, and let nobody else change the server")
+            .failure, "the server executed transactions that are not before the recovery point: \(gtids.briefText)",
+            hint: "do not use its data; restore the backup again, and make sure that nothing else writes to the server")
     }
 }

@@ -20,14 +20,14 @@ extension RestoredServer {
             let (word, name) = (dialect.replica, SQLText.quoted(channel.name))
             throw .refusal(
                 "it is a delayed replica of \(channel.source)",
-                "to use it for the recovery, run there at once: STOP \(word) FOR CHANNEL \(name); RESET \(word) ALL FOR CHANNEL \(name);"
+                "to use it for recovery, immediately run on it: STOP \(word) FOR CHANNEL \(name); RESET \(word) ALL FOR CHANNEL \(name);"
                     + " then stop the server, remove auto.cnf, and start it with \(startOptions)")
         }
         if let owner = ownerOfUUID(in: status, registered: registered, log: log) {
             throw .refusal(
-                "it has the server_uuid of \(owner), so it may be that server",
-                "name the server with the restored backup; only if you have restored a copy of a data directory here, stop the server, remove"
-                    + " auto.cnf, and start it with \(startOptions); if it has replicated since, restore it again")
+                "it has the same server_uuid as \(owner), so it may be that server",
+                "specify the server with the restored backup; only if you restored a copy of a data directory on this server, stop it,"
+                    + " remove auto.cnf, and start it with \(startOptions); if it has replicated since the restore, restore it again")
         }
         try checkPrivileges()
         try checkUse()
@@ -39,22 +39,24 @@ extension RestoredServer {
     func check(lowerCaseTableNames upstream: Int) throws(ToolError) {
         guard upstream != 0, !ignoresLetterCase else { return }
         throw .refusal(
-            "lower_case_table_names is 0 there and \(upstream) on the primary, so statements can miss their tables",
+            "lower_case_table_names is 0 on this server but \(upstream) on the primary, so statements may not find their tables",
             "restore the backup on a server that was initialized with lower_case_table_names=1")
     }
 
     /// MySQL 5.7 does not know all events and statements of later releases.
     func check(release upstream: ServerVersion?) throws(ToolError) {
         guard let upstream, upstream >= ServerVersion(8, 0, 0), facts.release < ServerVersion(8, 0, 0) else { return }
-        throw .refusal("it runs MySQL \(facts.version), and the primary a newer release", "restore the backup on the primary's release")
+        throw .refusal(
+            "it runs MySQL \(facts.version), which is older than the primary's version", "restore the backup on the primary's MySQL version"
+        )
     }
 
     /// A dump sets `gtid_purged` before its first table, so the GTIDs do not show that its load has ended. `super_read_only` would break it.
     func check(_ sessions: ServerSessions) throws(ToolError) {
         guard !sessions.writers.isEmpty else { return }
         throw .refusal(
-            "another client changes it: \(ServerSessions.text(of: sessions.writers))",
-            "wait until the backup is loaded and that client has ended")
+            "another client is writing to it: \(ServerSessions.text(of: sessions.writers))",
+            "wait until the backup is loaded and that client has disconnected")
     }
 
     /// What a person should know before it applies the log.
@@ -64,20 +66,22 @@ extension RestoredServer {
         var warnings: [String] = []
         if ignoresLetterCase, log.lowerCaseTableNames == 0 {
             warnings.append(
-                "only this server ignores the letter case of names (lower_case_table_names); a statement can change another table there")
+                "table names are case-insensitive on this server but not on the primary (lower_case_table_names);"
+                    + " a statement may change the wrong table")
         }
         if node.isLoopback || node.isWildcard, HostPort(parsing: endpoint)?.isLoopback == false {
-            warnings.append("only the machine of the node can reach \(node); set --mysql-advertise there")
+            warnings.append("\(node) is reachable only from the node's own host; set --mysql-advertise on the node")
         }
         if mayHangWithWorkers {
             warnings.append(
-                "only one thread applies transactions, because this release of MySQL can hang with workers and relay_log_space_limit")
+                "the applier runs single-threaded, because this MySQL version can hang with parallel workers and relay_log_space_limit")
         }
         if let primary = log.release, primary < ServerVersion(8, 0, 0), facts.release >= ServerVersion(8, 0, 0) {
-            warnings.append("the primary runs MySQL 5, and may not know the collations that tables get on this server; use its release")
+            warnings.append(
+                "the primary runs MySQL 5, and may not support the collations that tables get on this server; use the primary's version")
         }
         if dialect.isOld {
-            warnings.append("MySQL \(facts.version) forgets the recovery's settings at a restart; start it only with \(startOptions)")
+            warnings.append("MySQL \(facts.version) loses the recovery settings on restart; always start it with \(startOptions)")
         }
         return warnings
     }
@@ -92,7 +96,7 @@ extension RestoredServer {
         if status.upstream.serverUUID == uuid { return "the upstream" }
         if let replica = status.replicas.first(where: { $0.serverUUID == uuid }) { return "the replica \(replica.shownName)" }
         if let replica = status.goneReplicas?.first(where: { $0.serverUUID == uuid }) { return "the replica \(replica.name)" }
-        return log.entries.contains { "\($0.source)" == uuid } ? "a primary whose transactions are in the log" : nil
+        return log.entries.contains { "\($0.source)" == uuid } ? "a primary whose transactions are in the cluster log" : nil
     }
 
     /// A missing privilege would hide a reason to refuse, or end the command between two statements.
@@ -104,20 +108,20 @@ extension RestoredServer {
             + (facts.release < ServerVersion(8, 0, 0) ? ["SUPER"] : ["XA_RECOVER_ADMIN"] + dynamic)
         guard let statement = grants.statement(for: wanted) else { return }
         var error = ToolError.refusal(
-            "its user lacks \(wanted.filter { !grants.has($0) }.joined(separator: ", "))",
-            "log in as root, or run there: SET sql_log_bin = 0; \(statement)")
+            "the MySQL account is missing privileges: \(wanted.filter { !grants.has($0) }.joined(separator: ", "))",
+            "log in as root, or run on the server: SET sql_log_bin = 0; \(statement)")
         error.code = .notPermitted
         throw error
     }
 
     private func checkUse() throws(ToolError) {
         guard replica.replicas.isEmpty else {
-            throw .refusal("replicas read from it, so it is in use", "name the server with the restored backup")
+            throw .refusal("replicas are connected to it, so it is in use", "specify the server with the restored backup")
         }
         guard !facts.isGroupMember else {
             throw .refusal(
-                "it is set up as a member of Group Replication",
-                "if this is the server with the restored backup, start it without the settings of the group")
+                "it is configured as a Group Replication member",
+                "if this is the server with the restored backup, start it without the Group Replication settings")
         }
         let others = facts.channels.filter { $0.name != ownChannel?.name }
         guard let first = others.first else { return }
@@ -127,8 +131,8 @@ extension RestoredServer {
         let running = others.first { $0.isReceiving || $0.isApplying }
         throw .refusal(
             running.map { "it replicates from \($0.source), so it may be in use" }
-                ?? "it has a stopped replication from \(first.source), which a restart would start without any cut",
-            "if this is the server with the restored backup, run there: \(statements.joined(separator: "; "))")
+                ?? "it has a stopped replication channel from \(first.source), which a restart would start, ignoring the recovery point",
+            "if this is the server with the restored backup, run on it: \(statements.joined(separator: "; "))")
     }
 
     /// All settings that must be changed first.
@@ -145,7 +149,9 @@ extension RestoredServer {
         if !dialect.isOld { found += facts.findings.filter { $0.requirement == "persisted_globals_load" } }
         if facts.waitsForACK {
             let name = facts.name(of: Requirement.semiSyncSwitch)
-            found.append(Finding(name, "\(name) is ON, so its commits would wait for replicas", Remedy(["\(dialect.save) \(name) = OFF"])))
+            found.append(
+                Finding(name, "\(name) is ON, so commits would block waiting for an ACK", Remedy(["\(dialect.save) \(name) = OFF"]))
+            )
         }
         return found
     }

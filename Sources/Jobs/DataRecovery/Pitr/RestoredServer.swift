@@ -58,8 +58,8 @@ extension RestoredServer {
     static func lock(in session: MySQLSession, isDryRun: Bool) throws(ToolError) {
         guard try session.value("SELECT GET_LOCK('\(PitrPlan.channel)', \(lockSeconds))") == "1" else {
             throw .refusal(
-                "another kingbus-ctl pitr works on it",
-                "wait for it, or end it; SELECT IS_USED_LOCK('\(PitrPlan.channel)') shows its connection there")
+                "another kingbus-ctl pitr is already running against it",
+                "wait for that command, or stop it; SELECT IS_USED_LOCK('\(PitrPlan.channel)') on the server shows its connection ID")
         }
         if isDryRun { try session.query("DO RELEASE_LOCK('\(PitrPlan.channel)')") }
     }

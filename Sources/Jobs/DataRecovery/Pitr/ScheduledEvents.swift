@@ -16,8 +16,9 @@ struct ScheduledEvents {
         guard !executed.isEmpty, server.facts["log_bin"] == "OFF" || !server.facts.binlogFilters.isEmpty else { return }
         throw ToolError(
             .failure,
-            "scheduled events have run on the server, and without a whole binlog no GTID shows their changes: \(executed.briefList)",
-            hint: "start it with --event-scheduler=OFF, and restore the backup again")
+            "scheduled events ran on the server, and its binlog is disabled or filtered, so their changes may have no GTIDs: "
+                + "\(executed.briefList)",
+            hint: "start the server with --event-scheduler=OFF, and restore the backup again")
     }
 }
 

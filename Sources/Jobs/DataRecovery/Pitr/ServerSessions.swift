@@ -19,14 +19,14 @@ struct ServerSessions {
         var account: String
         var activity: Activity = .idle
 
-        /// `connection 12 (root@db1) loads a dump`
+        /// `connection 12 (root@db1) is loading a dump`
         var text: String {
             let doing =
                 switch activity {
                 case .idle: "is connected"
                 case .holdsLocks: "holds locks or has an open transaction"
-                case .writes: "writes or holds locks for writing"
-                case .loads: "loads a dump"
+                case .writes: "is writing or holds write locks"
+                case .loads: "is loading a dump"
                 }
             return "connection \(id) (\(account)) \(doing)"
         }
@@ -46,7 +46,7 @@ struct ServerSessions {
     /// The clients that can make a statement wait, in words; nil if there are none. MySQL 5.7 does not show who has run `LOCK TABLES`.
     var blockerText: String? {
         let known = clients.filter { $0.activity != .idle }
-        return clients.isEmpty ? nil : Self.text(of: known.isEmpty ? clients : known) + "; end it there, or run KILL with its number"
+        return clients.isEmpty ? nil : Self.text(of: known.isEmpty ? clients : known) + "; stop the client, or KILL its connection ID"
     }
 
     /// Why no transaction ends; nil if the server does not show it.
@@ -54,7 +54,7 @@ struct ServerSessions {
         guard !applierStates.isEmpty else { return nil }
         let states = applierStates.sorted().map { "\"\($0)\"" }.joined(separator: ", ")
         let mayBeBlocked = applierStates.contains { $0.hasSuffix(" lock") } || clients.contains { $0.activity != .idle }
-        return "the server's applier stays in the state \(states)" + (mayBeBlocked ? blockerText.map { ": \($0)" } ?? "" : "")
+        return "the server's applier is stalled in state \(states)" + (mayBeBlocked ? blockerText.map { ": \($0)" } ?? "" : "")
     }
 
     /// The first of some clients, in words.

@@ -35,7 +35,7 @@ final class BoundProcess {
     {
         var ends: [Int32] = [0, 0]
         guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
-            throw .system("\(program) cannot be started")
+            throw .system("cannot start \(program)")
         }
         defer { close(ends[0]) }
         var (actions, attributes) = (posix_spawn_file_actions_t(), posix_spawnattr_t())
@@ -69,7 +69,7 @@ final class BoundProcess {
         let result = writable.map { WriteLimit.start(writingOnlyBelow: $0, spawn) } ?? spawn()
         guard result == 0 else {
             close(ends[1])
-            throw .system("\(program) cannot be started", result)
+            throw .system("cannot start \(program)", result)
         }
         self.id = id
         self.output = output

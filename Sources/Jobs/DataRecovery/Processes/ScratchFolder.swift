@@ -10,7 +10,7 @@ final class ScratchFolder {
     private static let prefix = "kingbus-scratch-"
     /// A folder with this file is not removed.
     private static let keptName = "kept"
-    private static let hint = "name a folder with enough space with --temp-dir"
+    private static let hint = "use --temp-dir to specify a directory with enough space"
 
     /// An absolute path.
     let path: String
@@ -18,16 +18,16 @@ final class ScratchFolder {
 
     /// Removes the folders that killed commands of this user have left in `parent`, and makes a new one.
     init(in parent: String) throws(ToolError) {
-        guard let resolved = realpath(parent, nil) else { throw .system("\(parent) cannot be used", hint: Self.hint) }
+        guard let resolved = realpath(parent, nil) else { throw .system("cannot use \(parent)", hint: Self.hint) }
         let parent = String(cString: resolved)
         free(resolved)
         Self.removeAbandoned(in: parent)
         while true {
             var template = Array("\(parent)/\(Self.prefix)XXXXXX".utf8CString)
-            guard mkdtemp(&template) != nil else { throw .system("no folder can be made in \(parent)", hint: Self.hint) }
+            guard mkdtemp(&template) != nil else { throw .system("cannot create a directory in \(parent)", hint: Self.hint) }
             let path = String(decoding: template.dropLast().map(UInt8.init(truncatingIfNeeded:)), as: UTF8.self)
             let lock = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-            guard lock >= 0 || errno == ENOENT else { throw .system("\(path) cannot be opened", hint: Self.hint) }
+            guard lock >= 0 || errno == ENOENT else { throw .system("cannot open \(path)", hint: Self.hint) }
             flock(lock, LOCK_EX)
             // Another command may have removed it before it was locked.
             if access(path, F_OK) == 0 {
@@ -57,7 +57,7 @@ final class ScratchFolder {
     /// Leaves the folder to the user.
     func keep() throws(ToolError) {
         let file = open("\(path)/\(Self.keptName)", O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
-        guard file >= 0 else { throw .system("\(path) cannot be kept") }
+        guard file >= 0 else { throw .system("cannot keep \(path)") }
         StopCleanup.change { $0.folders.remove(path) }
         close(file)
     }

@@ -56,7 +56,7 @@ struct LostCluster: Sendable {
                 end.hole.map(ToolError.init)
                 ?? ToolError(.failure, file: store.location(of: "\(timeline)"), "the timeline has no entries yet")
             if hasLaterSegment {
-                error.hint = advisesRecover ? "to restore the pieces after the hole, add --after-hole" : nil
+                error.hint = advisesRecover ? "to restore the partial segments after the gap, add --after-hole" : nil
             } else if let other = (try? end.hiddenTransactions())?.last {
                 error.hint = "the archive has \(other); add timeline=\(other.timeline) to the URL"
             }
@@ -72,7 +72,7 @@ struct LostCluster: Sendable {
             }
         } catch { throw Self.withHint(error, isWanted: advisesRecover && error.code == .damaged) }
         guard (end.tails.last?.file.pieces.last?.chain ?? end.lastSegment?.name.chain) == ShortChain(state.chain) else {
-            throw ToolError(.damaged, file: last.path, "the last entry is not the one that the object's name says")
+            throw ToolError(.damaged, file: last.path, "the last entry does not match the object's name")
         }
         // The last closed segment may never have been read back, and the new cluster may append to it. So it is archived again, unless the
         // old cluster had recorded it: it was purged then, or is in an earlier timeline.
@@ -91,8 +91,8 @@ struct LostCluster: Sendable {
         var error = error
         guard isWanted, error.hint == nil else { return error }
         error.hint =
-            "to restore what is before the damaged object, move it out of the archive"
-            + (error.file.contains("/segments/") ? "; to restore the pieces after it, and leave a hole, add --after-hole" : "")
+            "to restore up to the corrupt object, move that object out of the archive"
+            + (error.file.contains("/segments/") ? "; to restore the partial segments after it and leave a gap, add --after-hole" : "")
         return error
     }
 
@@ -153,6 +153,6 @@ struct LostCluster: Sendable {
 }
 
 extension ArchiveHole {
-    /// ` with UUID:4-6`; empty if its transactions are not known, or it has none.
-    var withGTIDs: String { gtids.map { $0.isEmpty ? "" : " with \($0)" } ?? "" }
+    /// ` (UUID:4-6)`; empty if its transactions are not known, or it has none.
+    var withGTIDs: String { gtids.map { $0.isEmpty ? "" : " (\($0))" } ?? "" }
 }

@@ -33,40 +33,43 @@ struct RecoverReport {
         if let run = state.openRun { table.add(["incomplete", run.gtid.map { "\($0)" } ?? Wording.absent]) }
         table.add(["old members", state.membership.members.map(\.name).joined(separator: ", ")])
         table.add(["upstream", state.settings.upstream.urls.isEmpty ? "none" : state.settings.upstream.urls.joined(separator: " ")])
-        let whole = "The archive has all of these transactions\(purged.isEmpty ? "" : " but the purged ones"). "
+        let whole = "The archive has all of these transactions\(purged.isEmpty ? "" : " except the purged ones"). "
         let explanation =
             restored.isDetached
-            ? "The copy gets no upstream and no registered servers. It serves these transactions, and never writes to the archive."
-            : (cluster.earlierHoles.isEmpty ? whole : "") + "Kingbus reads later transactions from the upstream, if that still has them."
+            ? "The detached copy has no upstream and no registered servers. It serves these transactions, and never writes to the archive."
+            : (cluster.earlierHoles.isEmpty ? whole : "") + "Kingbus reads later transactions from the upstream, if its binlogs have them."
         return table.text + ([explanation] + warnings.map { "Warning: " + $0 }).map { "\n" + Wording.paragraph($0) }.joined()
     }
 
     var warnings: [String] {
         var warnings: [String] = []
         for hole in cluster.earlierHoles {
-            warnings.append("the archive has a hole\(hole.withGTIDs), which no reader can pass: \(hole.cause).")
+            warnings.append("the archive has a gap\(hole.withGTIDs), and no binlog client can read past it: \(hole.cause).")
         }
         if let hole = cluster.hole {
-            let later = cluster.hasLaterSegment ? " --after-hole restores the later pieces instead." : ""
-            warnings.append("\(hole). The restore ends before this hole.\(later)")
+            let later = cluster.hasLaterSegment ? " --after-hole restores the later partial segments instead." : ""
+            warnings.append("\(hole). The restore stops before this gap.\(later)")
         }
-        warnings += cluster.hidden.map { "this timeline lacks \($0). To restore that one, add timeline=\($0.timeline) to the URL." }
+        warnings += cluster.hidden.map {
+            "this timeline is missing \($0). To restore the other timeline, add timeline=\($0.timeline) to the URL."
+        }
         if login.isTemporary {
             warnings.append("the access key has a session token, so it is temporary. Replace it with kingbus-ctl archive set.")
         }
         if !answering.isEmpty {
             warnings.append(
-                "something answers at the addresses of \(answering.sorted().joined(separator: ", ")). If the old cluster still runs, use "
-                    + "--detached. Otherwise the primary disconnects the two clusters in turn, and each acknowledges commits that the other lacks."
+                "something is listening at the addresses of \(answering.sorted().joined(separator: ", ")). If the old cluster is still "
+                    + "running, use --detached. Otherwise the primary disconnects the two clusters in turn, and each acknowledges commits "
+                    + "that the other does not have."
             )
         }
         guard !restored.isDetached else { return warnings }
         if let change = restored.waitingChange {
             warnings.append(
-                "the primary \(change.former) was being replaced, and the archive does not show how that ended. Nothing is read until you "
-                    + "have looked at the servers.")
+                "the primary \(change.former) was being replaced, and the archive does not show the outcome. The cluster reads from no "
+                    + "server until you have checked the servers.")
         }
-        warnings += restored.droppedHooks.map { "a hook may not have run, and is not run again: \($0.kind.rawValue) (\($0.message))." }
+        warnings += restored.droppedHooks.map { "a hook may not have run, and will not be retried: \($0.kind.rawValue) (\($0.message))." }
         return warnings
     }
 
@@ -75,7 +78,7 @@ struct RecoverReport {
         var steps: [String] = []
         if secretFile == nil, FileState("\(directory)/secret") == nil {
             steps.append(
-                "Copy the old secret file to \(directory)/secret, or name it with --secret-file. If it is lost, make a new one with "
+                "Copy the old secret file to \(directory)/secret, or specify it with --secret-file. If it is lost, create a new one with "
                     + "(umask 077; openssl rand -hex 32 > \(ShellText.word(directory))/secret).")
         }
         steps.append(
@@ -93,26 +96,28 @@ struct RecoverReport {
         var steps = Self.startSteps(of: name, in: directory, secretFile: secretFile)
         if let step = login.nextStep { steps.append(step) }
         if case let commands = secretCommands, !commands.isEmpty {
-            steps.append((["Only if the secret is new, set these again:"] + commands).joined(separator: "\n"))
+            steps.append((["Only if you created a new secret, set the stored credentials again:"] + commands).joined(separator: "\n"))
         }
         if hasKeys, settings.archive?.sealedKeys.isEmpty == true {
-            steps.append("The archive ends before the cluster got its key: kingbus-ctl archive set --key-file FILE.")
+            steps.append("The archive ends before the encryption key was set. Set it again: kingbus-ctl archive set --key-file FILE.")
         }
         guard !restored.isDetached else {
-            return steps + ["Read from it, for example with kingbus-ctl pitr."]
+            return steps + ["Read from the detached copy, for example with kingbus-ctl pitr."]
         }
         if let primary = settings.failover.primary {
-            let check =
+            let check: String =
                 restored.waitingChange == nil
                 ? "If \(primary.server) is no longer the primary, run kingbus-ctl servers adopt NAME."
-                : "Each server is in maintenance, too. End that with kingbus-ctl maintenance off NAME, first for the server that is or should "
-                    + "become the primary. Kingbus then finishes the change; if that server accepts writes already, run kingbus-ctl servers adopt NAME."
+                : "Each server is also in maintenance. Run kingbus-ctl maintenance off NAME for each, starting with the server that is or "
+                    + "should become the primary. Kingbus then completes the primary change; if that server is already writable, run "
+                    + "kingbus-ctl servers adopt NAME."
             steps.append(
-                "The cluster is in maintenance for 7 days, so it changes no server. Look at kingbus-ctl servers list. \(check) Then: kingbus-ctl maintenance off."
+                "The cluster is in maintenance for 7 days, so it makes no changes to any server. Check kingbus-ctl servers list. "
+                    + "\(check) Then run kingbus-ctl maintenance off."
             )
         }
         return steps + [
-            "Let the cluster write to the archive again: kingbus-ctl archive resume.", "Add the other nodes, with empty data directories.",
+            "Resume archiving: kingbus-ctl archive resume.", "Add the other nodes, with empty data directories.",
         ]
     }
 
@@ -134,7 +139,7 @@ struct RecoverReport {
     }
 
     var doneText: String {
-        var text = Wording.paragraph("\(name) is the only member of a new cluster in \(directory). Next:") + "\n"
+        var text = Wording.paragraph("\(name) is the only member of a new cluster in \(directory). Next steps:") + "\n"
         for (number, step) in nextSteps.enumerated() {
             let lines = step.split(separator: "\n")
             text += Wording.paragraph("\(number + 1). \(lines[0])", others: "   ")

@@ -47,8 +47,8 @@ struct RecoveredLogin {
             nextStep =
                 (isSame
                     ? "The node uses the access key that the lost cluster had stored."
-                    : "The node finds its credentials as this command did.")
-                + " To give it another key:\nkingbus-ctl archive set --credentials-file FILE"
+                    : "The node looks up its archive credentials in the same way as this command.")
+                + " To use a different access key:\nkingbus-ctl archive set --credentials-file FILE"
         }
     }
 

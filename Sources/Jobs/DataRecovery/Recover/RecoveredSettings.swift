@@ -27,7 +27,7 @@ struct RecoveredSettings {
         // The archive may end before the entry that raised the level. The only member runs this release.
         settings.featureLevel = max(archived.featureLevel, isDetached ? .six : .five)
         for event in droppedHooks {
-            _ = settings.history.endHook(of: event.number, failure: isDetached ? nil : "it is not run again after a restore")
+            _ = settings.history.endHook(of: event.number, failure: isDetached ? nil : "not retried after a restore")
         }
         adopt(found)
         if let sealedCredentials { settings.archive?.sealedCredentials = sealedCredentials }

@@ -66,8 +66,8 @@ struct RemainingNode {
     var warning: String? {
         guard !answering.isEmpty else { return nil }
         return
-            "something answers at the addresses of \(answering.sorted().joined(separator: ", ")). If they still run, go on only if this "
-            + "directory is a copy for another cluster. Otherwise two clusters can store different transactions."
+            "something is listening at the addresses of \(answering.sorted().joined(separator: ", ")). If these nodes are still running, "
+            + "continue only if this directory is a copy for another cluster. Otherwise two clusters can store different transactions."
     }
 
     // MARK: - Changing
@@ -78,8 +78,8 @@ struct RemainingNode {
         if geteuid() == 0, stat(directory, &status) == 0, status.st_uid != 0 {
             let owner = getpwuid(status.st_uid).map { String(cString: $0.pointee.pw_name) } ?? "#\(status.st_uid)"
             throw ToolError(
-                .usage, "\(directory) belongs to the user \(owner), who could not use the files that root creates there",
-                hint: "run the command as this user, with sudo -u \(ShellText.word(owner))")
+                .usage, "\(directory) is owned by the user \(owner), who could not use files created there by root",
+                hint: "run the command as that user, with sudo -u \(ShellText.word(owner))")
         }
         do throws(LogError) { try Log.checkIsFree(directory: directory) } catch { throw ToolError(dataDirectory: error) }
     }
@@ -102,31 +102,31 @@ struct RemainingNode {
         table.add(["last entry", "\(state.index) of term \(state.term)"])
         table.add(["transactions", Wording.set("\(state.executed)")])
         if let run = state.openRun { table.add(["incomplete", run.gtid.map { "\($0)" } ?? Wording.absent]) }
-        let names = others.map { "\($0.name) (\($0.peerAddress)\(answering.contains($0.name) ? ", answers" : ""))" }
+        let names = others.map { "\($0.name) (\($0.peerAddress)\(answering.contains($0.name) ? ", reachable" : ""))" }
         table.add(["other members", names.isEmpty ? "none" : names.joined(separator: ", ")])
         return table.text + "\n" + Wording.paragraph(explanation) + (warning.map { "\n" + Wording.paragraph("Warning: " + $0) } ?? "")
     }
 
     private var explanation: String {
-        guard !isDone else { return "\(name) is the only member of its new cluster already. Nothing was changed." }
+        guard !isDone else { return "\(name) is already the only member of its new cluster. Nothing was changed." }
         var text =
-            "The node has all of these transactions. The other members may have stored and acknowledged later ones. If the upstream still has "
-            + "those, Kingbus reads them from there. If not, they are lost. They can include commits that a semi-synchronous primary has reported "
-            + "to its clients."
-        if isRunning { text += " Stop kingbus-node here first: it still runs." }
-        if state.openRun != nil { text += " The incomplete transaction is aborted, and read again from its beginning." }
+            "The node has all of these transactions. The other members may have stored and acknowledged later transactions. If the "
+            + "upstream still has them, Kingbus reads them from there. If not, they are lost. They can include commits that a semi-sync "
+            + "primary confirmed to its clients."
+        if isRunning { text += " kingbus-node is still running on this data directory; stop it first." }
+        if state.openRun != nil { text += " The incomplete transaction is aborted, and read again from its start." }
         if let url = state.settings.archive?.url { text += " The new cluster reads the archive \(url), but does not write to it yet." }
         return text
     }
 
     private static let archiveAdvice =
-        "The archive is paused. If this cluster replaces the former one, run kingbus-ctl archive resume. If it is a copy, run kingbus-ctl "
-        + "archive off."
+        "Archiving is paused. If this cluster replaces the former cluster, run kingbus-ctl archive resume. If it is a copy, run "
+        + "kingbus-ctl archive off."
 
     var nextSteps: String {
         Wording.paragraph(
-            "\(name) is the only member of a new cluster. Start kingbus-node with this data directory, and add nodes with empty ones. Never "
-                + "start the former members with their old data."
+            "\(name) is the only member of a new cluster. Start kingbus-node with this data directory, and add nodes with empty data "
+                + "directories. Never start the former members with their old data."
                 + (state.settings.archive?.isDetached != false ? "" : " " + Self.archiveAdvice))
     }
 
