@@ -99,10 +99,10 @@ extension Log {
             offset += UInt64(bytes.count)
         }
         guard let state = verifier.state, state.segment.firstIndex == segment.firstIndex else {
-            throw LogError(.corruption, file: source.path, "it does not begin with entry \(segment.firstIndex)")
+            throw LogError(.corruption, file: source.path, "the segment does not start with entry \(segment.firstIndex)")
         }
         if let previous, previous.index &+ 1 != segment.firstIndex {
-            throw LogError(.corruption, file: source.path, "the segment before it ends with entry \(previous.index)")
+            throw LogError(.corruption, file: source.path, "the previous segment ends with entry \(previous.index)")
         }
         try target.syncWithMetadata()
         return state
@@ -146,8 +146,8 @@ extension DataDirectory {
         let harmless: Set = ["lock", "secret", "lost+found"]
         guard let name = try fileSystem.list(path).filter({ !harmless.contains($0) }).min() else { return }
         throw LogError(
-            .io, file: path, "it is not empty: it has \(name)",
-            hint: "name a new directory, or move everything but the file secret out of this one")
+            .io, file: path, "the directory is not empty: it contains \(name)",
+            hint: "specify a new directory, or move everything except the secret file out of this one")
     }
 
     /// Marks the directory, and removes the log of an interrupted restore. The caller holds the lock.

@@ -57,16 +57,16 @@ package struct LogBackup: Sendable {
         let identity = try MemberIdentity(opening: source.identity, fileSystem)
         try fileSystem.createDirectory(target.path)
         func refuse(_ reason: String) -> LogError {
-            LogError(.io, file: target.path, reason, hint: "name another directory for the copy")
+            LogError(.io, file: target.path, reason, hint: "specify another directory for the copy")
         }
-        guard try !fileSystem.exists(target.lock) else { throw refuse("it is a node's own data directory") }
+        guard try !fileSystem.exists(target.lock) else { throw refuse("this is a node's own data directory") }
         if try fileSystem.exists(target.identity) {
             guard try MemberIdentity(opening: target.identity, fileSystem) == identity else {
-                throw refuse("it has a copy of another data directory")
+                throw refuse("the directory contains a copy of a different data directory")
             }
         } else {
             let others = try fileSystem.list(target.path).filter { "\(target.path)/\($0)" != target.identity + Self.draftSuffix }
-            guard others.isEmpty else { throw refuse("it is not empty") }
+            guard others.isEmpty else { throw refuse("the directory is not empty") }
             // Without the other parts, no node starts on the copy.
             try identity.create(target.identity, in: target.path, fileSystem)
         }
@@ -129,7 +129,7 @@ package struct LogBackup: Sendable {
         while offset < byteCount {
             let bytes = try file.bytes(at: offset, count: Int(min(byteCount - offset, Self.copiedAtOnce)))
             guard !bytes.isEmpty else {
-                throw LogError(.io, file: file.path, offset: offset, "the file became shorter while it was copied")
+                throw LogError(.io, file: file.path, offset: offset, "the file was truncated while it was being copied")
             }
             try copy.writeFully(bytes, at: offset)
             offset += UInt64(bytes.count)

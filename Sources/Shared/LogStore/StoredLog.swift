@@ -54,16 +54,18 @@ package struct StoredLog: Sendable {
             LogError(.io, file: path, "not a node's data directory\(what)", hint: hint)
         }
         if names.contains(where: { DataDirectory.segmentIndex(fileName: $0) != nil }) {
-            return error(" but the folder segments inside it", hint: "name the directory above it")
+            return error(" but its segments subdirectory", hint: "specify the parent directory")
         }
         let isServer = names.contains(where: serverFiles.contains)
         // Such as binlog.000012.
         if let binlog = names.filter({ $0.wholeMatch(of: /.+\.[0-9]{6,}/) != nil }).min(), let dot = binlog.lastIndex(of: ".") {
-            let what = isServer ? " but a MySQL server's" : " but a folder of binlog files"
-            return error(what, hint: "name the files, as \(path.hasSuffix("/") ? path : path + "/")\(binlog[..<dot]).[0-9]*")
+            let what = isServer ? " but a MySQL data directory" : " but a directory of binlog files"
+            return error(what, hint: "specify the files, as in \(path.hasSuffix("/") ? path : path + "/")\(binlog[..<dot]).[0-9]*")
         }
-        if isServer { return error(" but a MySQL server's", hint: "name its binlog files; SELECT @@log_bin_basename shows where they are") }
-        return error(": it has no folder named segments", hint: "name the directory that --data-dir names")
+        if isServer {
+            return error(" but a MySQL data directory", hint: "specify the binlog files; SELECT @@log_bin_basename shows where they are")
+        }
+        return error(": it has no segments subdirectory", hint: "specify the node's --data-dir")
     }
 
     /// Whether a node may have written to the last segment a short time ago. It has not if the directory has no lock file, like a backup.

@@ -33,7 +33,7 @@ package final class Spool: Sendable {
         precondition(offset + UInt64(buffer.count) <= byteCount)
         let count = try file.readFully(at: offset, into: buffer)
         guard count == buffer.count else {
-            throw LogError(.io, file: file.path, offset: offset + UInt64(count), "the spooled event ends early")
+            throw LogError(.io, file: file.path, offset: offset + UInt64(count), "the spooled event is truncated")
         }
     }
 }

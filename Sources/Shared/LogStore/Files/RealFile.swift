@@ -36,20 +36,20 @@ final class RealFile: File {
 
     func size() throws(LogError) -> UInt64 {
         var status = stat()
-        guard fstat(descriptor, &status) == 0 else { throw systemError("cannot be looked up", path) }
+        guard fstat(descriptor, &status) == 0 else { throw systemError("fstat failed", path) }
         return UInt64(status.st_size)
     }
 
     func truncate(to size: UInt64) throws(LogError) {
-        guard retryingInterrupts({ ftruncate(descriptor, off_t(size)) }) == 0 else { throw systemError("cannot be shortened", path, size) }
+        guard retryingInterrupts({ ftruncate(descriptor, off_t(size)) }) == 0 else { throw systemError("cannot be truncated", path, size) }
     }
 
     func sync() throws(LogError) {
-        guard retryingInterrupts({ fdatasync(descriptor) }) == 0 else { throw systemError("cannot be made durable", path) }
+        guard retryingInterrupts({ fdatasync(descriptor) }) == 0 else { throw systemError("fdatasync failed", path) }
     }
 
     func syncWithMetadata() throws(LogError) {
-        guard retryingInterrupts({ fsync(descriptor) }) == 0 else { throw systemError("cannot be made durable", path) }
+        guard retryingInterrupts({ fsync(descriptor) }) == 0 else { throw systemError("fsync failed", path) }
     }
 }
 
@@ -66,7 +66,7 @@ func systemError(_ what: String, _ path: String, _ offset: UInt64? = nil) -> Log
     let number = errno
     let reason = "\(what): \(String(cString: strerror(number)))"
     switch number {
-    case ENOSPC, EDQUOT: return LogError(.noSpace, file: path, offset: offset, reason, hint: "make room on the disk and start again")
+    case ENOSPC, EDQUOT: return LogError(.noSpace, file: path, offset: offset, reason, hint: "free up disk space and start again")
     case EROFS, EACCES, EPERM:
         return LogError(.readOnly, file: path, offset: offset, reason, hint: "make the data directory writable for this user")
     default: return LogError(.io, file: path, offset: offset, reason)

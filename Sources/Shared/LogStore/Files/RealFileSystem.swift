@@ -43,7 +43,7 @@ package struct RealFileSystem: FileSystem {
                 decoding: try file.bytes(at: 0, count: Self.processIDWidth).filter { $0 != UInt8(ascii: " ") }, as: UTF8.self)
             throw LogError(
                 .locked, file: path, "the data directory is in use by process \(holder)",
-                hint: "stop that process or give another directory")
+                hint: "stop that process or specify another directory")
         }
         // The width is fixed: on a full disk a shorter file could not grow again, and the node could not start.
         let id = Array(String(getpid()).utf8)
@@ -56,14 +56,14 @@ package struct RealFileSystem: FileSystem {
 
     package func exists(_ path: String) throws(LogError) -> Bool {
         if retryingInterrupts({ access(path, F_OK) }) == 0 { return true }
-        guard errno == ENOENT else { throw systemError("cannot be looked up", path) }
+        guard errno == ENOENT else { throw systemError("cannot be accessed", path) }
         return false
     }
 
     @discardableResult
     package func createDirectory(_ path: String) throws(LogError) -> Bool {
         if mkdir(path, Self.directoryRights) == 0 { return true }
-        guard errno == EEXIST else { throw systemError("cannot be made", path) }
+        guard errno == EEXIST else { throw systemError("cannot be created", path) }
         return false
     }
 
@@ -97,7 +97,7 @@ package struct RealFileSystem: FileSystem {
     package func capacity(of directory: String) throws(LogError) -> DiskCapacity {
         var figures = statvfs()
         guard retryingInterrupts({ statvfs(directory, &figures) }) == 0 else {
-            throw systemError("cannot be asked for its free space", directory)
+            throw systemError("cannot determine the free disk space", directory)
         }
         return DiskCapacity(
             freeBytes: UInt64(figures.f_bavail) * UInt64(figures.f_frsize), totalBytes: UInt64(figures.f_blocks) * UInt64(figures.f_frsize))

@@ -26,11 +26,11 @@ struct FormerMembers: Hashable {
         guard try fileSystem.exists(path) else { return nil }
         let file = try fileSystem.open(path, .read)
         let bytes = try file.bytes(at: 0, count: Int(min(try file.size(), UInt64(Self.maxFileBytes))))
-        guard let content = SmallFile.unsealed(bytes.span.bytes) else { throw .corruption(file: path, "its checksum is wrong") }
+        guard let content = SmallFile.unsealed(bytes.span.bytes) else { throw .corruption(file: path, "checksum mismatch") }
         var reader = ByteReader(content)
         guard (try? reader.uint32()) == Self.magic, let incarnation = try? reader.uint64(), incarnation != 0,
             let membership = try? Membership(decoding: reader.rest())
-        else { throw .corruption(file: path, "it is not a list of former members") }
+        else { throw .corruption(file: path, "not a valid list of former members") }
         self.init(incarnation: incarnation, members: membership.members)
     }
 

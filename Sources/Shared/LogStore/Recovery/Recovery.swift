@@ -127,7 +127,7 @@ struct Recovery {
         case .refuseNewerVersion:
             var error = error()
             error.code = .unsupported
-            error.hint = "start the version that wrote it, or a newer one"
+            error.hint = "run the Kingbus version that wrote this file, or a newer one"
             throw error
         }
     }
@@ -137,10 +137,11 @@ struct Recovery {
     private func checkSequence() throws(LogError) {
         guard let first = segments.first else {
             if let removed, removed.index > 1 {
-                throw .corruption(file: removed.path, index: removed.index - 1, "the files before this one are gone")
+                throw .corruption(file: removed.path, index: removed.index - 1, "the preceding segment files are missing")
             }
             guard durableMark == 0 else {
-                throw .corruption(file: directory.segments, index: durableMark, "the log is gone: entries up to this one were durable")
+                throw .corruption(
+                    file: directory.segments, index: durableMark, "the log is missing, although it was synced to disk up to this entry")
             }
             return
         }
@@ -148,12 +149,12 @@ struct Recovery {
             let extent = later.compactState.segment
             guard extent.firstIndex == earlier.firstIndex else {
                 throw .corruption(
-                    file: directory.segment(extent.firstIndex), index: extent.firstIndex, "the file is gone, but later ones are there")
+                    file: directory.segment(extent.firstIndex), index: extent.firstIndex, "the segment is missing, but later ones exist")
             }
             guard extent.byteCount == earlier.byteCount else {
                 throw .corruption(
                     file: earlier.path, offset: min(extent.byteCount, earlier.byteCount),
-                    "the file has \(earlier.byteCount) bytes and was left at \(extent.byteCount)")
+                    "the file has \(earlier.byteCount) bytes, but had \(extent.byteCount) when it was closed")
             }
             guard later.compactState.clusterID == first.compactState.clusterID else {
                 throw .corruption(file: later.path, index: later.firstIndex, "the file belongs to another cluster")
@@ -175,15 +176,15 @@ struct Recovery {
         durableMark = tail.durableMark
         let missing = LogError(
             .corruption, file: last.segment.path, offset: tail.endOffset, index: tail.state.index + 1,
-            "the file ends, and entries up to \(durableMark) were durable")
+            "unexpected end of file: entries up to \(durableMark) had been synced to disk")
         let decision = try decide(tail.flaw, .entriesOfLastFile, expecting: tail.state.index + 1, tail.error ?? missing)
         if let removed, tail.state.index != removed.index - 1 {
-            throw .corruption(file: last.segment.path, index: tail.state.index, "the entries reach beyond the beginning of the next file")
+            throw .corruption(file: last.segment.path, index: tail.state.index, "the entries extend past the start of the next segment")
         }
         if decision == .cutOff { cutOff = tail.error }
         if let first = segments.first, first.firstIndex > max(1, tail.state.purgeFloor, hardState.beginning) {
             throw .corruption(
-                file: directory.segments, index: first.firstIndex - 1, "the files before this entry are gone, but were not purged")
+                file: directory.segments, index: first.firstIndex - 1, "the segments up to this entry are missing, but were not purged")
         }
         self.tail = tail
     }
@@ -215,7 +216,7 @@ struct Recovery {
         var offset = start
         while offset < end {
             let bytes = try file.bytes(at: offset, count: Int(min(end - offset, UInt64(Self.rewriteBytes))))
-            guard !bytes.isEmpty else { throw LogError(.io, file: file.path, offset: offset, "the file became shorter while it was read") }
+            guard !bytes.isEmpty else { throw LogError(.io, file: file.path, offset: offset, "the file was truncated while being read") }
             try file.writeFully(bytes, at: offset)
             offset += UInt64(bytes.count)
         }
@@ -261,7 +262,7 @@ struct Recovery {
         } catch {
             guard error.flaw != nil else { throw error.error }
             throw LogError(
-                .io, file: last.segment.path, offset: error.error.offset, "an entry that was intact is damaged: \(error.error.reason)")
+                .io, file: last.segment.path, offset: error.error.offset, "a previously intact entry is now corrupt: \(error.error.reason)")
         }
         return entries.verifier.state
     }

@@ -28,7 +28,7 @@ package final class SegmentScan: @unchecked Sendable {  // One task at a time us
         guard byteCount == contents.byteCount else {
             throw LogError(
                 .corruption, file: path, offset: min(byteCount, contents.byteCount),
-                "the file has \(byteCount) bytes and was left at \(contents.byteCount)")
+                "the file has \(byteCount) bytes, but had \(contents.byteCount) when it was closed")
         }
         self.contents = contents
         firstIndex = contents.firstIndex
@@ -77,6 +77,6 @@ package final class SegmentScan: @unchecked Sendable {  // One task at a time us
         guard !isComplete else { return }
         throw LogError(
             .corruption, file: path, offset: offset, index: state.index,
-            "the file's entries are not those that the log continues from")
+            "the segment's entries do not match the log that follows them")
     }
 }

@@ -122,7 +122,7 @@ extension Segment {
     package func read(at offset: UInt64, into buffer: UnsafeMutableRawBufferPointer) throws(LogError) {
         let count = try file.readFully(at: offset, into: buffer)
         guard count == buffer.count else {
-            throw LogError(.io, file: path, offset: offset + UInt64(count), "the file ends before the bytes that were asked for")
+            throw LogError(.io, file: path, offset: offset + UInt64(count), "unexpected end of file")
         }
     }
 }

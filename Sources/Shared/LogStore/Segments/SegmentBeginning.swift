@@ -29,7 +29,7 @@ struct SegmentBeginning {
         durableMark = entry.durableMark ?? 0
         self.state = state
         guard header.index == firstIndex else {
-            let reason = "the file's name says entry \(firstIndex)"
+            let reason = "expected entry \(firstIndex), according to the file name"
             throw SegmentFailure(
                 SegmentFlaw(.contradiction, at: entries.verifier.entryOffset, index: header.index, reason), in: path)
         }

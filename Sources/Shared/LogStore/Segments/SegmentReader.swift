@@ -88,7 +88,7 @@ package struct SegmentReader: ~Copyable {
         } catch { throw damage(error) }
         let header = parsed.header
         if let expectedIndex, header.index != expectedIndex {
-            throw damage(CodecError(.invalid, at: 0, "entry \(header.index) is where entry \(expectedIndex) belongs"))
+            throw damage(CodecError(.invalid, at: 0, "expected entry \(expectedIndex), but found entry \(header.index)"))
         }
         if header.index > limit {
             forgetBuffer()

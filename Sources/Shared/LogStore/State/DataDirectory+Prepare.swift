@@ -7,11 +7,11 @@ extension DataDirectory {
         if isNew {
             try fileSystem.createDirectory(segments)
             guard try !fileSystem.list(segments).contains(where: { Self.segmentIndex(fileName: $0) != nil }) else {
-                throw .corruption(file: identity, "the member's identity is gone, but its log is there")
+                throw .corruption(file: identity, "the member's identity file is missing, but its log exists")
             }
             if try !fileSystem.exists(hardState) { try HardStateFile.create(hardState, in: path, fileSystem) }
         } else {
-            for part in [segments, hardState] where try !fileSystem.exists(part) { throw .corruption(file: part, "it is gone") }
+            for part in [segments, hardState] where try !fileSystem.exists(part) { throw .corruption(file: part, "not found") }
         }
         try fileSystem.createDirectory(spool)
         for leftover in try fileSystem.list(spool) { try fileSystem.unlink("\(spool)/\(leftover)") }

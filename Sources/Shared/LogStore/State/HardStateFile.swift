@@ -51,7 +51,7 @@ struct HardStateFile {
             firstSlot = 1 - number
         }
         guard let newest else {
-            throw .corruption(file: path, "neither of its two slots is intact: the node's vote is not known")
+            throw .corruption(file: path, "both slots of the file are corrupt, so the node's Raft vote is unknown")
         }
         current = newest.state
         sequence = newest.sequence

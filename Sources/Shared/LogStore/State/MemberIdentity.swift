@@ -33,10 +33,10 @@ extension MemberIdentity {
 
     init(opening path: String, _ fileSystem: any FileSystem) throws(LogError) {
         let bytes = try fileSystem.open(path, .read).bytes(at: 0, count: Self.maxFileBytes + 1)
-        guard let content = SmallFile.unsealed(bytes.span.bytes) else { throw .corruption(file: path, "its checksum is wrong") }
+        guard let content = SmallFile.unsealed(bytes.span.bytes) else { throw .corruption(file: path, "checksum mismatch") }
         var reader = ByteReader(content)
         guard (try? reader.uint32()) == Self.magic, let incarnation = try? reader.uint64(), incarnation != 0 else {
-            throw .corruption(file: path, "it is not a member's identity")
+            throw .corruption(file: path, "not a valid member identity file")
         }
         self.init(name: reader.rest().string, incarnation: incarnation)
     }
