@@ -25,7 +25,7 @@ extension Flashback {
         }
         guard let (seconds, skipped) = start else {
             logLine(
-                .warning, "the log and the archive of \(name) do not have the beginning of the selection, so the server's binlog is read")
+                .warning, "the cluster log and archive of \(name) do not cover the start of the selection; reading the server's binlog")
             return nil
         }
         var nodes: [MySQLURL] = []

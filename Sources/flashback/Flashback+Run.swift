@@ -61,8 +61,8 @@ extension Flashback {
 
     private static func positions(_ value: String) throws -> Positions {
         let text = value.hasPrefix("@") ? try? String(contentsOfFile: String(value.dropFirst()), encoding: .utf8) : value
-        guard let text else { throw ValidationError("--position: \(value.dropFirst()) cannot be read") }
-        guard let positions = Positions(parsing: text) else { throw ValidationError("write --position like binlog.000012:157:4711") }
+        guard let text else { throw ValidationError("--position: cannot read \(value.dropFirst())") }
+        guard let positions = Positions(parsing: text) else { throw ValidationError("--position must look like binlog.000012:157:4711") }
         return positions
     }
 
@@ -92,8 +92,8 @@ extension Flashback {
         notice("\(held.leader), the leader of term \(held.term), has committed \(held.gtidSet), up to entry \(held.index)")
         guard let upstream = held.upstream else { return (held.gtidSet, []) }
         let warning =
-            "the cluster replicates from \(upstream): if that server wrote the input, the cluster may soon receive what it "
-            + "lacks now; stop the upstream first, with kingbus-ctl upstream stop"
+            "the cluster still replicates from \(upstream): if that server wrote the input, the cluster may soon receive the missing "
+            + "transactions; run kingbus-ctl upstream stop first"
         return (held.gtidSet, [warning])
     }
 

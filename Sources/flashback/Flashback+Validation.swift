@@ -11,46 +11,46 @@ extension Flashback {
         let engine = try engine()
         let hasOnlyGTIDFilter = engine.rows.isEmpty && engine.transactions.excluded == nil && !engine.selectsPartOfLog
         guard !inputs.isEmpty || mode == .repair || target.wholeRows else {
-            throw ValidationError("name a file, a data directory, or - for stdin; or a server with --repair mysql://user@host")
+            throw ValidationError("specify a binlog file, a data directory, - for stdin, or a server with --repair mysql://user@host")
         }
         if mode == .repair || target.wholeRows, let url = target.url { try validateRepair(engine, at: url) }
         guard mode == .repair || position == nil && cluster == nil else {
             throw ValidationError(
                 "\(position == nil ? "--cluster" : "--position") is only for --repair\(target.wholeRows ? " without --whole-rows" : "")")
         }
-        guard !check || outputFile == nil else { throw ValidationError("--check does not write a file; leave out -o") }
-        guard check || format == .text else { throw ValidationError("--format is for the result of --check; add --check") }
+        guard !check || outputFile == nil else { throw ValidationError("--check does not write a file; omit -o") }
+        guard check || format == .text else { throw ValidationError("--format requires --check") }
         try filter.checkPositions(in: inputs.isEmpty ? [target.url ?? ""] : inputs)
         try filter.checkThatGTIDsAreNamed()
         try archive.check(inputs)
         if mode.hasTarget {
             guard !check, outputFile == nil, output == .sql, schema == nil else {
                 throw ValidationError(
-                    "--repair, --apply and --verify do not write a file, and know the tables from the server; leave out --check, "
+                    "--repair, --apply and --verify do not write a file, and read the schema from the server; omit --check, "
                         + "--output, -o and --schema"
                 )
             }
         }
         if mode.isRewind {
             guard engine.transactions.included != nil, hasOnlyGTIDFilter, engine.rewrite.isEmpty, notIn == nil
-            else { throw ValidationError("--rewind undoes whole transactions; select them with --gtid, and leave out the other filters") }
+            else { throw ValidationError("--rewind undoes whole transactions; select them with --gtid, and omit the other filters") }
         }
         guard oldSchema == nil || schema != nil || mode.hasTarget else {
-            throw ValidationError("--old-schema is compared with the tables of today; add --schema")
+            throw ValidationError("--old-schema is compared with the current schema; add --schema")
         }
         guard oldSchema == nil || oldSchema != schema ?? target.url else {
-            throw ValidationError("--old-schema names the tables of today; name a dump or a server from before the tables were altered")
+            throw ValidationError("--old-schema points to the current schema; specify a dump or server from before the tables were altered")
         }
-        guard !identity.trustOldSchema || oldSchema != nil else { throw ValidationError("--trust-old-schema is only for --old-schema") }
+        guard !identity.trustOldSchema || oldSchema != nil else { throw ValidationError("--trust-old-schema requires --old-schema") }
         guard !stopOnMissingRow || output == .sql && !mode.hasTarget else {
-            throw ValidationError("--stop-on-missing-row is only for sql output; --repair always notices such a row")
+            throw ValidationError("--stop-on-missing-row is only for SQL output; --repair always detects missing rows")
         }
-        guard !useDefaults || output == .sql else { throw ValidationError("--use-defaults is not for binlog output") }
+        guard !useDefaults || output == .sql else { throw ValidationError("--use-defaults cannot be used with binlog output") }
         guard zone.writerTimeZone == nil || output == .sql else {
-            throw ValidationError("--writer-time-zone is not for binlog output; set time_zone in the session that applies it")
+            throw ValidationError("--writer-time-zone cannot be used with binlog output; set time_zone in the session that applies it")
         }
         if noPrimaryKey {
-            guard output == .sql, !mode.hasTarget else { throw ValidationError("--no-primary-key is only for sql output") }
+            guard output == .sql, !mode.hasTarget else { throw ValidationError("--no-primary-key is only for SQL output") }
             guard engine.rows.changes == [.delete] else {
                 throw ValidationError(
                     "--no-primary-key is only for deleted rows, because other changes are undone by the old keys; add --type delete")
@@ -59,13 +59,13 @@ extension Flashback {
         if mode == .apply, !target.dryRun, filter.hasRelativeTimes {
             let fixed = engine.absoluteTimeArguments
             throw ValidationError(
-                "\(target.wholeRows ? "--whole-rows" : "--apply") needs absolute times, so that the same command continues after an interruption: write "
-                    + "\(fixed.joined(separator: " ")); or use --repair alone, which lists the changes and asks")
+                "\(target.wholeRows ? "--whole-rows" : "--apply") requires absolute times, so that the same command can resume after an "
+                    + "interruption: use \(fixed.joined(separator: " ")); or use --repair alone, which lists the changes and prompts")
         }
         if let notIn {
             do throws(ToolError) { _ = try AdminClient.endpoints(parsing: notIn) } catch { throw ValidationError("--not-in: \(error)") }
             guard hasOnlyGTIDFilter, engine.transactions.included == nil
-            else { throw ValidationError("--not-in selects exactly the transactions that the cluster lacks; leave out the other filters") }
+            else { throw ValidationError("--not-in selects exactly the transactions missing from the cluster; omit the other filters") }
         }
         for input in inputs + [schema, oldSchema].compactMap(\.self) where MySQLURL.isURL(input) {
             do { _ = try MySQLURL(parsing: input) } catch { throw ValidationError(error.reason) }
@@ -79,23 +79,23 @@ extension Flashback {
         guard engine.selectsTransactions else {
             let tables = filter.table.map { " --table \($0)" }.joined()
             throw ValidationError(
-                "say when the accident happened: flashback --repair \(server)\(tables) --since -15m lists the last 15 minutes and asks; "
-                    + "or name it with --gtid or --thread")
+                "specify when the incident happened: flashback --repair \(server)\(tables) --since -15m lists the last 15 minutes and "
+                    + "prompts; or select the transactions with --gtid or --thread")
         }
         if cluster != nil {
             guard inputs.isEmpty, oldSchema == nil, position == nil else {
-                throw ValidationError("--cluster finds the log by itself; leave out the inputs, --old-schema and --position")
+                throw ValidationError("--cluster locates the cluster log automatically; omit the inputs, --old-schema and --position")
             }
             guard engine.transactions.since != nil || engine.transactions.included != nil else {
-                throw ValidationError("with --cluster, say where to begin in the log: add --since or --gtid")
+                throw ValidationError("--cluster requires a starting point in the cluster log: add --since or --gtid")
             }
         }
         let changes = try filter.rows().changes
         guard target.column.isEmpty || changes.isEmpty || changes.contains(.update) else {
-            throw ValidationError("--column is only for updates; leave out --type")
+            throw ValidationError("--column is only for updates; omit --type")
         }
         guard !inputs.contains("-") || target.isConfirmed else {
-            throw ValidationError("--repair cannot ask while it reads the binlog from stdin; name a file, or add --yes")
+            throw ValidationError("--repair cannot prompt while it reads the binlog from stdin; specify a file, or add --yes")
         }
     }
 }

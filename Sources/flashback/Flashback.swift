@@ -11,7 +11,7 @@ import Undo
 struct Flashback: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "flashback",
-        abstract: "Undoes row changes that are in a binlog.",
+        abstract: "Undo row changes recorded in a binlog.",
         discussion: HelpText.discussion,
         version: kingbusVersion,
         helpNames: [.short, .long, .customLong("help-all")]
@@ -21,30 +21,30 @@ struct Flashback: ParsableCommand {
 
     @Argument(
         help: ArgumentHelp(
-            "Binlog or relay-log files, - for stdin, data directories of a node, archives (s3://bucket/prefix, file:///folder), "
+            "Binlog or relay log files, - for stdin, data directories of a node, archives (s3://bucket/prefix, file:///directory), "
                 + "or servers: mysql://user@host:port[/file]. (default with --repair: that server)",
             valueName: "input"))
     var inputs: [String] = []
 
-    @Option(help: "Write SQL, which needs the names of columns, or a binlog file, which does not.")
+    @Option(help: "Output format: SQL, which requires column names, or a binlog file, which does not.")
     var output = UndoEngine.Output.sql
 
     @Option(
         name: [.customShort("o"), .customShort("r"), .customLong("result-file")],
         help: ArgumentHelp(
-            "Write to this file. It is created or replaced only after everything was written. (default: stdout)", valueName: "file"))
+            "Write to this file. It is created or replaced only when the output is complete. (default: stdout)", valueName: "file"))
     var outputFile: String?
 
     @Flag(
         help: "With --type delete: give the restored rows new AUTO_INCREMENT keys, if other rows have taken the old keys.")
     var noPrimaryKey = false
 
-    @Flag(help: "Write SQL that ends with an error at the first statement that finds no row. Its transaction is then rolled back.")
+    @Flag(help: "Write SQL that stops with an error at the first statement that finds no row. That transaction is rolled back.")
     var stopOnMissingRow = false
 
     @Flag(
         help: ArgumentHelp(
-            "Give restored rows today's default in columns that were added later, if the value that they would have got there is not known."
+            "For columns that were added later, give restored rows the current default if the correct value cannot be determined."
         ))
     var useDefaults = false
 
@@ -54,32 +54,32 @@ struct Flashback: ParsableCommand {
     @Flag(help: "Only print whether the changes can be undone.")
     var check = false
 
-    @Option(help: "How --check prints its result.")
+    @Option(help: "Output format of --check.")
     var format = Format.text
 
-    @OptionGroup(title: "What is undone")
+    @OptionGroup(title: "Filters")
     var filter: FilterOptions
 
     @Option(
         help: ArgumentHelp(
-            "With --repair: only the transactions that begin at these bytes, such as binlog.000012:157:4711. @FILE reads them from a file. "
-                + "This names transactions without GTIDs.", valueName: "places"))
+            "With --repair: only transactions that start at these binlog positions, such as binlog.000012:157:4711. @FILE reads them "
+                + "from a file. Use this for transactions without GTIDs.", valueName: "positions"))
     var position: String?
 
     @Option(
         name: [.long, .customShort("c")],
         help: ArgumentHelp(
-            "With --repair: read the log and the archive of this cluster, as kingbus-ctl knows it, instead of the primary's binlog.",
+            "With --repair: read the log and archive of this cluster (its name in kingbus-ctl) instead of the primary's binlog.",
             valueName: "name"))
     var cluster: String?
 
-    @OptionGroup(title: "Where it is undone")
+    @OptionGroup(title: "Target server")
     var target: TargetOptions
 
     @Option(
         help: ArgumentHelp(
-            "Undo the transactions that a cluster lacks, which must be the last ones of the binlog. The value has the admin addresses of "
-                + "its nodes.",
+            "Undo the transactions that are missing from the cluster with these admin addresses. They must be the last transactions in "
+                + "the binlog.",
             valueName: "url,…"))
     var notIn: String?
 
@@ -87,7 +87,7 @@ struct Flashback: ParsableCommand {
     var tokenFile: String?
 
     @Option(
-        help: ArgumentHelp("CA that signs the cluster's certificates. (default: the CAs of the system)", valueName: "file"))
+        help: ArgumentHelp("CA that signs the cluster's certificates. (default: the system CAs)", valueName: "file"))
     var tlsCa: String?
 
     @Option(
@@ -98,29 +98,29 @@ struct Flashback: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Read the names of columns, generated columns, triggers and foreign keys from a dump, or from mysql://user@host:port.",
+            "Read column names, generated columns, triggers and foreign keys from a SQL dump, or from mysql://user@host:port.",
             valueName: "file or URL"))
     var schema: String?
 
-    @OptionGroup(title: "Which table is which")
+    @OptionGroup(title: "Replaced and altered tables")
     var identity: IdentityOptions
 
     @Option(
         help: ArgumentHelp(
-            "A dump of tables as they were at the beginning of the inputs, if the binlog does not show what they were before an ALTER TABLE.",
+            "A SQL dump with the table definitions at the start of the inputs, if the binlog does not show them before an ALTER TABLE.",
             valueName: "file or URL"))
     var oldSchema: String?
 
-    @Option(help: ArgumentHelp("File with the password for servers. (default: MYSQL_PWD, ~/.my.cnf, or a prompt)", valueName: "path"))
+    @Option(help: ArgumentHelp("File with the MySQL password. (default: MYSQL_PWD, ~/.my.cnf, or a prompt)", valueName: "path"))
     var passwordFile: String?
 
     @OptionGroup(title: "Archives")
     var archive: ArchiveOptions
 
-    @Option(help: ArgumentHelp("Folder for temporary files. TMPDIR changes the default.", valueName: "folder"))
+    @Option(help: ArgumentHelp("Directory for temporary files. TMPDIR changes the default.", valueName: "directory"))
     var tempDir: String = Environment()["TMPDIR"].flatMap { $0.isEmpty ? nil : $0 } ?? "/tmp"
 
-    @Option(help: ArgumentHelp("Lowest level of the messages on stderr.", valueName: "level"))
+    @Option(help: ArgumentHelp("Minimum level of log messages on stderr.", valueName: "level"))
     var logLevel = LogLevel.notice
 
     static func main() {

@@ -2,57 +2,57 @@
 enum HelpText {
     /// For a person who has just had an accident. It fits into 36 lines of 100 columns.
     static let short = """
-        flashback undoes row changes that are in a MySQL binlog, while the application goes on.
+        flashback undoes row changes recorded in a MySQL binlog, while the application keeps running.
 
-        After a wrong UPDATE, DELETE or INSERT, name the primary and about when it happened:
+        After a bad UPDATE, DELETE or INSERT, specify the primary and roughly when it happened:
 
           flashback --repair mysql://admin@db1 --table shop.items --since -15m
 
-        It lists what was changed, asks what to undo, shows its plan, and asks again before it writes.
-        Later changes stay. A row that cannot be put back safely is left alone, and listed in a file.
+        It lists the changes, asks which to undo, shows its plan, and asks for confirmation before writing.
+        Later changes are kept. Rows that cannot be reverted safely are skipped and listed in a file.
 
           --repair URL          The primary: mysql://user@host:port. Its binlog is read, unless you also
-                                name files, a data directory, an archive, or a cluster with -c NAME.
+                                specify files, a data directory, an archive, or a cluster with -c NAME.
           --since, --until TIME -15m, 14:05 or '2026-11-21 08:00:00'; in UTC without --time-zone.
-          --table DB.TABLE      Only changes of this table.
-          --became CONDITION    Only rows that an UPDATE made match, such as 'price=0'.
+          --table DB.TABLE      Only changes to this table.
+          --became CONDITION    Only rows that match after an UPDATE but not before, such as 'price=0'.
           --where CONDITION     Only rows that match before or after their change, such as 'id=42'.
-          --column NAME         Put back only this column. The rest of each UPDATE stays.
-          --thread ID           Only changes by this connection, such as a bad script.
+          --column NAME         Revert only this column, and keep the rest of each UPDATE.
+          --thread ID           Only changes made by this connection, such as a faulty script.
           --gtid SET            Exactly these transactions.
           --dry-run             Print the list and the plan, and change nothing.
-          --yes                 Do not ask. Name the accident with --gtid, --thread or --became then.
-          --on-conflict WHAT    skip (default) or overwrite rows whose wrong values were changed since.
+          --yes                 Do not prompt. Select the bad changes with --gtid, --thread or --became.
+          --on-conflict ACTION  skip (default) or overwrite rows whose wrong values were changed later.
           --password-file FILE  Default: MYSQL_PWD, ~/.my.cnf, or a prompt.
 
-        To get the SQL that undoes a transaction, and change nothing:
+        To generate the SQL that undoes a transaction, without changing anything:
 
           flashback --schema mysql://reader@db1 --gtid UUID:23 binlog.000012 > undo.sql
 
-        The binlog needs binlog_format=ROW and binlog_row_image=FULL. DROP, TRUNCATE and ALTER cannot be
-        undone: for those, see kingbus-ctl restore --help.
+        Requires binlog_format=ROW and binlog_row_image=FULL. DROP, TRUNCATE and ALTER cannot be undone:
+        for those, see kingbus-ctl restore --help.
 
-        Exit codes: 0 done; 5 some rows need your decision, the others are repaired; 3 or 4 cannot be
-        undone, and nothing was changed; 64 wrong usage.
+        Exit codes: 0 success; 5 some rows have conflicts, the others are repaired; 3 or 4 cannot be
+        undone, nothing was changed; 64 usage error.
 
         All options: flashback --help-all, or man flashback.
         """
 
     /// For `--help-all` and the manual page. An example must fit into 80 columns, or the parser breaks it.
     static let discussion = """
-        --repair undoes an accident on the primary while the application goes on. It lists the selected transactions, asks which to undo, \
-        and puts back the columns that they changed. Later changes stay; rows in conflict with them are listed in a file.
+        --repair undoes bad changes on the primary while the application keeps running. It lists the selected transactions, asks which \
+        to undo, and reverts the columns that they changed. Later changes are kept; rows that conflict with them are listed in a file.
 
         The binlog must have been written with binlog_format=ROW and binlog_row_image=FULL.
 
         flashback first checks that all selected changes can be undone. If some cannot, it lists them by GTID and position, and \
-        writes nothing. DDL and other statements cannot be undone. Leave them out with --type, with --table (if they change other \
+        writes nothing. DDL and other statement events cannot be undone. Exclude them with --type, with --table (if they change other \
         tables) or with --exclude-table (for all tables that they change), and run the command again.
 
-        Without --repair, the output undoes the last transaction first, and each transaction stays one transaction. It is SQL for mysql or mariadb, \
-        which works with any settings of the session, or a binlog file for mysqlbinlog or mariadb-binlog. SQL needs the names of \
-        columns. A binlog has them only with binlog_row_metadata=FULL (MySQL's default is MINIMAL); otherwise add --schema. Triggers \
-        fire again when the SQL runs, although the binlog already contains what they changed. A binlog file does not fire triggers.
+        Without --repair, the output undoes the last transaction first and preserves transaction boundaries. It is either SQL for mysql \
+        or mariadb, which works with any session settings, or a binlog file for mysqlbinlog or mariadb-binlog. SQL requires column \
+        names. A binlog has them only with binlog_row_metadata=FULL (MySQL's default is MINIMAL); otherwise add --schema. Triggers \
+        fire again when the SQL runs, although the binlog already contains their effects. A binlog file does not fire triggers.
 
         Only the committed transactions of a data directory are undone. For XA transactions, --since and --until compare the time of \
         the XA COMMIT; --gtid and --exclude-gtid accept the GTID of the XA COMMIT or of the XA PREPARE. An XA transaction cannot be \
@@ -73,8 +73,8 @@ enum HelpText {
           flashback --not-in http://n1:8707 mysql://repl@old/binlog.000012 > undo.sql
 
         EXIT CODES
-          0 success, 1 failure or an answer of no, 3 cannot be undone, 4 cannot be decided without --schema or --old-schema, 5 rows on the \
-        server are not as the changes left them or do not get their old values back (--repair has repaired all others), 64 wrong usage, 65 \
-        damaged input, 69 server not reachable, 75 no answer in time or a row stays locked, 77 login or dump not permitted
+          0 success, 1 failure or prompt declined, 3 cannot be undone, 4 cannot be decided without --schema or --old-schema, 5 rows on \
+        the server were changed later or do not get their old values back (--repair has repaired all others), 64 usage error, 65 \
+        corrupt input, 69 server unreachable, 75 response or lock wait timeout, 77 login or binlog dump denied
         """
 }

@@ -8,22 +8,22 @@ struct IdentityOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Another table has taken the name of this table, and has a copy of its rows: undo the changes there. May be repeated.",
+            "This table was replaced by one with a copy of its rows: undo the changes in the new table. May be repeated.",
             valueName: "db.table"))
     var rowsCopied: [String] = []
 
     @Option(
         help: ArgumentHelp(
-            "Another table has taken the name of this table, without its rows: undo the changes in the renamed table. May be repeated.",
+            "This table was replaced by one without its rows: undo the changes in the renamed table. May be repeated.",
             valueName: "db.table"))
     var rowsNotCopied: [String] = []
 
-    @Flag(help: "With --old-schema: also use the tables that it shows as they are today. They were altered, and altered back.")
+    @Flag(help: "With --old-schema: also use definitions that match the current ones, for tables that were altered and altered back.")
     var trustOldSchema = false
 
     func validate() throws {
         if let name = rowsCopied.first(where: rowsNotCopied.contains) {
-            throw ValidationError("--rows-copied and --rows-not-copied both name \(name); leave out one of them")
+            throw ValidationError("both --rows-copied and --rows-not-copied specify \(name); omit one of them")
         }
     }
 

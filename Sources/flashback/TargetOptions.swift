@@ -20,52 +20,52 @@ struct TargetOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Repair an accident on this server, mysql://user@host:port, while the application goes on: list the selected transactions, "
-                + "ask, and put back the columns that they changed. Later changes stay.", valueName: "URL"))
+            "Undo bad changes on this server, mysql://user@host:port, while the application keeps running: list the selected "
+                + "transactions, prompt, and revert the columns that they changed. Later changes are kept.", valueName: "URL"))
     var repair: String?
 
     @Option(
         help: ArgumentHelp(
-            "With --repair: put back only this column of UPDATEs, as column or table.column; * for all. May be repeated.", valueName: "name"
+            "With --repair: revert only this column of UPDATEs, as column or table.column; * for all. May be repeated.", valueName: "name"
         ))
     var column: [String] = []
 
-    @Option(help: ArgumentHelp("With --repair: leave this column of UPDATEs as it is. May be repeated.", valueName: "name"))
+    @Option(help: ArgumentHelp("With --repair: do not revert this column of UPDATEs. May be repeated.", valueName: "name"))
     var excludeColumn: [String] = []
 
-    @Flag(help: "With --repair: leave all that the filters cut off from the selected transactions, also if a foreign key ties it to them.")
+    @Flag(help: "With --repair: keep the parts of selected transactions that the filters exclude, even if related by a foreign key.")
     var excludeRest = false
 
     @Option(
         help: ArgumentHelp(
-            "With --repair: keep the rows that triggers have added to an audit trail; or undo all that triggers did; or fire them for "
-                + "the repair, and leave what they did. (default: keep)", valueName: "action"))
+            "With --repair: keep (keep rows that triggers added to an audit trail), undo (undo all trigger effects) or fire (fire "
+                + "triggers during the repair, and keep their earlier effects). (default: keep)", valueName: "action"))
     var triggers: TriggerRule?
 
     @Flag(
         help: ArgumentHelp(
-            "Go on although the binlog lacks what ON DELETE CASCADE or SET NULL has done to the children of deleted rows, or although SQL "
-                + "or binlog output may cascade to rows that are kept."
+            "Continue even if the binlog does not contain the child rows changed by ON DELETE CASCADE or SET NULL, or if SQL "
+                + "or binlog output may cascade to rows that are not selected."
         ))
     var ignoreCascades = false
 
     @Flag(
         help: ArgumentHelp(
-            "With --repair: undo each transaction whole, if all columns of its rows are as it left them, and stop at the first one for which "
-                + "they are not. There is no list."))
+            "With --repair: undo each transaction atomically, and stop at the first one whose rows differ from their after images in "
+                + "any column. No list is shown."))
     var wholeRows = false
 
-    @Flag(help: "Do not ask. --repair needs this without a terminal; --apply asks only on a terminal.")
+    @Flag(help: "Do not prompt. --repair requires this without a terminal; --apply prompts only on a terminal.")
     var yes = false
 
     @Option(
         help: ArgumentHelp(
-            "With --repair: skip or overwrite rows whose wrong values were changed since. (default: skip)", valueName: "action"))
+            "With --repair: skip or overwrite rows whose wrong values were changed later. (default: skip)", valueName: "action"))
     var onConflict: ConflictAction?
 
     @Option(
         help: ArgumentHelp(
-            "With --repair: list skipped and overwritten rows in this new file, as JSON lines. (default: a file in the current folder)",
+            "With --repair: list skipped and overwritten rows in this new file, as JSON lines. (default: a file in the current directory)",
             valueName: "file"), completion: .file())
     var conflicts: String?
 
@@ -78,13 +78,13 @@ struct TargetOptions: ParsableArguments {
 
     @Flag(
         help: ArgumentHelp(
-            "With --repair: go on if the server's binlog does not show what has happened to the rows since, as after a TRUNCATE or another "
-                + "statement without row images, or on a copy. Their present values then decide."))
+            "With --repair: continue even if the server's binlog does not show the later history of the rows, such as after a TRUNCATE or "
+                + "another statement without row images, or on a copy. Only the current values are then compared."))
     var trustValues = false
 
     @Option(
         help: ArgumentHelp(
-            "Another spelling of --repair URL --whole-rows. It needs an input, and asks only on a terminal. With --on-conflict, it means "
+            "Alias for --repair URL --whole-rows. It requires an input, and prompts only on a terminal. With --on-conflict, it means "
                 + "--repair --yes.",
             valueName: "URL"))
     var apply: String?
@@ -94,7 +94,7 @@ struct TargetOptions: ParsableArguments {
             "Compare the rows on this server with their values after the last change, and print those that differ.", valueName: "URL"))
     var verify: String?
 
-    @Flag(help: "With --verify: compare the rows with their values before the first change, to check an undoing by SQL or a binlog.")
+    @Flag(help: "With --verify: compare the rows with their values before the first change, to verify an undo by SQL or binlog output.")
     var undone = false
 
     @Flag(
@@ -105,21 +105,21 @@ struct TargetOptions: ParsableArguments {
 
     @Flag(
         help: ArgumentHelp(
-            "With --repair or --apply: keep the undoing out of the binary log, so that no replica gets it. The progress is then in "
+            "With --repair or --apply: do not write the undo to the binlog, so that it is not replicated. Progress is then stored in "
                 + "kingbus_flashback_local."))
     var disableLogBin = false
 
     @Flag(
         help: ArgumentHelp(
-            "With --apply, --disable-log-bin and --gtid: undo the last transactions of a MySQL server also if they have triggers, or prepare "
-                + "or end XA transactions. A node does this for a former primary.", visibility: .hidden))
+            "With --apply, --disable-log-bin and --gtid: undo the last transactions of a MySQL server, even if they involve triggers or XA "
+                + "transactions. A node runs this to roll back a former primary.", visibility: .hidden))
     var rewind = false
 
-    @Option(help: ArgumentHelp("With --repair, --apply or --verify: refuse a server that has another server_uuid.", valueName: "UUID"))
+    @Option(help: ArgumentHelp("With --repair, --apply or --verify: refuse a server with a different server_uuid.", valueName: "UUID"))
     var targetUuid: String?
 
     /// For a node. It may have been paused, so that the next leader has ended its session and made the server the primary again.
-    @Option(help: ArgumentHelp("With --rewind: refuse to begin unless this session still holds the nodes' lock.", visibility: .private))
+    @Option(help: ArgumentHelp("With --rewind: refuse to start unless this session still holds the nodes' lock.", visibility: .private))
     var whileSession: UInt64?
 
     /// The server's URL.
@@ -189,7 +189,7 @@ struct TargetOptions: ParsableArguments {
             throw ValidationError("--repair, --apply and --verify cannot be combined")
         }
         if let (option, modes) = misplacedOptions.first { throw ValidationError("\(option) is only for \(modes)") }
-        guard !rewind || disableLogBin else { throw ValidationError("--rewind needs --disable-log-bin") }
+        guard !rewind || disableLogBin else { throw ValidationError("--rewind requires --disable-log-bin") }
         guard targetUuid == nil || mode != nil else { throw ValidationError("--target-uuid is only for --repair, --apply and --verify") }
         for url in [url].compactMap(\.self) + replica {
             do { _ = try MySQLURL(parsing: url) } catch { throw ValidationError(error.reason) }
