@@ -38,9 +38,9 @@ final class RepairLog {
         return input.firstFile.isEmpty && job.clusterLog == nil ? LogBeginning(of: input.server) : nil
     }
 
-    private static let advice = "name the cluster with -c, or an archive or older files as the first input"
+    private static let advice = "specify the cluster with -c, or an archive or older binlog files as the first input"
     /// A later `--since` would leave out the first second of a file.
-    private static let wholeFile = "--start-position \(BinlogMagic.byteCount) in the place of --since"
+    private static let wholeFile = "--start-position \(BinlogMagic.byteCount) instead of --since"
 
     /// Says so if `--since` is before the beginning of the inputs.
     ///
@@ -52,7 +52,7 @@ final class RepairLog {
         if engine.archives[inputs[0]]?.cutsSelection != true {
             // A connection may have begun at any time.
             guard let beginning, beginning.cuts(engine.transactions) || engine.transactions.since == nil && input != nil else { return }
-            job.logLine(.warning, "\(beginning); for those, \(Self.advice)")
+            job.logLine(.warning, "\(beginning); to include them, \(Self.advice)")
             later = "--since \(Wording.time(beginning.time + 1))"
         }
         try refuseBeginning(advising: InputKind(of: inputs[0]) == .file ? Self.wholeFile : later)
@@ -63,7 +63,7 @@ final class RepairLog {
         guard InputKind(of: inputs[0]) != .server, !InputKind.isReadableTwice(inputs[0]), !job.engine.namesTransactions,
             let time = plan.lateBeginning, let since = job.engine.transactions.since, since / 1_000_000 <= time
         else { return }
-        job.logLine(.warning, "the input begins at \(Wording.time(time)), and lacks the earlier transactions")
+        job.logLine(.warning, "the input starts at \(Wording.time(time)), so earlier transactions are missing")
         try refuseBeginning(advising: Self.wholeFile)
     }
 
@@ -71,8 +71,8 @@ final class RepairLog {
     private func refuseBeginning(advising options: String) throws(ToolError) {
         guard job.dialogue.isConfirmed, job.engine.transactions.since != nil else { return }
         throw ToolError(
-            .usage, file: "--yes", "--since is before the beginning of the log, so a part of the accident may be missing",
-            hint: "\(Self.advice); or use \(options) to repair what is there")
+            .usage, file: "--yes", "--since is before the start of the input, so part of the incident may be missing",
+            hint: "\(Self.advice); or use \(options) to repair only what the input contains")
     }
 
     /// Examines all that the inputs have now, with the tables of today.

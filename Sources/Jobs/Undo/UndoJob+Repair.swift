@@ -32,10 +32,10 @@ extension UndoJob {
             if verdict.transactionCount > 0 { try repairSettings.columns.check(against: try undo.summary(found.plan).tables) }
             if verdict.transactionCount > 0, case let columns = repairSettings.columns.included, !columns.isEmpty {
                 throw ToolError(
-                    .usage, file: "--column", "no selected UPDATE has changed \(Wording.list(columns)), so nothing was repaired")
+                    .usage, file: "--column", "no selected UPDATE changed \(Wording.list(columns)), so nothing was repaired")
             }
             throw ToolError(
-                .usage, file: "--repair", "no row change is selected, so nothing was repaired",
+                .usage, file: "--repair", "no row changes match the filters, so nothing was repaired",
                 hint: "use an earlier --since, or fewer filters; times are in UTC without --time-zone, and it is now "
                     + CandidateText.time(UInt64(time(nil))))
         }
@@ -76,7 +76,7 @@ extension UndoJob {
         defer { dialogue.show(lastLines) }
         guard try repair.propose(in: dialogue) else { return .done }
         let counts = try repair.perform(in: dialogue)
-        if let reason = repair.lateSchemaChange { return refuse(["\(reason): start it again"], as: .conflicts) }
+        if let reason = repair.lateSchemaChange { return refuse(["\(reason): restart the schema change"], as: .conflicts) }
         let isGoingOn = lookAgain(for: choice, after: listedEnd, in: log)
         return counts.conflicts > 0 || isGoingOn ? .conflicts : .done
     }
@@ -100,11 +100,11 @@ extension UndoJob {
                 else { return }
                 (count, time) = (count + 1, max(time, transaction.time))
             })
-        } catch { logLine(.warning, "it is not known whether more such transactions have come since: \(error)") }
+        } catch { logLine(.warning, "failed to check for newer transactions of the same kind: \(error)") }
         guard count > 0 else { return false }
         dialogue.show([
             "Not repaired: \(count.counting("later transaction")) of the same kind, the last one at \(CandidateText.time(time)) UTC.",
-            "If the job that makes them is wrong, stop it, and then repair again with --since.",
+            "If a faulty job is still writing them, stop it, and then run the repair again with --since.",
         ])
         return isOpen
     }
@@ -116,20 +116,20 @@ extension UndoJob {
         if dialogue.isConfirmed {
             guard mayBeApplication else { return .all }
             let options = candidates.total.hasUnknownThread ? "--gtid" : "--gtid or --thread"
-            let value = undo.rows.conditions.isEmpty ? "" : "; or its wrong value with --became"
+            let value = undo.rows.conditions.isEmpty ? "" : "; or specify the wrong value with --became"
             throw ToolError(
                 .usage, file: "--yes",
-                "the filters select \(CandidateText.size(candidates.total)), so the application's right writes may be undone, too",
-                hint: "name the accident with \(options)\(value); or use --repair without --yes, and choose from the list")
+                "the filters select \(CandidateText.size(candidates.total)), so legitimate application writes may be undone, too",
+                hint: "select the bad transactions with \(options)\(value); or use --repair without --yes, and choose from the list")
         }
         guard dialogue.canAsk else {
             guard !namesWriter, candidates.lines.count > 1 else { return .all }
-            dialogue.show(["The plan for line 1 (to choose another line, use a terminal or more filters):"])
+            dialogue.show(["Plan for line 1 (to choose another line, use a terminal or more filters):"])
             return .lines([0])
         }
         let answer = ChoiceAnswer.ask(lineCount: candidates.lines.count, in: dialogue)
         if answer == .all, mayBeApplication {
-            dialogue.show(["That is \(CandidateText.size(candidates.total)). The application's right writes may be among them."])
+            dialogue.show(["That is \(CandidateText.size(candidates.total)). They may include legitimate application writes."])
         }
         return answer
     }
@@ -153,8 +153,8 @@ extension UndoJob {
         try found.walk(found.undo.rows, columns)({ _ in count += 1 })
         guard count != choice.tally.transactionCount, found.verdict.outcome == .reversible else { return }
         throw ToolError(
-            .usage, file: "--repair", "these transactions have no GTIDs, and their positions do not set them apart",
-            hint: "select them with times, --thread or --became, and add --yes")
+            .usage, file: "--repair", "these transactions have no GTIDs, and their binlog positions do not identify them uniquely",
+            hint: "select them with --since and --until, --thread or --became, and add --yes")
     }
 
     private func refuse(_ verdict: Verdict) -> Outcome {

@@ -73,7 +73,7 @@ package struct UndoJob {
         do throws(ToolError) { if mode.changesRows, target.isLogged { try server.checkIsPrimary() } } catch {
             // A replica is a good place for a preview.
             guard dialogue.isDryRun else { throw error }
-            logLine(.warning, "without --dry-run, this is refused: \(error.reason)")
+            logLine(.warning, "without --dry-run, the command would be refused: \(error.reason)")
         }
         return mode == .repair ? try repair(on: server) : try run(on: server)
     }
@@ -158,7 +158,7 @@ package struct UndoJob {
         var counts: [TableName: UInt64] = [:]
         try undo.walk(plan, CandidateOutput { for change in $0.changes { counts[change.kind.table, default: 0] += change.rowCount } })
         let tables = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map { "\($0.value.counting("row")) of \($0.key.quoted)" }
-        if !tables.isEmpty { logLine(.notice, "selected to be undone: \(tables.joined(separator: ", "))") }
+        if !tables.isEmpty { logLine(.notice, "changes to undo: \(tables.joined(separator: ", "))") }
     }
 
     private func read(schema source: String, _ rewrite: DatabaseRewrite) throws(ToolError) -> SchemaStore {

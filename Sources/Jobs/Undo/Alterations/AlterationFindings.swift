@@ -38,19 +38,19 @@ final class AlterationFindings {
         let refusal = finding.refusal
         let subject = Subject(text: column, refusal: refusal)
         let row = finding.row.isEmpty ? "a row" : "the row with \(finding.row)"
-        let byHand = "leave the row out with --where, and restore it by hand (binlog-inspect shows its values)"
+        let byHand = "exclude the row with --where, and restore it manually (binlog-inspect shows its values)"
         switch finding.kind {
         case .refused, .ambiguous:
-            let text = "\(column) has changed since then, the value \(finding.value) in \(row) \(refusal.problem)"
+            let text = "\(column) was altered later, and the value \(finding.value) in \(row) \(refusal.problem)"
             let found = (obstacle(text, refusal, in: table, else: byHand), place)
             if finding.kind == .refused { obstacles[subject] = found } else { ambiguities[subject] = found }
         case .unfilled where usesDefaults:
-            warn("\(column) was added, and restored rows get its default of today, because of --use-defaults\(Self.cause(refusal))")
+            warn("\(column) was added later; with --use-defaults, restored rows get its current default\(Self.cause(refusal))")
         case .unfilled:
-            let text = "\(column) was added, and the value that \(row) would have got in it \(refusal.problem)"
+            let text = "\(column) was added later, and its value for \(row) \(refusal.problem)"
             obstacles[subject] = (obstacle(text, refusal, in: table, else: Self.defaultsAdvice), place)
         case .singleBytes: singleByteColumns.insert(subject)
-        case .dropped: warn("\(column) is gone, so its old values are not restored\(Self.cause(refusal))")
+        case .dropped: warn("\(column) was dropped, so its old values are not restored\(Self.cause(refusal))")
         }
     }
 
@@ -66,13 +66,13 @@ final class AlterationFindings {
 
     // MARK: - Text
 
-    fileprivate static let exclusionAdvice = "leave the table out with --exclude-table"
-    fileprivate static let schemaAdvice = "name the server, or a dump of today's table, with --schema"
-    private static let defaultsAdvice = "use sql output or --repair with --use-defaults, to give such rows the default of today"
+    fileprivate static let exclusionAdvice = "exclude the table with --exclude-table"
+    fileprivate static let schemaAdvice = "specify the server or a current SQL dump of the table with --schema"
+    private static let defaultsAdvice = "use SQL output or --repair with --use-defaults to give such rows the current default"
 
     /// The way on if the definition that a table had is not known.
     fileprivate static func oldSchemaAdvice(hasSchema: Bool) -> String {
-        hasSchema ? "name an earlier dump of the table with --old-schema" : "\(schemaAdvice), and an earlier dump with --old-schema"
+        hasSchema ? "specify an older SQL dump of the table with --old-schema" : "\(schemaAdvice), and an older dump with --old-schema"
     }
 
     private static func shown(_ column: String, _ table: TableMapEvent) -> String { "`\(column)` of `\(table.database)`.`\(table.table)`" }
@@ -86,9 +86,10 @@ final class AlterationFindings {
             case .none: other
             case .oldSchema: Self.oldSchemaAdvice(hasSchema: hasSchema)
             case .schema: hasSchema ? other : Self.schemaAdvice
-            case .sql: "use sql output or --repair"
+            case .sql: "use SQL output or --repair"
             case .otherType:
-                "that holds for all values of the column, so \(Self.exclusionAdvice), and restore its rows by hand (binlog-inspect shows them)"
+                "this affects all values of the column, so \(Self.exclusionAdvice), and restore its rows manually "
+                    + "(binlog-inspect shows them)"
             }
         return Obstacle(
             reason: "\(text)\(Self.cause(refusal)); \(advice)", needsSchema: refusal.remedy == .oldSchema || refusal.remedy == .schema,
@@ -103,7 +104,7 @@ extension SchemaGap {
         case .named: ""
         case .oldSchema: "; \(AlterationFindings.oldSchemaAdvice(hasSchema: hasSchema))"
         case .schema where !hasSchema: "; \(AlterationFindings.schemaAdvice)"
-        case .schema: "; name a schema that has the table, or \(AlterationFindings.exclusionAdvice)"
+        case .schema: "; specify a schema that contains the table, or \(AlterationFindings.exclusionAdvice)"
         case .none: "; \(AlterationFindings.exclusionAdvice)"
         }
     }

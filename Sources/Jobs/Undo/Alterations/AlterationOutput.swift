@@ -83,14 +83,14 @@ struct AlterationOutput: ReversedOutput, ~Copyable {
         let name = "`\(map.database)`.`\(map.table)`"
         switch fate {
         case .exists: return nil
-        case .dropped(let statement, nil): return Obstacle(reason: "\(name) is gone: \(statement)")
+        case .dropped(let statement, nil): return Obstacle(reason: "\(name) no longer exists: \(statement)")
         case .dropped(let statement, let other?): return MovedRows.obstacle(to: map, droppedBy: statement, recreatedBy: other)
         case .replaced(let statement): return MovedRows.obstacle(to: map, rows, replacedBy: statement)
         case .unknown(let gap):
             let statement = gap.statement == nil ? cause.map { ": \($0)" } ?? "" : ""
             let advice = gap.advice(hasSchema: hasSchema)
             return Obstacle(
-                reason: "it is not known what became of \(name): \(gap)\(statement)\(advice)", needsSchema: true, table: TableName(map))
+                reason: "cannot determine what happened to \(name): \(gap)\(statement)\(advice)", needsSchema: true, table: TableName(map))
         }
     }
 

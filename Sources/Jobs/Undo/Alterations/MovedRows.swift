@@ -18,14 +18,14 @@ struct MovedRows {
         if let statement = rows.swappedInBy {
             ofAll.append(
                 Obstacle(
-                    reason: "the rows of \(name) are copies from the table whose name it took: \(statement); leave them out with "
+                    reason: "the rows of \(name) were copied from the table that it replaced: \(statement); exclude them with "
                         + "--exclude-table \(ShellText.word(map.pattern))"))
         }
         if let statement = rows.swappedInEmptyBy {
             ofInserts.append(
                 Obstacle(
-                    reason: "rows that were inserted into \(name) may be copies from the table whose name it took: \(statement); leave the "
-                        + "copying out with --exclude-gtid or --stop-position, and first undo later INSERTs in a run without --rows-copied",
+                    reason: "rows inserted into \(name) may have been copied from the table that it replaced: \(statement); exclude the "
+                        + "copy with --exclude-gtid or --stop-position, and first undo later INSERTs in a run without --rows-copied",
                     dependsOnCopy: true)
             )
         }
@@ -38,7 +38,7 @@ struct MovedRows {
                         + "are still there"))
         }
         if let statement = rows.emptiedBy {
-            warnings.append("after changes to be undone, rows of \(name) were removed or added without row events: \(statement)")
+            warnings.append("after the selected changes, rows of \(name) were removed or added without row events: \(statement)")
         }
         if let statement = rows.emptiedBy, keepsEmptying {
             ofDeletions.append(
@@ -48,7 +48,7 @@ struct MovedRows {
         }
         if let statement = rows.nameReusedBy, let database = rows.database, let table = rows.table {
             warnings.append(
-                "changes of \(name) are undone in `\(database)`.`\(table)`, which is its name today, and not in the table that took its "
+                "changes to \(name) are undone in `\(database)`.`\(table)` (its current name), not in the table that now has its "
                     + "old name: \(statement); if the rows were copied to that table, add --rows-copied \(rows.takenPattern(map))")
         }
     }
@@ -62,7 +62,7 @@ struct MovedRows {
         let pattern = rows.takenPattern(map)
         return Obstacle(
             reason:
-                "another table took the name of `\(map.database)`.`\(map.table)`, and it is not known whether the rows were copied to it: "
+                "another table replaced `\(map.database)`.`\(map.table)`, and it is unknown whether the rows were copied to it: "
                 + "\(statement); if they were, add --rows-copied \(pattern), and if not, --rows-not-copied \(pattern)", dependsOnCopy: true)
     }
 

@@ -33,7 +33,7 @@ struct ApplyJob: PlannedJob {
         let known = try RunProgress.undone(summary.run, on: target)
         if known == nil, try RunProgress.isKnownElsewhere(summary.run, on: target) {
             throw ToolError(
-                .usage, file: "--disable-log-bin", "an earlier run with the other setting of this option has begun to undo these changes",
+                .usage, file: "--disable-log-bin", "an earlier run started to undo these changes with the opposite setting of this option",
                 hint: "run the command with the same options as before")
         }
         (self.undo, self.plan, self.target, self.summary, self.tables) = (undo, plan, target, summary, tables)
@@ -50,35 +50,37 @@ struct ApplyJob: PlannedJob {
                 .notice,
                 summary.transactionCount == 0
                     ? "there is nothing to undo"
-                    : "all \(summary.transactionCount) transactions have been undone before: \(target.progressTable) has the run "
-                        + "\(summary.run); delete it there to undo them again")
+                    : "all \(summary.transactionCount) transactions were already undone by run \(summary.run); to undo them again, "
+                        + "delete that run from \(target.progressTable)")
             return false
         }
         if plan.undoneCount > 0 {
             logLine(
                 .notice,
-                "the first \(plan.undoneCount) transactions have been undone before, according to \(target.progressTable), and are left out"
+                "skipping the first \(plan.undoneCount) transactions, which were already undone according to \(target.progressTable)"
             )
         }
         if undoneBefore > 0 {
-            logLine(.notice, "\(undoneBefore) of \(summary.transactionCount) transactions have been undone before, and are left out")
+            logLine(.notice, "skipping \(undoneBefore) of \(summary.transactionCount) transactions, which were already undone")
         }
         guard !dialogue.isDryRun else {
-            report(try undoTransactions(isDryRun: true), "can be undone at \(target.name); nothing was changed there")
+            report(try undoTransactions(isDryRun: true), "can be undone on \(target.name); nothing was changed")
             return false
         }
         // No log level hides this before a question.
         if undo.selectsEverything, dialogue.asks {
-            logLine(.error, "there is no filter, so all row changes in the inputs are undone; --gtid selects some, and --repair lists them")
+            logLine(
+                .error, "without a filter, all row changes in the inputs are undone; select some with --gtid, or list them with --repair"
+            )
         }
         // The plan has only read, but its open transaction would block changes of the tables until the answer.
         if dialogue.asks { try target.query("ROLLBACK") }
-        return try dialogue.allows("Undoes \(remainingCount.counting("transaction")) at \(target.name)", needsYes: needsYes)
+        return try dialogue.allows("Undoes \(remainingCount.counting("transaction")) on \(target.name)", needsYes: needsYes)
     }
 
     func perform(in dialogue: Dialogue) throws(ToolError) {
         if dialogue.asks, target.isLogged { try target.checkIsPrimary() }
-        report(try undoTransactions(isDryRun: false), "have been undone at \(target.name)")
+        report(try undoTransactions(isDryRun: false), "have been undone on \(target.name)")
     }
 
     /// - Parameter result: What became of the `count` transactions.
@@ -86,14 +88,14 @@ struct ApplyJob: PlannedJob {
         if count < remainingCount {
             logLine(
                 .notice,
-                "\(remainingCount - count) transactions have been undone before, by other runs in \(target.progressTable), and are left out"
+                "skipped \(remainingCount - count) transactions that other runs had already undone (see \(target.progressTable))"
             )
         }
         logLine(.notice, "\(count) transactions \(result)")
         guard let change = plan.laterChange else { return }
         logLine(
             .warning,
-            "changes that were made after this run was begun are not undone (the first: \(change)); run the command again to undo them")
+            "changes made after this run started were not undone (first: \(change)); run the command again to undo them")
     }
 
     /// How often a transaction is tried if it meets the locks of other sessions.
@@ -132,7 +134,7 @@ struct ApplyJob: PlannedJob {
                 if !isDryRun { count += schedule.undoneCount }
                 attempts = schedule.undoneCount > 0 && !isDryRun ? 1 : attempts + 1
                 guard attempts < Self.lockAttempts else { throw error }
-                logLine(.warning, "\(error.reason); the transaction is rolled back, and tried again")
+                logLine(.warning, "\(error.reason); the transaction was rolled back and will be retried")
             }
         }
     }

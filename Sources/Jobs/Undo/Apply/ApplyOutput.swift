@@ -88,7 +88,7 @@ struct ApplyOutput: ReversedOutput, ~Copyable {
     mutating func undo(_ event: RawSpan, _ header: EventHeader, _ plan: (event: RowsEvent, plan: RowPlan)) throws(CodecError) {
         if !isInTransaction { number += 1 }
         isInTransaction = true
-        guard let (sql, table) = tables.table(plan) else { throw CodecError(.invalid, at: 0, "the input has changed: it has a new table") }
+        guard let (sql, table) = tables.table(plan) else { throw CodecError(.invalid, at: 0, "the input has changed: unexpected table") }
         let source = RowChanges.Source(table, sql, header, plan, at: place, transaction: number)
         // Foreign keys that the user cannot see are left to the server, unless its check would delete or change the known children.
         let wouldCascade = plan.event.action == .insert && table.target.children.contains { $0.key.onDelete.changesRows }

@@ -50,8 +50,8 @@ struct HistoryCheck {
     }
 
     private func unexecuted(_ name: String, way: String) -> String {
-        "the binlog of \(target.name) does not show that it has executed \(name): run the command at the server that has, or leave "
-            + "the transaction out with --exclude-gtid; if this is a copy that has its changes, \(way)"
+        "the binlog of \(target.name) does not show that the server executed \(name): run the command on the server that did, or "
+            + "exclude the transaction with --exclude-gtid; if this server is a copy that contains its changes, \(way)"
     }
 
     /// Finds later transactions of other servers that have reversed a change in a table without a key. A run on a former primary leaves
@@ -90,8 +90,8 @@ struct HistoryCheck {
         let names = try unfiltered.names(in: kept)
         return found.sorted { $0.key < $1.key }.map { name, numbers in
             let gtids = names[numbers.first] + (numbers.first == numbers.last ? "" : " up to \(names[numbers.last])")
-            return "\(name.quoted) has no primary key, and another server has already reversed selected changes of it, in \(gtids): if an "
-                + "earlier run did that, select its transactions too, so that nothing is undone twice; if the application did, \(way)"
+            return "\(name.quoted) has no primary key, and another server already reverted selected changes to it in \(gtids): if an "
+                + "earlier run did that, also select its transactions, so that nothing is undone twice; if the application did, \(way)"
         }
     }
 }

@@ -4,7 +4,7 @@ import MySQLWire
 
 /// What the target says about the tables of a ``PlanSummary``.
 struct TargetTables {
-    private static let inexactJSON = "holds JSON with a value of a type that SQL cannot create"
+    private static let inexactJSON = "contains a JSON value of a type that SQL cannot reproduce"
 
     /// Why changes cannot be undone; one for each table.
     private(set) var obstacles: [Obstacle] = []
@@ -41,12 +41,12 @@ struct TargetTables {
             if rule != .fire, !firing.isEmpty { triggered.append(name) }
             if !inexactStatements.isEmpty { inexact.append(name) }
             if rule == .fire, !firing.isDisjoint(with: inexactStatements) {
-                block("\(name.quoted) \(Self.inexactJSON), and BINLOG statements fire no triggers: leave out --triggers fire")
+                block("\(name.quoted) \(Self.inexactJSON), and BINLOG statements do not fire triggers: omit --triggers fire")
             }
             if table.replacedStatements.contains("INSERT"), summary.filledBySQL.contains(name.lowercased) {
                 block(
-                    "the rows of \(name.quoted) need BINLOG statements, which cannot compute the time in a column that was added since: "
-                        + "--use-defaults gives it today's default")
+                    "the rows of \(name.quoted) require BINLOG statements, which cannot compute the time for a column that was added "
+                        + "later: add --use-defaults to use the current default")
             }
             Self.addForeignKeys(of: name, in: target.definitions, to: &table)
             tables[name] = table
@@ -60,8 +60,8 @@ struct TargetTables {
             for other in writers(of: name, summary, rule) where other > name && marked.contains(other) {
                 guard writers(of: other, summary, rule).contains(name) else { continue }
                 block(
-                    "triggers of \(name.quoted) and \(other.quoted) write to each other, so their rows cannot be told from those of the "
-                        + "accident: use --triggers undo")
+                    "triggers of \(name.quoted) and \(other.quoted) write to each other, so rows written by triggers cannot be "
+                        + "distinguished from rows written directly: use --triggers undo")
             }
         }
     }
@@ -99,8 +99,8 @@ struct TargetTables {
         for name in triggered {
             let list = if let target { try TableTrigger.all(of: name, on: target) } else { triggers[name] ?? [] }
             guard let copy = list.lazy.compactMap(\.copy).first else { continue }
-            return "an online schema change copies \(name.quoted) to \(copy.quoted) with triggers, and its swap would bring the wrong "
-                + "values back"
+            return "an online schema change is copying \(name.quoted) to \(copy.quoted) with triggers, and its table swap would bring "
+                + "the wrong values back"
         }
         return nil
     }
@@ -108,16 +108,16 @@ struct TargetTables {
     /// Queries the target for a plan that is undone while other sessions may write.
     init(_ summary: PlanSummary, of plan: Plan, on target: Target, _ rule: TriggerRule = .undo) throws(ToolError) {
         try self.init(summary, on: target, changes: true, rule)
-        if let reason = try runningSchemaChange() { block("\(reason): wait until it has ended, or use --repair with --triggers fire") }
+        if let reason = try runningSchemaChange() { block("\(reason): wait until it finishes, or use --repair with --triggers fire") }
         guardsForeignKeys = plan.keepsLaterRows || !summary.hasUncheckedRows
         let grants = try target.grants()
         if let name = triggered.first, let statement = grants.statementToApplyRowEvents(on: target) {
             block(
-                "\(name.quoted) has triggers, which SQL would fire again. BINLOG statements do not, but need a privilege: run \(statement)"
-                    + "; or use --repair with --triggers fire")
+                "\(name.quoted) has triggers, which SQL would fire again. BINLOG statements avoid that, but require a privilege: "
+                    + "run \(statement); or use --repair with --triggers fire")
         }
         if let name = inexact.first, let statement = grants.statementToApplyRowEvents(on: target) {
-            block("\(name.quoted) \(Self.inexactJSON). BINLOG statements can, but need a privilege: run \(statement)")
+            block("\(name.quoted) \(Self.inexactJSON). BINLOG statements can, but require a privilege: run \(statement)")
         }
         let deletesRows = summary.statements.values.contains { $0.contains("DELETE") }
         // Some servers show the foreign keys of a table only to a user who may change its whole database.
@@ -126,14 +126,14 @@ struct TargetTables {
         }
         if !knowsForeignKeys, deletesRows, let name = hidden.min(), let statement = grants.statementToSeeAllTables {
             block(
-                "\(name.quoted) was changed since, and the user cannot see whether it refers to the rows that would be deleted: run \(statement)"
+                "\(name.quoted) was changed later, and the account cannot see whether it references the rows to delete: run \(statement)"
             )
         }
         if summary.mayHideCascades, let name = summary.statements.filter({ $0.value.contains("INSERT") }).keys.min(),
             let statement = grants.statementToSeeAllTables
         {
             block(
-                "the user cannot see whether foreign keys have passed the DELETE from \(name.quoted) on to other tables: run \(statement)")
+                "the account cannot see whether the DELETE from \(name.quoted) cascaded to other tables: run \(statement)")
         }
         guard let statement = grants.statementToSeeAllTables else { return }
         for (name, columns) in summary.updatedColumns.sorted(by: { $0.key < $1.key }) {
@@ -142,7 +142,7 @@ struct TargetTables {
                     + "AND TABLE_NAME=\(SQLText.quoted(name.table))")
             guard keys.rows.indices.contains(where: { columns.contains(keys.text(row: $0, column: 0) ?? "") }) else { continue }
             block(
-                "the user cannot see whether foreign keys have passed the UPDATE of a key of \(name.quoted) on to other tables: run \(statement)"
+                "the account cannot see whether the UPDATE of a key of \(name.quoted) cascaded to other tables: run \(statement)"
             )
         }
     }
@@ -158,19 +158,19 @@ struct TargetTables {
             "SELECT t.TABLE_TYPE, t.ENGINE, e.TRANSACTIONS FROM information_schema.TABLES t LEFT JOIN information_schema.ENGINES e "
                 + "ON e.ENGINE=t.ENGINE WHERE \(isNamed)")
         guard let type = table.text(row: 0, column: 0) else {
-            return Obstacle(reason: "\(name.quoted) does not exist there, or the user may not see it")
+            return Obstacle(reason: "\(name.quoted) does not exist on the server, or the account has no privileges on it")
         }
-        guard type == "BASE TABLE" else { return Obstacle(reason: "\(name.quoted) is not an ordinary table there (\(type))") }
+        guard type == "BASE TABLE" else { return Obstacle(reason: "\(name.quoted) is not a base table on the server (\(type))") }
         let engine = table.text(row: 0, column: 1) ?? "unknown"
         guard !changes || table.text(row: 0, column: 2) == "YES" else {
             return Obstacle(
-                reason: "\(name.quoted) is a table of \(engine), which cannot roll changes back",
-                outputAdvice: ": leave out --repair or --apply, and undo its changes with SQL or binlog output")
+                reason: "\(name.quoted) uses the non-transactional storage engine \(engine)",
+                outputAdvice: ": omit --repair or --apply, and undo its changes with SQL or binlog output")
         }
         let found = try self.columns(of: name, on: target)
         let names = found.map(\.name)
         described.maintainedColumns = Set(found.filter(\.isMaintained).map(\.name))
-        return columns.subtracting(names).min().map { Obstacle(reason: "\(name.quoted) does not have the column `\($0)` there") }
+        return columns.subtracting(names).min().map { Obstacle(reason: "\(name.quoted) has no column `\($0)` on the server") }
     }
 
     /// The columns of a table, and whether they have ON UPDATE CURRENT_TIMESTAMP.

@@ -144,7 +144,7 @@ final class WholeTransactions: UndoSchedule {
     private func conflict(_ index: Int, _ reason: RowJudge.Reason?) -> ToolError {
         let change = undoer.changes[index]
         let row = undoer.shownKey(of: index)
-        var text = "there is no row with the values that the change left: \(row)"
+        var text = "no row matches the after image of the change: \(row)"
         var advice: String?
         switch reason {
         case .refused(let message):
@@ -158,7 +158,7 @@ final class WholeTransactions: UndoSchedule {
             else { break }
             let column = change.table.layout.columns[position]
             let (now, left) = column.readBack.shown(images.value(position, of: present), images.value(position, of: after))
-            text += " has \(now) in \(column.name), and not \(left)"
+            text += " has \(now) in \(column.name), expected \(left)"
         }
         return ToolError(.conflict, file: "", "\(change.table.layout.name.quoted): \(text)", hint: advice).located(at: change.source.place)
     }
@@ -170,14 +170,14 @@ final class WholeTransactions: UndoSchedule {
         if error.file.isEmpty { error.file = target.session.endpoint }
         var state = "nothing was changed"
         if case .commit = ending {
-            state = "this transaction and the earlier ones are not undone; \(number - 1) later ones of \(transactionCount) are undone"
+            state = "this transaction and earlier ones were not undone; \(number - 1) later ones of \(transactionCount) were undone"
         }
         switch error.code {
         case .conflict:
             let advice = error.hint.map { "\($0); " } ?? ""
             error.hint =
-                "\(advice)\(state); with --repair and without --whole-rows, all other rows are undone, and such rows are listed"
-        case .unreachable, .timedOut: error.hint = "run the same command again to continue"
+                "\(advice)\(state); --repair without --whole-rows undoes all other rows and lists the conflicts"
+        case .unreachable, .timedOut: error.hint = "run the same command again to resume"
         default: error.hint = error.hint ?? state
         }
         return error

@@ -41,7 +41,9 @@ struct ServerInput {
 
     /// Logs in at the first node that answers.
     init(_ log: ClusterLog) throws(ToolError) {
-        guard let first = log.nodes.first else { throw ToolError(.failure, file: "--cluster", "no node's MySQL port is known") }
+        guard let first = log.nodes.first else {
+            throw ToolError(.failure, file: "--cluster", "the MySQL address of the Kingbus nodes is unknown")
+        }
         let login: Credentials
         do throws(ClientError) { login = try Credentials(for: first, passwordFile: log.passwordFile) } catch { throw ToolError(error) }
         let logins = log.nodes.map { url in
@@ -98,8 +100,8 @@ struct ServerInput {
     /// How to read the earlier files; nil if there are none.
     var advice: String? {
         guard first > 0 else { return nil }
-        return "the files before \(files[first].name) are not read, and may have an XA PREPARE or a CREATE TABLE that is needed: to read "
-            + "them, add the first one to the URL, such as /\(files[0].name)"
+        return "the binlog files before \(files[first].name) are not read, but may contain a required XA PREPARE or CREATE TABLE: to "
+            + "read them, add the first file to the URL, such as /\(files[0].name)"
     }
 
     /// Begins with an earlier file. Each step is longer than the one before, because all is read again.

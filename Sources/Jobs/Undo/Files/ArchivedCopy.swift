@@ -68,7 +68,7 @@ final class ArchivedCopy: ReadOnlyFile {
             let file = if let source { source } else { try reopen() }
             if keepsSource { source = file }
             let bytes = try file.bytes(at: block.lowerBound, count: block.count)
-            guard bytes.count == block.count else { throw LogError(.corruption, file: path, "the object has become shorter") }
+            guard bytes.count == block.count else { throw LogError(.corruption, file: path, "the object is shorter than expected") }
             do throws(ToolError) { try copy.write(bytes.span.bytes, at: block.lowerBound) } catch {
                 throw LogError(.io, file: error.file, error.reason, hint: error.hint)
             }

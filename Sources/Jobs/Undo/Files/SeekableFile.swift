@@ -28,8 +28,8 @@ struct SeekableFile: ~Copyable {
         path = folder
         descriptor = Self.openTemporary(in: folder)
         guard descriptor >= 0 else {
-            var error = Self.systemError("a temporary file cannot be created", folder)
-            error.hint = "name another folder with --temp-dir"
+            var error = Self.systemError("cannot create a temporary file", folder)
+            error.hint = "specify another directory with --temp-dir"
             throw error
         }
         guard count == 0 || ftruncate(descriptor, off_t(count)) == 0 else { throw Self.temporaryError(path) }
@@ -82,7 +82,7 @@ struct SeekableFile: ~Copyable {
             if result > 0 {
                 done += result
             } else if result == 0 {
-                throw ToolError(.damaged, file: path, offset: offset, "the file has become shorter since it was checked")
+                throw ToolError(.damaged, file: path, offset: offset, "the file was truncated after it was checked")
             } else if errno != EINTR {
                 throw Self.systemError("cannot be read", path)
             }
@@ -118,8 +118,8 @@ struct SeekableFile: ~Copyable {
     }
 
     private static func temporaryError(_ path: String) -> ToolError {
-        var error = systemError("a temporary file cannot be written", path)
-        error.hint = "name another folder with --temp-dir"
+        var error = systemError("cannot write a temporary file", path)
+        error.hint = "specify another directory with --temp-dir"
         return error
     }
 

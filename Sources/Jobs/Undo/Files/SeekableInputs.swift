@@ -109,7 +109,7 @@ final class SeekableInputs {
     /// - Parameter body: returns whether to go on with the next file.
     func forEachFile(of input: String, _ body: (SeekableInput) throws(ToolError) -> Bool) throws(ToolError) {
         if input != "-", let identity = FileIdentity(input), !opened.insert(identity).inserted {
-            throw ToolError(.failure, file: input, "it is there twice: an input was named twice", hint: "name each file once")
+            throw ToolError(.failure, file: input, "this input was specified twice", hint: "specify each file only once")
         }
         if let copies = copies.removeValue(forKey: input) {
             for copy in copies { guard try body(copy) else { return } }
@@ -163,7 +163,7 @@ final class SeekableInputs {
     func reportCopies() {
         guard copiedBytes > 0 else { return }
         options.logLine(
-            "\(copiedBytes) bytes of the input were copied into \(temporaryFolder), into files that disappear with this process")
+            "copied \(copiedBytes) bytes of the input to temporary files in \(temporaryFolder), which are removed on exit")
     }
 }
 

@@ -47,8 +47,8 @@ final class UndoMemory {
         if let altered {
             throw ToolError(
                 .failure, file: target.name,
-                "rows of \(altered) were undone before, and their table without a key was altered since, so they cannot be recognised",
-                hint: "leave that transaction out with --exclude-gtid")
+                "an earlier run undid rows of \(altered), but they cannot be identified: their table has no key and was altered later",
+                hint: "exclude that transaction with --exclude-gtid")
         }
         if count > 0 {
             known = try FingerprintTable(capacity: count, in: temporaryFolder)

@@ -35,7 +35,7 @@ struct AddedColumn {
         _ declared: DeclaredColumn, of type: ValueType, addedBy statement: LoggedStatement, _ migration: ColumnMigration,
         _ target: TableMigration.Target, isMariaDB: Bool
     ) -> Fill {
-        let unknown = MigrationRefusal(problem: "is not known", statement: statement, remedy: .none)
+        let unknown = MigrationRefusal(problem: "is unknown", statement: statement, remedy: .none)
         func conversion(from source: ValueType) -> ValueConversion {
             ValueConversion(from: source, to: type, declared: declared, statement: statement, isMariaDB: isMariaDB)
         }

@@ -57,7 +57,7 @@ struct ColumnMigration {
                 if declared.refusesNull(stage.statement.clock) { refuseNull(by: stage.statement) }
                 if schema?.isGenerated ?? declared.schema.isGenerated {
                     replacement = MigrationRefusal(
-                        problem: "was replaced by that of an expression", statement: stage.statement, remedy: .none)
+                        problem: "was replaced by a generated value", statement: stage.statement, remedy: .none)
                 }
             case .unknown(let problem):
                 replacement = MigrationRefusal(problem: problem, statement: stage.statement, remedy: .none)
@@ -107,12 +107,12 @@ struct ColumnMigration {
     }
 
     private mutating func refuseNull(by statement: LoggedStatement?) {
-        nullRefusal = nullRefusal ?? MigrationRefusal(problem: "does not fit into a NOT NULL column", statement: statement, remedy: .none)
+        nullRefusal = nullRefusal ?? MigrationRefusal(problem: "is not allowed in a NOT NULL column", statement: statement, remedy: .none)
     }
 
     /// The refusal for a value that depends on the definition of today, if that is not known.
     private var unknownToday: MigrationRefusal {
-        MigrationRefusal(problem: "depends on the column's definition today, which is not known", statement: lastStatement, remedy: .schema)
+        MigrationRefusal(problem: "depends on the current column definition, which is unknown", statement: lastStatement, remedy: .schema)
     }
 
     /// Converts a value that is not NULL; see ``ValueConversion``.
@@ -128,17 +128,17 @@ struct ColumnMigration {
         let (source, target) = (conversion.source.name, conversion.target.name)
         let (problem, remedy): (String, MigrationRefusal.Remedy) =
             switch misfit {
-            case .value where conversion.target.hasLabels: ("is not in the new list of values", .none)
+            case .value where conversion.target.hasLabels: ("is not in the new ENUM or SET definition", .none)
             case .value: ("does not fit into \(target)", .none)
-            case .oldSign: ("depends on whether the column was unsigned, which is not known", .oldSchema)
-            case .oldCharset: ("depends on the character set that the column had, which is not known", .oldSchema)
-            case .oldLabels: ("depends on the list of values that the column had, which is not known", .oldSchema)
-            case .newType where type.isDescribed: ("depends on the character set that the table had, which is not known", .oldSchema)
+            case .oldSign: ("depends on whether the column was unsigned, which is unknown", .oldSchema)
+            case .oldCharset: ("depends on the previous character set of the column, which is unknown", .oldSchema)
+            case .oldLabels: ("depends on the previous ENUM or SET definition, which is unknown", .oldSchema)
+            case .newType where type.isDescribed: ("depends on the previous character set of the table, which is unknown", .oldSchema)
             case .newType: (unknownToday.problem, .schema)
-            case .timeZone: ("depends on the time zone of the statement, whose offset is not known", .otherType)
+            case .timeZone: ("depends on the time zone of the statement, whose offset is unknown", .otherType)
             case .rule:
                 (
-                    "was converted from \(source) to \(target), and it is not known what the server made of it",
+                    "was converted from \(source) to \(target), and the result on the server is unknown",
                     conversion.source.family == conversion.target.family ? .none : .otherType
                 )
             }

@@ -106,7 +106,7 @@ final class RowMigrator {
     {
         guard sink.count > start else { return }
         guard let length = UInt32(exactly: sink.count - start) else {
-            throw CodecError(.unsupported, at: 0, "with the columns of today, the event would be larger than an event can be")
+            throw CodecError(.unsupported, at: 0, "with the current columns, the event would exceed the maximum event size")
         }
         var header = header
         header.eventLength = length
@@ -146,7 +146,7 @@ final class RowMigrator {
             if images.first.count > count { columns[index / 8] |= 1 << (index % 8) }
         }
         for (index, statement) in table.dropped where isDeleted ? places.before[index] != nil : isChanged(index, row) {
-            note(.dropped, index, MigrationRefusal(problem: "is gone", statement: statement, remedy: .none), row, table)
+            note(.dropped, index, MigrationRefusal(problem: "was dropped", statement: statement, remedy: .none), row, table)
         }
     }
 
@@ -219,7 +219,7 @@ final class RowMigrator {
             value.append(contentsOf: expanded.unsafeBytes)
         } else if case .compressed = old.kind {
             guard ValueWriter.expand(compressed: old.raw, { $0.map { value.append(contentsOf: $0) } }) != nil else {
-                throw CodecError(.invalid, at: 0, "a compressed value cannot be expanded")
+                throw CodecError(.invalid, at: 0, "cannot decompress a column value")
             }
         } else {
             value.append(contentsOf: old.raw)

@@ -80,7 +80,7 @@ final class TableMigration {
         fillsAllRows = target == .binlog && isMariaDB && !hasKey
         if target == .binlog { prepareRowEvents(today, migrations) }
         if let last = dropped.last, !sources.contains(where: { if case .kept = $0 { true } else { false } }) {
-            let problem = "is gone, and so are all other columns that the rows had"
+            let problem = "was dropped, as were all other columns that the rows had"
             refusals.append((name(ofFormer: last.index), MigrationRefusal(problem: problem, statement: last.statement, remedy: .none)))
         }
         isNeedless =
@@ -189,11 +189,11 @@ final class TableMigration {
         for (index, column) in today.columns.enumerated().prefix(count) {
             let name = column.origin.map(name(ofFormer:)) ?? column.name
             if case .computed = sources[index] {
-                let problem = "is generated, and a row event needs its value of today"
+                let problem = "is a generated column, and a row event requires its current value"
                 refusals.append((name, MigrationRefusal(problem: problem, statement: column.redefinedBy ?? cause, remedy: .sql)))
             } else if !migrations[index].type.isDescribed {
                 let remedy: MigrationRefusal.Remedy = today.primaryKey == nil ? .schema : .sql
-                let problem = "has changed since then, and a row event needs its definition of today, which is not known"
+                let problem = "was altered later, and a row event requires its current definition, which is unknown"
                 refusals.append((name, MigrationRefusal(problem: problem, statement: column.redefinedBy, remedy: remedy)))
             }
         }

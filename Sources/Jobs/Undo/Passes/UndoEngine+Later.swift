@@ -27,7 +27,7 @@ extension UndoEngine {
                 let refusal = refusal(after: error, at: target)
                 // A comparison changes nothing, and needs only SELECT.
                 guard mode.comparesRows else { throw refusal }
-                later.warning = "\(refusal.reason): if tables were altered since, the wrong columns are compared; \(refusal.hint ?? "")"
+                later.warning = "\(refusal.reason): if tables were altered later, the wrong columns are compared; \(refusal.hint ?? "")"
                 return later
             }
             guard !later.isComplete else { return later }
@@ -36,8 +36,8 @@ extension UndoEngine {
             // A repair refuses such a target.
             guard mode != .repair || trustsValues else { return later }
             later.warning =
-                "the binlog of \(target.name) does not show that it has executed the selected transactions, so it is taken for a copy: "
-                + "its tables must have the columns that the inputs lead to"
+                "the binlog of \(target.name) does not show that the server executed the selected transactions, so it is assumed to be a "
+                + "copy: its table definitions must match those at the end of the inputs"
             return later
         }
     }
@@ -71,19 +71,19 @@ extension UndoEngine {
         guard !skipped.isEmpty || reach.skipsMariaDB || hasMissingFile && reach.last?.head.name == nil else { return }
         throw ToolError(
             .failure, file: "the inputs",
-            "files are missing between the inputs" + (skipped.isEmpty ? "" : ", with \(Wording.shortened(skipped))"),
-            hint: "name those files too, or name the server, a node or the archive as the input")
+            "binlog files are missing between the inputs" + (skipped.isEmpty ? "" : ", containing \(Wording.shortened(skipped))"),
+            hint: "add those files, or specify the server, a node or the archive as the input")
     }
 
     private func refusal(after error: ToolError, at target: Target) -> ToolError {
-        var hint = error.hint ?? "add the later binlog files, or name a node or the archive as the input"
+        var hint = error.hint ?? "add the later binlog files, or specify a node or the archive as the input"
         if error.code == .notPermitted {
             let account = (try? target.grants())?.account ?? "the user"
             hint =
-                "run GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO \(account), or name inputs that have all of its GTIDs"
+                "run GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO \(account), or specify inputs with all GTIDs of the server"
         }
         return ToolError(
-            error.code, file: target.name, "it is not known what the server has executed after the selected transactions (\(error.reason))",
+            error.code, file: target.name, "cannot determine what the server executed after the selected transactions (\(error.reason))",
             hint: hint)
     }
 }

@@ -62,7 +62,7 @@ extension UndoEngine {
             for statement in unlogged {
                 schema.assume(statement)
                 preflight.planner.verdict.warn(
-                    "no binlog has the change from --old-schema to today's table, so this is assumed: \(statement)")
+                    "no binlog contains the DDL between --old-schema and the current table; assuming: \(statement)")
             }
         } else if !rows.conditions.isEmpty {
             // The threads select rows while the preflight is still reading. All passes must select the same rows, by the same names.
@@ -105,7 +105,7 @@ extension UndoEngine {
         do throws(ToolError) { try threads.finish() } catch {
             // An obstacle that was found before may also prevent rows from being read.
             guard verdict.outcome != .reversible else { throw error }
-            verdict.warn("not all rows could be examined: there may be more that cannot be undone")
+            verdict.warn("not all rows could be checked: there may be more changes that cannot be undone")
         }
         findings.report(
             to: &verdict, after: preflight.planner.runs?.undoneUnitCount ?? 0,
@@ -114,11 +114,11 @@ extension UndoEngine {
         if rows.sightings.hasIncompleteRows, verdict.blockerCount == 0, let input = plan.inputs.first {
             let cause =
                 server == nil
-                ? "the binlog does not say which integer columns are unsigned; add --schema"
-                : "their images lack a value, because binlog_row_image was not FULL"
+                ? "the binlog does not record which integer columns are unsigned; add --schema"
+                : "a value is missing from their row images, because binlog_row_image was not FULL"
             verdict.add(
                 Verdict.Blocker(
-                    file: input.path, position: startPosition, reason: "\(rows.conditionOptions) cannot be decided for some rows: \(cause)",
+                    file: input.path, position: startPosition, reason: "cannot evaluate \(rows.conditionOptions) for some rows: \(cause)",
                     needsSchema: server == nil))
         }
         for note in rows.sightings.notes(on: rows) { verdict.warn(note) }
@@ -129,17 +129,17 @@ extension UndoEngine {
         for table in schema?.ignoredFormerTables ?? [] where verdict.needsSchema(for: table) {
             let name = table.database.isEmpty ? SQLText.identifier(table.table) : table.quoted
             verdict.warn(
-                "--old-schema is not used for \(name), because it shows the table of today; if the table really was so at the beginning of "
-                    + "the inputs, add --trust-old-schema")
+                "--old-schema is ignored for \(name), because it matches the current definition; if the table really had this definition "
+                    + "at the start of the inputs, add --trust-old-schema")
         }
         let zoneAdvice =
             output == .sql || mode.comparesRows
-            ? "the server's default is used; --writer-time-zone names another one"
-            : "set time_zone to it in the session that applies the output, as with mysql --init-command"
+            ? "the server's default time zone is used; specify another with --writer-time-zone"
+            : "set time_zone to that zone in the session that applies the output, for example with mysql --init-command"
         for table in findings.zonedTables.sorted() where writerZone == nil {
             verdict.warn(
-                "a generated column, an index or a CHECK of \(table) depends on the time zone in which its rows were written, and the "
-                    + "binlog does not name it: \(zoneAdvice)")
+                "a generated column, index or CHECK constraint of \(table) depends on the time zone in which its rows were written, "
+                    + "which the binlog does not record: \(zoneAdvice)")
         }
         if !findings.keptTables.isEmpty { plan.keepsLaterRows = true }
         (plan.inexactStatements, plan.filledBySQL) = (findings.inexactStatements, findings.filledBySQL)
@@ -187,14 +187,14 @@ extension UndoEngine {
             }
             throw ToolError(
                 .usage, file: option,
-                "'\(pattern)' does not leave out `\(change.database)`.`\(change.table)`, because letter case and spaces matter",
-                hint: "write the name as it is shown here to keep the changes of this table, or remove the pattern to undo them")
+                "'\(pattern)' does not exclude `\(change.database)`.`\(change.table)`, because letter case and spaces matter",
+                hint: "spell the name as shown here to keep the changes to this table, or remove the pattern to undo them")
         }
         if let reason = rows.sightings.obstacle(to: rows) { throw ToolError(.usage, file: rows.conditionOptions, reason) }
         for (name, similar) in rewrite.unmet {
             guard let similar else { continue }
             throw ToolError(
-                .usage, file: "--rewrite-db", "no change is in a database `\(name)`, but there are changes in `\(similar)`",
+                .usage, file: "--rewrite-db", "there are no changes in database `\(name)`, but there are changes in `\(similar)`",
                 hint: "names are case-sensitive")
         }
     }
@@ -205,7 +205,7 @@ extension UndoEngine {
         guard let schema, let (option, pattern) = rows.sightings.misspeltSelection(in: rows, hasTable: schema.hasTable) else { return }
         throw ToolError(
             .usage, file: option, "'\(pattern)' is neither in the inputs nor among the tables of \(schema.source)",
-            hint: "write the name as the binlog has it")
+            hint: "spell the name as it appears in the binlog")
     }
 
     /// Finds the obstacles to undoing changes in tables that were altered after these changes.

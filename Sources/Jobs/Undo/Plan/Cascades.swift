@@ -33,7 +33,7 @@ struct Cascades {
         self.schema = schema
         isMariaDB = ServerVersion(parsing: serverVersion).isMariaDB
         unknownKeys = droppedKey.map {
-            "a foreign key that was dropped since may have changed other rows, which are not in the binlog of \(serverVersion): "
+            "a foreign key that was dropped later may have cascaded to other rows, which are not in the binlog of \(serverVersion): "
                 + $0.statement
         }
         var updates: [(column: Int, obstacle: Obstacle)] = keys.filter(\.key.onUpdate.changesRows).flatMap { child, key in
@@ -42,8 +42,8 @@ struct Cascades {
                     $0,
                     Obstacle(
                         reason:
-                            "an UPDATE of a key of \(name), to which \(Self.shown(child, key)) refers ON UPDATE \(key.onUpdate.rawValue): "
-                            + "the changes by that foreign key are not in the binlog of \(serverVersion)")
+                            "an UPDATE of a key of \(name), which \(Self.shown(child, key)) references with ON UPDATE "
+                            + "\(key.onUpdate.rawValue): the cascaded changes are not in the binlog of \(serverVersion)")
                 )
             }
         }
@@ -74,8 +74,8 @@ struct Cascades {
         var warnings: [String] = []
         for (child, key) in keys where key.onDelete.changesRows && event.action == .delete && areHidden {
             let reason =
-                "a DELETE from \(name), to which \(Self.shown(child, key)) refers ON DELETE \(key.onDelete.rawValue): "
-                + "the changes by that foreign key are not in the binlog of \(serverVersion)"
+                "a DELETE from \(name), which \(Self.shown(child, key)) references with ON DELETE \(key.onDelete.rawValue): "
+                + "the cascaded changes are not in the binlog of \(serverVersion)"
             if isIgnored {
                 warnings.append("\(reason), and are not undone")
             } else {
@@ -97,16 +97,16 @@ struct Cascades {
                 obstacles.append(
                     Obstacle(
                         reason:
-                            "an UPDATE of \(name), to whose key \(Self.shown(child, key)) refers ON UPDATE \(key.onUpdate.rawValue): the "
-                            + "binlog does not name the columns (binlog_row_metadata was not FULL), so that it may have changed the "
-                            + "key, and the changes by that foreign key are not in the binlog of \(serverVersion)", needsSchema: true,
+                            "an UPDATE of \(name), which \(Self.shown(child, key)) references with ON UPDATE \(key.onUpdate.rawValue): "
+                            + "the binlog has no column names (binlog_row_metadata was not FULL), so the UPDATE may have changed the "
+                            + "key, and the cascaded changes are not in the binlog of \(serverVersion)", needsSchema: true,
                         table: TableName(map)))
             }
         }
         if event.action != .insert, areHidden, schema?.knowsForeignKeys != true {
             warnings.append(
-                "changes by foreign keys (ON DELETE or ON UPDATE CASCADE, SET NULL), in this table or another, are not in the "
-                    + "binlog of \(serverVersion) and are not undone; it is not known whether there are such keys (\(Self.advice(schema)))")
+                "foreign key cascades (ON DELETE or ON UPDATE CASCADE, SET NULL), in this table or another, are not in the binlog of "
+                    + "\(serverVersion) and are not undone; it is unknown whether such foreign keys exist (\(Self.advice(schema)))")
         }
         return (obstacles, warnings)
     }
@@ -116,7 +116,7 @@ struct Cascades {
     func risksToKeptRows(of event: RowsEvent) -> [String] {
         guard event.action == .insert, !event.flags.contains(.noForeignKeyChecks) else { return [] }
         return keys.filter(\.key.onDelete.changesRows).map { child, key in
-            "rows that are deleted from \(name) again change rows that refer to them by then, also rows that are kept "
+            "undoing INSERTs into \(name) cascades to child rows, including rows that are not selected "
                 + "(\(Self.shown(child, key)), ON DELETE \(key.onDelete.rawValue))"
         }
     }
@@ -133,14 +133,14 @@ struct Cascades {
         for (parent, keys) in parents.sorted(by: { $0.key < $1.key }) {
             if !keepsLaterRows, let (child, key) = keys.first {
                 warnings.append(
-                    "rows that are deleted from \(parent) again may have references by then (\(shown(child, key))), which are not checked"
+                    "undoing INSERTs into \(parent) may orphan child rows (\(shown(child, key))); this is not checked"
                 )
             }
         }
         if keepsLaterRows, !parents.isEmpty, schema?.knowsForeignKeys != true {
             warnings.append(
-                "rows that are deleted again may delete kept rows that refer to them ON DELETE CASCADE: it is not known whether there "
-                    + "are such foreign keys (\(advice(schema)))")
+                "undoing INSERTs may also delete unselected child rows through ON DELETE CASCADE: it is unknown whether "
+                    + "such foreign keys exist (\(advice(schema)))")
         }
         return warnings
     }
@@ -149,7 +149,7 @@ struct Cascades {
     static func advice(_ schema: SchemaStore?) -> String {
         guard let schema else { return "add --schema" }
         return schema.isLive
-            ? "the user of \(schema.source) may not see all tables; grant SELECT on *.*"
-            : "the file of --schema may not hold all tables; use a server's URL"
+            ? "the account for \(schema.source) cannot see all tables; grant SELECT on *.*"
+            : "the --schema file may not contain all tables; use a server URL"
     }
 }

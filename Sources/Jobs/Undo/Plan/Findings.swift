@@ -106,7 +106,7 @@ final class Findings: @unchecked Sendable {
         if omittedCount > undone.1 {
             verdict.add(
                 Verdict.Blocker(
-                    file: place?.path ?? "", position: place?.offset ?? 0, reason: "\(omittedCount - undone.1) rows of the kinds above"))
+                    file: place?.path ?? "", position: place?.offset ?? 0, reason: "\(omittedCount - undone.1) more rows like those above"))
         }
         for warning in warnings { verdict.warn(warning) }
         guard let options else { return }

@@ -68,7 +68,7 @@ struct InputOrder {
         openingEventCount = endsTransaction ? Self.maxOpeningEvents : openingEventCount + 1
         guard !isOpening else { return }
         if let other = openings.updateValue(current.path, forKey: opening) {
-            throw CodecError(.unsupported, at: 0, "it is there twice: \(other) has the same changes")
+            throw CodecError(.unsupported, at: 0, "duplicate input: \(other) contains the same changes")
         }
     }
 
@@ -77,7 +77,7 @@ struct InputOrder {
         guard let gtid else { return current.hasOthers = true }
         current.hasGTIDs = true
         guard seen.insert(gtid) else {
-            throw CodecError(.unsupported, at: 0, "\(gtid) is there twice: an input was named twice, or they overlap")
+            throw CodecError(.unsupported, at: 0, "duplicate GTID \(gtid): an input was specified twice, or the inputs overlap")
         }
     }
 
@@ -99,8 +99,8 @@ struct InputOrder {
         guard later.isEmpty else {
             throw CodecError(
                 .unsupported, at: 0,
-                "the inputs before it have transactions that were not executed when it began (\(later)): name the inputs in the order in "
-                    + "which they were written"
+                "the preceding inputs contain transactions that were executed after this file started (\(later)): specify the inputs "
+                    + "in chronological order"
             )
         }
         defer {
@@ -125,15 +125,15 @@ struct InputOrder {
         if let name = current.name, let before = last.name, name.stem == before.stem {
             guard isLater || name.number > before.number else {
                 throw CodecError(
-                    .unsupported, at: 0, "it was written before \(last.path): name the inputs in the order in which they were written")
+                    .unsupported, at: 0, "this file was written before \(last.path): specify the inputs in chronological order")
             }
             if name.number > before.number, name.number - before.number > 1 {
-                return "between \(last.path) and \(current.path), files are missing: their changes are not taken into account"
+                return "binlog files are missing between \(last.path) and \(current.path): their changes are not taken into account"
             }
         }
         // A node's first file after a failover has GTIDs and does not list the earlier ones. The new primary began it before the failover.
         if current.hasGTIDs, current.previous == nil { return nil }
         guard !isLater, current.time < last.time else { return nil }
-        return "\(current.path) says that it was begun before \(last.path), so it should be named before it"
+        return "\(current.path) has an earlier start time than \(last.path), so it should be specified first"
     }
 }

@@ -27,13 +27,13 @@ struct KeptStatements {
         if !related.isEmpty {
             let rest = relatedCount > related.count ? "; and \(relatedCount - related.count) more" : ""
             warnings.append(
-                "statements are kept, although they are later than undone changes and may have changed the same rows or their tables: "
+                "later statements are not undone, and may have changed the same rows or their tables: "
                     + related.joined(separator: "; ") + rest)
         }
         if let other {
             warnings.append(
-                "statements that changed rows of other tables are kept, although they are later than undone changes (the first: "
-                    + "\(other)): it is not known whether triggers or foreign keys then changed the same rows")
+                "later statements that changed rows of other tables are not undone (first: \(other)): it is unknown whether they "
+                    + "changed the same rows through triggers or foreign keys")
         }
         return warnings
     }

@@ -26,7 +26,7 @@ struct Obstacle: Hashable, Sendable {
         if isMariaDB, SequenceTable.matches(table) == nil {
             return Obstacle(
                 reason:
-                    "`\(table.database)`.`\(table.table)` may be a sequence, whose numbers cannot be returned, or a table with such "
+                    "`\(table.database)`.`\(table.table)` may be a sequence, which cannot be rolled back, or a table with the same "
                     + "columns: the binlog does not show which (binlog_row_metadata was not FULL)", needsSchema: true,
                 table: TableName(table))
         }
@@ -42,7 +42,7 @@ struct Obstacle: Hashable, Sendable {
         guard let column = table.columns.firstIndex(where: { [.time, .dateTime, .timestamp].contains($0.type) }) else { return nil }
         return Obstacle(
             reason:
-                "column \(column + 1) of `\(table.database)`.`\(table.table)` is of a temporal type whose length is not in the binlog "
+                "column \(column + 1) of `\(table.database)`.`\(table.table)` has a temporal type whose length is not in the binlog "
                 + "(mysql56_temporal_format=OFF)", needsSchema: true, table: TableName(table))
     }
 }

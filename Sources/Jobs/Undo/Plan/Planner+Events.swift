@@ -83,7 +83,7 @@ extension Planner {
     ) throws(CodecError) {
         if header.type == .queryCompressed {
             guard head.byteCount >= Int(header.eventLength) else {
-                takeUnreadable("a compressed statement of \(header.eventLength) bytes, which is too long to be read", at: offset, input)
+                takeUnreadable("a compressed statement of \(header.eventLength) bytes, which is too large to read", at: offset, input)
                 if endsStatement { endStatement(at: offset, input) }
                 return
             }
@@ -116,16 +116,16 @@ extension Planner {
             try takeStatement(QueryEvent(decoding: head, checksum: checksum), isFollowed: isFollowed, at: offset, input)
         case .xaPrepare:
             if !transaction.isDecidedXA { block(at: offset, input, "an XA PREPARE without its XA START") }
-        case .incident: block(at: offset, input, "an INCIDENT: the binlog lost changes here")
+        case .incident: block(at: offset, input, "an INCIDENT event: changes are missing from the binlog here")
         case .executeLoadQuery: try takeLoad(ExecuteLoadQueryEvent(decoding: head, checksum: checksum).statement, at: offset, input)
         case .load, .newLoad, .execLoad:
             takeUnreadable("a LOAD DATA that was logged as a statement", at: offset, input)
-        case .partialRowData: block(at: offset, input, "a row event in pieces (\(header.type))")
+        case .partialRowData: block(at: offset, input, "a fragmented row event (\(header.type))")
         default:
             if header.rowsType != nil {
                 try takeRows(header, head, at: offset, layout, checksum, input)
             } else if !header.type.isKnown, !header.flags.contains(.ignorable) {
-                block(at: offset, input, "an event of a type that is not known (\(header.type.rawValue))")
+                block(at: offset, input, "an event of unknown type (\(header.type.rawValue))")
             }
         }
         if endsStatement { endStatement(at: offset, input) }

@@ -143,8 +143,8 @@ extension Planner {
             if table.isDescribed, schema?.knowsOwnForeignKeys == true { continue }
             let obstacle = Obstacle(
                 reason:
-                    "the statement maps \(table.name) and shows no rows of it: a foreign key may have changed it as well, which MariaDB does "
-                    + "not log",
+                    "the statement has a TABLE_MAP but no row events for \(table.name): a foreign key may have cascaded to that table, "
+                    + "which MariaDB does not log",
                 needsSchema: true, table: TableName(table.map))
             block(at: offset, input, obstacle)
         }
@@ -175,23 +175,23 @@ extension Planner {
         }
         if undone.names.contains(table.name), undone.kept.insert(table.name).inserted {
             verdict.warn(
-                "changes of \(table.name) are kept, although they are later than undone ones (the first: \(place(offset, input))): "
-                    + "if they changed the same rows, these cannot be undone, or do not get their old values back")
+                "later changes to \(table.name) are not undone (first: \(place(offset, input))): "
+                    + "if they affected the same rows, the undo fails or does not restore the old values")
         }
         if RowsEvent.action(of: type) != .insert { warnOfOrphans(table, at: offset, input) }
         guard table.comparedCount != undone.names.count, hidesCascades(type, head, layout) else { return }
         table.comparedCount = undone.names.count
         for child in table.cascadeTargets.intersection(undone.names).sorted() where undone.kept.insert(child).inserted {
             verdict.warn(
-                "changes of \(table.name) are kept, although they are later than undone ones of \(child) (the first: "
-                    + "\(place(offset, input))): if they changed the same rows through foreign keys, these cannot be undone, or do not get "
-                    + "their old values back")
+                "changes to \(table.name) that follow the selected changes to \(child) are not undone (first: "
+                    + "\(place(offset, input))): if they cascaded to the same rows, the undo fails or does not restore "
+                    + "the old values")
         }
         guard schema?.knowsForeignKeys != true, !undone.hasReportedForeignKeys else { return }
         undone.hasReportedForeignKeys = true
         verdict.warn(
-            "changes are kept, although they are later than undone ones (the first: \(table.name), \(place(offset, input))): it is not "
-                + "known whether they changed the same rows through foreign keys (\(Cascades.advice(schema)))")
+            "later changes are not undone (first: \(table.name), \(place(offset, input))): it is unknown "
+                + "whether they cascaded to the same rows through foreign keys (\(Cascades.advice(schema)))")
     }
 
     /// Warns if later changes of a parent table are kept. Restored rows may refer to parent rows that are gone, because foreign keys are
@@ -200,8 +200,8 @@ extension Planner {
         for (child, key) in parent.foreignKeys
         where child != parent.name && undone.refilled.contains(child) && undone.orphaned.insert(child).inserted {
             verdict.warn(
-                "changes of \(parent.name) are kept, although they are later than undone ones of \(child) (the first: "
-                    + "\(place(offset, input))): rows that come back into \(child) may refer to rows that are gone"
+                "changes to \(parent.name) that follow the selected changes to \(child) are not undone (first: "
+                    + "\(place(offset, input))): restored rows of \(child) may reference rows that no longer exist"
                     + (key.name.isEmpty ? "" : " (`\(key.name)`)"))
         }
     }
@@ -226,12 +226,13 @@ extension Planner {
         guard case .matching(let condition) = table.rows else {
             if let schema, case .unknown(let gap) = table.match {
                 let reason =
-                    "the schema \(schema.source) does not show which columns \(table.name) had then, which \(options.rows.conditionOptions) needs: \(gap)"
+                    "\(options.rows.conditionOptions) requires the columns that \(table.name) had at that time, which the schema "
+                    + "\(schema.source) does not show: \(gap)"
                 return Obstacle(reason: reason, needsSchema: true, table: TableName(table.map))
             }
             return Obstacle(
-                reason: "the binlog does not name the columns of \(table.name), which \(options.rows.conditionOptions) needs "
-                    + "(binlog_row_metadata was not FULL): name them with --schema, or by their numbers, as @1",
+                reason: "\(options.rows.conditionOptions) requires the column names of \(table.name), which are not in the binlog "
+                    + "(binlog_row_metadata was not FULL): add --schema, or use column numbers such as @1",
                 needsSchema: true, table: TableName(table.map))
         }
         if isMariaDB, !options.rows.conditions.isEmpty, !table.isDescribed, let obstacle = Obstacle.unknownLength(table.map) {
@@ -244,7 +245,7 @@ extension Planner {
         }
         guard let (_, name) = isUnknown else { return nil }
         return Obstacle(
-            reason: "a change of \(table.name) does not hold `\(name)`, which \(options.rows.conditionOptions) needs: "
+            reason: "a change of \(table.name) does not contain `\(name)`, which \(options.rows.conditionOptions) requires: "
                 + "binlog_row_image was not FULL")
     }
 }

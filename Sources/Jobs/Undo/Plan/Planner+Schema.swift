@@ -19,19 +19,19 @@ extension Planner {
             if table.knowsNames { return nil }
             return Obstacle(
                 reason:
-                    "the binlog does not name the columns of \(name), which sql needs (binlog_row_metadata was not FULL): name them with "
-                    + "--schema",
-                needsSchema: true, table: TableName(table.map), outputAdvice: "; binlog output needs no names")
+                    "SQL output requires the column names of \(name), which are not in the binlog (binlog_row_metadata was not FULL): "
+                    + "add --schema",
+                needsSchema: true, table: TableName(table.map), outputAdvice: "; binlog output does not require them")
         }
         switch table.match {
         case .missing:
             return Obstacle(
                 reason:
-                    "the schema \(schema.source) does not have the table \(name), so that its triggers and generated columns are not known",
+                    "the schema \(schema.source) does not contain \(name), so its triggers and generated columns are unknown",
                 needsSchema: true, table: TableName(table.map))
         case .different(let why):
             return Obstacle(
-                reason: "the schema \(schema.source) does not have \(name) as it was then: \(why)", needsSchema: true,
+                reason: "the schema \(schema.source) does not match \(name) at the time of the change: \(why)", needsSchema: true,
                 table: TableName(table.map))
         case .unknown(let gap):
             switch schema.history?.fate(of: table.map, at: order) {
@@ -39,7 +39,8 @@ extension Planner {
             default: break
             }
             return Obstacle(
-                reason: "the schema \(schema.source) does not show which columns \(name) had then: \(gap)\(gap.advice(hasSchema: true))",
+                reason: "the schema \(schema.source) does not show which columns \(name) had at that time: "
+                    + "\(gap)\(gap.advice(hasSchema: true))",
                 needsSchema: true, table: TableName(table.map))
         // If the table does not exist any more, the statements that removed it are judged.
         case .former(nil): return nil
@@ -47,18 +48,18 @@ extension Planner {
             // On a target, the statements that would fire a trigger are avoided.
             guard let triggers = options.mode.isRewind ? [] : description.triggers else {
                 return Obstacle(
-                    reason: "the user of \(schema.source) may not see whether \(name) has triggers; grant TRIGGER", needsSchema: true,
+                    reason: "the account for \(schema.source) cannot see whether \(name) has triggers; grant TRIGGER", needsSchema: true,
                     table: TableName(table.map))
             }
             if !triggers.isEmpty, !options.mode.isOnline {
                 return Obstacle(
                     reason:
-                        "\(name) has triggers (\(triggers.map { "`\($0)`" }.joined(separator: ", "))), which sql would fire again, "
-                        + "although the rows already hold their effects; --repair and binlog output do not fire them")
+                        "\(name) has triggers (\(triggers.map { "`\($0)`" }.joined(separator: ", "))), which SQL output would fire again, "
+                        + "although the binlog already contains their effects; --repair and binlog output do not fire them")
             }
             if description.isVersioned {
                 return Obstacle(
-                    reason: "\(name) is system-versioned: sql cannot change the rows of its history", outputAdvice: "; binlog output can")
+                    reason: "\(name) is system-versioned: SQL cannot change its history rows", outputAdvice: "; binlog output can")
             }
             return nil
         case nil: return nil
@@ -74,11 +75,11 @@ extension Planner {
             guard description.mentions.hasFunctionalIndex else { return }
             block(
                 at: offset, input,
-                "\(table.name) has a generated primary key and a functional index, so MySQL refuses binlog output for it; use sql output "
+                "\(table.name) has a generated primary key and a functional index, so MySQL rejects binlog output for it; use SQL output "
                     + "or --repair")
         default:
             verdict.warn(
-                "\(table.name) has a generated primary key: if it also has a functional index, MySQL refuses binlog output for it with "
+                "\(table.name) has a generated primary key: if it also has a functional index, MySQL rejects binlog output for it with "
                     + "error 1105 (--schema checks that)")
         }
     }
@@ -89,34 +90,34 @@ extension Planner {
         guard let column = UndoTable.integerKey(of: table.map) else {
             return Obstacle(
                 reason:
-                    "--no-primary-key needs a primary key of one integer column, and \(table.name) has none, or the binlog does not "
-                    + "name it",
+                    "--no-primary-key requires a primary key of one integer column, but \(table.name) has none, or the binlog does not "
+                    + "record it",
                 needsSchema: schema == nil && table.map.primaryKey.isEmpty, table: TableName(table.map))
         }
         let name = table.map.columns[column].name ?? ""
         guard let (child, _) = table.foreignKeys.first(where: { $0.key.parentColumns.contains(name) }) else { return nil }
-        return Obstacle(reason: "\(child) refers to `\(name)` of \(table.name), whose rows --no-primary-key would give new keys")
+        return Obstacle(reason: "\(child) references `\(name)` of \(table.name), which --no-primary-key would change")
     }
 
     /// Comments for the head of the output: what could not be found out.
     var notes: [String] {
-        if let schema { return schema.isLive ? [] : ["Triggers and foreign keys are those in \(schema.source)."] }
+        if let schema { return schema.isLive ? [] : ["Trigger and foreign key definitions were read from \(schema.source)."] }
         var notes = [
-            "It is not known whether tables have triggers: they fire again, although the rows already hold their effects.",
-            "It is not known whether columns are generated: MySQL refuses values for them (error 3105).",
-            "It is not known whether columns with ON UPDATE CURRENT_TIMESTAMP were added later: undoing an UPDATE changes them.",
+            "Unknown whether tables have triggers: they would fire again, although the binlog already contains their effects.",
+            "Unknown whether columns are generated: MySQL rejects values for generated columns (error 3105).",
+            "Unknown whether columns with ON UPDATE CURRENT_TIMESTAMP were added later: undoing an UPDATE would change them.",
         ]
         if options.writerZone == nil {
             notes.append(
-                "It is not known whether indexes or columns are computed from a TIMESTAMP: that happens in UTC, without --writer-time-zone."
+                "Unknown whether indexes or columns are computed from a TIMESTAMP: without --writer-time-zone, they are computed in UTC."
             )
         }
         if !undone.labelled.isEmpty {
             notes.append(
-                "It is not known whether the ENUM and SET columns of \(Self.shown(undone.labelled)) still have all their former values: a "
+                "Unknown whether the ENUM and SET columns of \(Self.shown(undone.labelled)) still allow all their former values: a "
                     + "value that was removed becomes ''.")
         }
-        if !undone.isEmpty { notes.append("With --schema, all of this is known for \(Self.shown(undone.names)).") }
+        if !undone.isEmpty { notes.append("Add --schema to check all of this for \(Self.shown(undone.names)).") }
         return notes
     }
 
@@ -124,7 +125,7 @@ extension Planner {
     mutating func warnOfLabels() {
         guard schema == nil, !needsNames, !undone.labelled.isEmpty else { return }
         verdict.warn(
-            "a binlog holds the values of ENUM and SET columns as numbers: the columns of \(Self.shown(undone.labelled)) must still have "
+            "a binlog stores ENUM and SET values as numbers: the columns of \(Self.shown(undone.labelled)) must still have "
                 + "the same lists of values (--schema checks that)")
     }
 

@@ -12,9 +12,9 @@ extension Planner {
         case .none: return
         case .undone:
             guard transaction.hasRows else { return }
-            block(at: offset, input, "a ROLLBACK, which undid some of the rows before it and not others")
+            block(at: offset, input, "a ROLLBACK that rolled back only some of the preceding row changes")
         case .xa:
-            if !transaction.isDecidedXA { block(at: offset, input, "an XA statement at an impossible place: \(query.excerpt)") }
+            if !transaction.isDecidedXA { block(at: offset, input, "an XA statement at an invalid position: \(query.excerpt)") }
         case .change where RunProgress.isOwn(query, isMariaDB: isMariaDB): takeRun(query.query)
         // The table stays empty, as on a replica that has restarted.
         case .change where options.mode.isRewind && StatementHead(query).emptiesMemoryTable: return
@@ -55,8 +55,8 @@ extension Planner {
         if !undone.isEmpty { plan.keepsLaterRows = true }
         guard keptStatements.assumptions.insert(assumption).inserted else { return }
         verdict.warn(
-            "statements without row images are left out, because they change other tables (the first: \(query.excerpt), "
-                + "\(place(offset, input))): it is assumed that \(assumption)")
+            "skipping statements without row images that change other tables (first: \(query.excerpt), "
+                + "\(place(offset, input))), assuming that \(assumption)")
     }
 
     /// Adds a statement that defines tables to their history. It is judged once all of them are known.
@@ -135,7 +135,7 @@ extension Planner {
     private mutating func keep(_ statement: String?, isRelated: Bool, at offset: UInt64, _ input: PlannedInput) {
         if options.mustBeTail, !transaction.isLater, let statement {
             return refuseHeld(
-                at: offset, input, "the cluster has it, and it is after a transaction that the cluster lacks: \(statement)")
+                at: offset, input, "the cluster has this transaction, but it follows one that the cluster does not have: \(statement)")
         }
         keptStatements.take(statement.map { "\($0) (\(place(offset, input)))" }, isRelated: isRelated)
     }

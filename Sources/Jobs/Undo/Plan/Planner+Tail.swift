@@ -9,18 +9,19 @@ extension Planner {
         guard !undone.isEmpty, undone.held.insert(table.name).inserted else { return }
         if undone.names.contains(table.name) {
             return refuseHeld(
-                at: offset, input, "the cluster has it, and it changes \(table.name) after a transaction that the cluster lacks")
+                at: offset, input,
+                "the cluster has this transaction, but it changes \(table.name) after one that the cluster does not have")
         }
         if let other = undone.relative(of: table) {
             return refuseHeld(
                 at: offset, input,
-                "the cluster has it, and it changes \(table.name), which a foreign key connects with \(other), after a transaction that "
-                    + "the cluster lacks")
+                "the cluster has this transaction, but it changes \(table.name) (related to \(other) by a foreign key) after one that "
+                    + "the cluster does not have")
         }
         if schema?.knowsForeignKeys != true {
             verdict.warn(
-                "transactions that the cluster has came after ones that it lacks, in other tables (the first: \(table.name)): it is not "
-                    + "known whether foreign keys connect these tables (\(Cascades.advice(schema)))")
+                "transactions that the cluster has follow ones that it does not have, in other tables (first: \(table.name)): it is "
+                    + "unknown whether foreign keys connect these tables (\(Cascades.advice(schema)))")
         }
     }
 
@@ -39,11 +40,11 @@ extension Planner {
         // A server sends its binlog to the end. A file of a server that was shut down or killed does not name the next one.
         guard let end = order.inputEnd, InputKind(of: path) != .server else { return }
         guard FileIdentity(path) != nil, let next = NumberedName(path)?.next else {
-            return verdict.warn("\(path) is taken for the binlog's last file: neither its end nor its name shows which file would be next")
+            return verdict.warn("assuming that \(path) is the last binlog file: neither its last event nor its name indicates a next file")
         }
         guard FileIdentity(next) == nil else {
-            return verdict.add(Verdict.Blocker(file: path, position: end, reason: "the binlog continues in \(next): name it too"))
+            return verdict.add(Verdict.Blocker(file: path, position: end, reason: "the binlog continues in \(next): add that file"))
         }
-        verdict.warn("\(path) is taken for the binlog's last file: it does not name a next one, and \(next) does not exist")
+        verdict.warn("assuming that \(path) is the last binlog file: it does not point to a next file, and \(next) does not exist")
     }
 }

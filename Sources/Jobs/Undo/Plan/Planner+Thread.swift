@@ -40,8 +40,8 @@ extension Planner {
         guard first != scope else { return }
         let which =
             first.serverID == scope.serverID
-            ? "before and after a restart or a change of the primary; add --since or --until"
-            : "to the servers \(first.serverID) and \(scope.serverID); add --server-id"
+            ? "before and after a restart or a primary change; add --since or --until"
+            : "on the servers \(first.serverID) and \(scope.serverID); add --server-id"
         block(at: offset, input, "--thread \(thread) selects two connections, \(which)", isOfThread: true)
     }
 }

@@ -103,7 +103,7 @@ struct Planner: ~Copyable {
         tables.removeAll()
         // A table may have been reported only because of this transaction.
         undone.blocked.removeAll()
-        verdict.warn("\(name) in \(input.path) was never finished, and is left out")
+        verdict.warn("\(name) in \(input.path) is incomplete and is skipped")
     }
 
     /// Forgets the events of the transaction that were listed.
@@ -134,14 +134,15 @@ struct Planner: ~Copyable {
             noteKeptChange(at: offset, input)
             if options.mustBeTail, !transaction.isLater, !undone.isEmpty {
                 return refuseHeld(
-                    at: offset, input, "the cluster has it, and it is after a transaction that the cluster lacks: \(obstacle.text)")
+                    at: offset, input,
+                    "the cluster has this transaction, but it follows one that the cluster does not have: \(obstacle.text)")
             }
             if !undone.isEmpty, options.mode.isOnline { plan.keepsLaterRows = true }
             guard !undone.isEmpty, !hasReportedKept, !options.mode.isOnline else { return }
             hasReportedKept = true
             return verdict.warn(
-                "a later change is kept (\(input.path) at byte \(offset)), and may have changed the same rows (\(obstacle.text)): if it has, these "
-                    + "cannot be undone, or do not get their old values back")
+                "a later change is not undone (\(input.path) at byte \(offset)), and may have affected the same rows (\(obstacle.text)): "
+                    + "if so, the undo fails or does not restore the old values")
         }
         verdict.add(
             Verdict.Blocker(
@@ -182,16 +183,16 @@ struct Planner: ~Copyable {
         guard !undone.isEmpty else { return }
         if options.givesNewKeys, schema?.knowsForeignKeys != true {
             verdict.warn(
-                "rows come back under new keys: whether other rows refer to the old ones is not known (\(Cascades.advice(schema)))")
+                "rows are restored with new keys: it is unknown whether other rows reference the old keys (\(Cascades.advice(schema)))")
         }
         if !options.mustBeTail, let next = order.nextFile {
             verdict.warn(
-                "the binlog continues in \(next.name), which is not among the inputs: it is not known whether the same rows were changed "
+                "the binlog continues in \(next.name), which is not among the inputs: it is unknown whether the same rows were changed "
                     + "again there")
         }
         if !options.mustBeTail, let definitionGap {
             verdict.warn(
-                "\(definitionGap): if tables were altered there, values may get into the wrong columns; add that file, or --schema")
+                "\(definitionGap): if tables were altered there, values may be written to the wrong columns; add that file or --schema")
         }
     }
 }

@@ -27,23 +27,23 @@ extension Preflight {
     /// - Throws: `usage` if selected transactions are not in the inputs. The exit code must not say that they are undone.
     mutating func checkIsFound() throws(ToolError) {
         guard !options.mustBeTail else { return }
-        let inputs = "add the binlog files that are missing, or name the server as the input; an archive lacks the last seconds"
+        let inputs = "add the missing binlog files, or specify the server as the input; an archive does not have the last few seconds"
         if let count = options.positions?.count, positionCount < count {
             throw ToolError(
-                .usage, file: "--position", "at \(count - positionCount) of its \(count) places, the inputs have no transaction",
+                .usage, file: "--position", "the inputs have no transaction at \(count - positionCount) of the \(count) positions",
                 hint: inputs)
         }
         if let missed = planner.firstMissed, options.transactions.included == nil {
-            let reason = "the filters also select changes that the server has made after the inputs (the first: \(missed))"
+            let reason = "the filters also match changes on the server after the end of the inputs (first: \(missed))"
             // Without an end or a thread, the selection ends with the inputs.
             guard options.transactions.until == nil, !planner.selectsThreads else {
-                throw ToolError(.usage, file: "the inputs", reason, hint: "\(inputs). If they are not meant, set --until before them")
+                throw ToolError(.usage, file: "the inputs", reason, hint: "\(inputs). To exclude these changes, set --until before them")
             }
             if options.transactions.since != nil { planner.verdict.warn("\(reason); they are not undone") }
         }
         // A repair has its own message for an empty selection.
         guard let (option, reason) = matches.unfound, option == "--gtid" || options.mode != .repair else { return }
-        throw ToolError(.usage, file: option, reason, hint: option == "--since" ? "check the time and its zone, or \(inputs)" : inputs)
+        throw ToolError(.usage, file: option, reason, hint: option == "--since" ? "check the time and time zone, or \(inputs)" : inputs)
     }
 
     // MARK: - A rewind
@@ -69,7 +69,8 @@ extension Preflight {
             Verdict.Blocker(
                 gtid: transaction.name, file: input.path, position: transaction.begin,
                 reason:
-                    "the server has executed it after the selected transactions, and it may depend on them; select it too, unless an earlier rewind has undone it: then use --apply --disable-log-bin"
+                    "the server executed this transaction after the selected ones, and it may depend on them; select it too, or use "
+                    + "--apply --disable-log-bin if an earlier rewind already undid it"
             ))
     }
 }

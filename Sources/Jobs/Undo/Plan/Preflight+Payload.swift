@@ -29,7 +29,7 @@ extension Preflight {
             var bytes = ByteReader(piece.bytes)
             do throws(CodecError) {
                 isAtEnd = try takeEvents(&reader, &bytes, at: offset, planner.layout, input)
-                guard isAtEnd || count > 0 else { throw CodecError(.truncated, at: 0, "the payload ends before its events do") }
+                guard isAtEnd || count > 0 else { throw CodecError(.truncated, at: 0, "the transaction payload is truncated") }
                 if isAtEnd { try endXA(at: offset + UInt64(header.eventLength), input) }
             } catch { return try refuse(error, at: offset, input) }
         }

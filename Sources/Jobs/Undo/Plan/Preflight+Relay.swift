@@ -62,7 +62,7 @@ extension Preflight {
         } else if !planner.transaction.isKept {
             planner.block(
                 at: planner.transaction.begin, split.parts[0].input,
-                "the file ends inside the transaction, which may not have been committed; name the relay logs in which it continues, too")
+                "the file ends inside the transaction, which may not have been committed; add the relay logs in which it continues")
         }
         endSplit()
     }
@@ -74,7 +74,7 @@ extension Preflight {
         begin(TransactionHead(header), &walk, input)
         planner.block(
             at: walk.reader.offset, input,
-            "the relay log begins inside a transaction; name the relay log before it, too, or select only later transactions with --gtid "
+            "the relay log starts inside a transaction; add the previous relay log, or select only later transactions with --gtid "
                 + "or --start-position")
     }
 }

@@ -67,7 +67,7 @@ extension Preflight {
         for part in run.parts { part.input.retain() }
         guard ending == .prepared, options.mode != .rewind(.preparedXA) else { return xa.committed = (run, run.isWanted, nil) }
         guard xa.prepared.count + xa.undecided.count < Self.maxPreparedXA else {
-            throw CodecError(.unsupported, at: 0, "more than \(Self.maxPreparedXA) XA transactions are prepared and not decided")
+            throw CodecError(.unsupported, at: 0, "more than \(Self.maxPreparedXA) XA transactions are prepared and unresolved")
         }
         // A server uses an XID again only after the transaction has ended.
         if let former = xa.prepared.updateValue(run, forKey: xid) { xa.undecided.append(former) }
@@ -87,13 +87,13 @@ extension Preflight {
             guard !isKept, isCommitted || options.mustBeTail || options.mode.isRewind else { return }
             return planner.block(
                 at: offset, input,
-                "the XA transaction \(Self.shown(xid)) ends here, but its changes, which are at its XA PREPARE, were not read: name the "
-                    + "files before this one too, and the GTID of the XA PREPARE if that is compressed")
+                "the XA transaction \(Self.shown(xid)) ends here, but its XA PREPARE, which contains its changes, was not read: add the "
+                    + "earlier binlog files, and also specify the GTID of the XA PREPARE if it is compressed")
         }
         if options.mustBeTail, !isKept, options.transactions.excludes(run.gtid, mariaDB: run.mariaDBGTID) {
             planner.block(
                 at: offset, input,
-                "the cluster has the XA transaction \(Self.shown(xid)) prepared, and it ends here: it cannot be made prepared again")
+                "the XA transaction \(Self.shown(xid)) ends here, but is still prepared in the cluster: it cannot be prepared again")
             return run.release()
         }
         if options.mode.isRewind, !isKept, !run.isWanted, let gtid = run.gtid {
@@ -155,8 +155,8 @@ extension Preflight {
             guard hasChanges else { continue }
             planner.block(
                 at: run.begin, run.input,
-                "the XA transaction \(Self.shown(run.xid)) was prepared, and none of the inputs shows whether it was committed: name the "
-                    + "files after this one too; if XA RECOVER still lists it, end it on the server first, with XA COMMIT or XA ROLLBACK")
+                "the XA transaction \(Self.shown(run.xid)) was prepared, and no input shows whether it was committed: add the later "
+                    + "binlog files; if XA RECOVER still lists it, first run XA COMMIT or XA ROLLBACK on the server")
         }
     }
 

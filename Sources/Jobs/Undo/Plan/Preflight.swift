@@ -210,13 +210,13 @@ struct Preflight: ~Copyable {
         guard offset == start else {
             throw ToolError(
                 .usage, file: path, offset: offset, "--start-position \(start) is inside the event that ends here",
-                hint: "use the position at which a transaction begins")
+                hint: "use the start position of a transaction")
         }
         guard !walk.isInTransaction else {
             let begin = planner.transaction.begin
             throw ToolError(
-                .usage, file: path, offset: begin, "--start-position \(start) is inside the transaction that begins here",
-                hint: "use \(begin) to undo it, or the position at which the next one begins")
+                .usage, file: path, offset: begin, "--start-position \(start) is inside the transaction that starts here",
+                hint: "use \(begin) to undo it, or the start position of the next transaction")
         }
         return true
     }
@@ -329,7 +329,7 @@ struct Preflight: ~Copyable {
         planner.begin(consume next, of: input, planner.format)
         if options.mustBeTail, head.gtid == nil, !planner.transaction.isKept {
             planner.block(
-                at: offset, input, "the transaction does not have a GTID of MySQL, so it is not known whether the cluster has it")
+                at: offset, input, "the transaction has no MySQL GTID, so it is unknown whether the cluster has it")
         }
     }
 

@@ -106,15 +106,15 @@ final class RowExamination {
                 let name = plan.table.columns[column].name ?? "@\(column + 1)"
                 report(
                     Obstacle(
-                        reason: "`\(name)` of `\(plan.table.database)`.`\(plan.table.table)` holds JSON with a value of a type that "
-                            + "SQL cannot create", outputAdvice: "; --repair and binlog output can"))
+                        reason: "`\(name)` of `\(plan.table.database)`.`\(plan.table.table)` contains a JSON value of a type that "
+                            + "SQL cannot reproduce", outputAdvice: "; --repair and binlog output can"))
             }
             if isVersioned(rows) {
                 report(
                     Obstacle(
                         reason:
-                            "`\(plan.table.database)`.`\(plan.table.table)` seems to be system-versioned, and sql cannot change the rows "
-                            + "of its history", needsSchema: true, table: TableName(plan.table), outputAdvice: "; binlog output can"))
+                            "`\(plan.table.database)`.`\(plan.table.table)` appears to be system-versioned, and SQL cannot change its "
+                            + "history rows", needsSchema: true, table: TableName(plan.table), outputAdvice: "; binlog output can"))
             }
         }
     }

@@ -26,7 +26,7 @@ extension Planner {
     }
 
     func warningOfShadow(_ table: MappedTable) -> String {
-        let warning = "changes of \(table.name) are left out: an online schema change has created that table for its work"
-        return needsNames || options.mode.comparesRows ? warning : warning + "; if it is still running, apply the binlog after it has ended"
+        let warning = "changes to \(table.name) are skipped: it is a work table of an online schema change"
+        return needsNames || options.mode.comparesRows ? warning : warning + "; if that is still running, apply the binlog afterwards"
     }
 }

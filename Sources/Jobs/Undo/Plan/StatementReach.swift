@@ -11,7 +11,7 @@ enum StatementReach {
     /// - Parameter advice: for the end of the refusal; empty if the statement names a selected table.
     case selectedTables(advice: String)
 
-    private static let foreignKeys = "no foreign key has passed their changes on to selected tables"
+    private static let foreignKeys = "no foreign key cascaded their changes to the selected tables"
     /// Servers do not let users create triggers in this database.
     static let systemDatabase = "mysql"
 
@@ -29,7 +29,7 @@ enum StatementReach {
             self = .otherTables(assumption: Self.foreignKeys)
         } else if isExcluded {
             self = .otherTables(
-                assumption: "no trigger, view, stored function or foreign key has passed their changes on to selected tables")
+                assumption: "no trigger, view, stored function or foreign key propagated their changes to the selected tables")
         } else {
             self = Self.reach(byTextOf: query, loggedDatabases: databases, options)
         }
@@ -52,22 +52,22 @@ enum StatementReach {
         else { return .selectedTables(advice: "") }
         let caveat: String
         if !query.isChecksum, let other = loggedDatabases?.first(where: { $0.lowercased() != database.lowercased() }) {
-            caveat = "the server has logged that it may write in `\(other)`"
+            caveat = "the binlog records that it may write to `\(other)`"
         } else if query.mayCallStoredFunction, !query.isChecksum {
             caveat = "it may call a stored function"
         } else if database == systemDatabase {
             return .otherTables(assumption: foreignKeys)
         } else if let schema = options.schema {
             if schema.hasTableWithoutTriggers(database: database, table: table) {
-                return .otherTables(assumption: "these tables had no triggers then, as in the schema, and that " + foreignKeys)
+                return .otherTables(assumption: "these tables had no triggers at that time, as in the schema, and that " + foreignKeys)
             }
-            caveat = "the schema does not show that this is a table with a primary key and without triggers"
+            caveat = "the schema does not confirm that this table has a primary key and no triggers"
         } else {
             caveat = "only --schema shows whether this is a view or has triggers"
         }
         return .selectedTables(
             advice:
-                " (it names another table, but \(caveat); if it has changed no selected table, add --exclude-table '\(database).\(table)')")
+                " (it targets another table, but \(caveat); if it changed no selected table, add --exclude-table '\(database).\(table)')")
     }
 
     /// Whether a definition does not mention the selected tables.

@@ -23,17 +23,17 @@ enum VerdictText {
 
     /// The last line of a refusal, which names the ways on; nil if all can be undone.
     static func advice(_ verdict: Verdict) -> String? {
-        if let ambiguity = verdict.threadAmbiguity { return "nothing is undone: \(ambiguity)" }
+        if let ambiguity = verdict.threadAmbiguity { return "nothing was undone: \(ambiguity)" }
         let restore =
-            "get the table as it was before the accident from a backup, with kingbus-ctl restore --before GTID (see recovery.md)"
+            "restore the table from a backup to its state before the incident, with kingbus-ctl restore --before GTID (see recovery.md)"
         return switch verdict.outcome {
         case .reversible: nil
-        case .undecidable: "nothing is undone: give what the lines above ask for, such as --schema or --old-schema; or \(restore)"
+        case .undecidable: "nothing was undone: add what the messages above ask for, such as --schema or --old-schema; or \(restore)"
         case .irreversible where verdict.blockers.allSatisfy(\.obstacle.isOfCascade):
-            "nothing is undone: --ignore-cascades goes on, but rows that a foreign key has changed do not come back, and kept rows may "
+            "nothing was undone: add --ignore-cascades to continue, but cascaded changes are then not undone, and unselected rows may "
                 + "change; or \(restore)"
         case .irreversible:
-            "nothing is undone: to undo the rest, leave these changes out with --exclude-gtid or --exclude-table; to get their rows back, "
+            "nothing was undone: to undo the rest, exclude these changes with --exclude-gtid or --exclude-table; to recover their rows, "
                 + restore
         }
     }

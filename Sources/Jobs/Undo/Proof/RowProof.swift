@@ -240,14 +240,14 @@ extension RowProof.Difference {
         let what: String
         var isOfTimeZone = false
         if row.isAbsent {
-            what = table.hasKey ? "exists, but did not before the change" : "exists; without a key it is not known whether it did before"
+            what = table.hasKey ? "exists, but did not before the change" : "exists; without a key, it is unknown whether it existed before"
         } else if let actual = group.actual(index), let position = expected.indices.first(where: { expected[$0] != actual[$0] }) {
             let column = table.columns[position]
             let (found, logged) = column.readBack.shown(actual[position], expected[position])
             what = "has \(found) in \(column.name), but had \(logged) before the change"
             isOfTimeZone = table.map.dependsOnTimeZone && table.map.columns[column.index].isGenerated
         } else if row.foundCount > 0 {
-            what = "exists \(row.foundCount) times, but did at least \(row.count) times before the change"
+            what = "exists \(row.foundCount) times, but existed at least \(row.count) times before the change"
         } else {
             what = "does not exist, but did before the change"
         }

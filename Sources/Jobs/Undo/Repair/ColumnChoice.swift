@@ -41,7 +41,7 @@ package struct ColumnChoice: Sendable {
                 }
                 throw ToolError(
                     .usage, file: option, "no selected table has a column '\(name)'",
-                    hint: "there are \(Wording.list(Set(tables.values.joined())))")
+                    hint: "available columns: \(Wording.list(Set(tables.values.joined())))")
             }
         }
     }

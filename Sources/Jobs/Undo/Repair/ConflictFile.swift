@@ -41,7 +41,7 @@ final class ConflictFile {
 
     private static func error(_ path: String) -> ToolError {
         ToolError(
-            .failure, file: path, "cannot be written: \(String(cString: strerror(errno)))", hint: "name another file with --conflicts")
+            .failure, file: path, "cannot be written: \(String(cString: strerror(errno)))", hint: "specify another file with --conflicts")
     }
 
     private func create() throws(ToolError) {

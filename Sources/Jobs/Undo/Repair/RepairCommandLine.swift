@@ -71,7 +71,7 @@ struct RepairCommandLine {
         defer { if descriptor >= 0 { close(descriptor) } }
         let bytes = Array(set.utf8) + [UInt8(ascii: "\n")]
         guard descriptor >= 0, write(descriptor, bytes, bytes.count) == bytes.count else {
-            throw ToolError(.failure, file: temporaryFolder, "cannot write a file with the GTIDs", hint: "name another --temp-dir")
+            throw ToolError(.failure, file: temporaryFolder, "cannot write a file with the GTIDs", hint: "specify another --temp-dir")
         }
         return "@" + String(decoding: name.dropLast().map(UInt8.init(bitPattern:)), as: UTF8.self)
     }

@@ -29,7 +29,7 @@ final class RepairJob: PlannedJob {
     /// What becomes of the rows that the changes have inserted into a table; nil if there are none.
     func fateOfInsertedRows(in table: TableName) -> String? {
         guard context.summary.statements[table]?.contains("DELETE") == true else { return nil }
-        return context.tables.tables[table]?.statementsOfTriggers.isEmpty == false ? "those of triggers stay" : "will be DELETED"
+        return context.tables.tables[table]?.statementsOfTriggers.isEmpty == false ? "rows written by triggers are kept" : "will be DELETED"
     }
 
     /// Asks the target about the tables, and reads the later changes of their rows from the log. It changes nothing.
@@ -40,8 +40,8 @@ final class RepairJob: PlannedJob {
         // With a filter, the server would still remember the rows as repaired.
         guard !plan.takesRunBack || undo.rows.isEmpty && settings.columns.isEmpty else {
             throw ToolError(
-                .usage, file: "--gtid", "it names transactions of an earlier repair, which can only be taken back whole",
-                hint: "leave out the filters for tables, rows and columns")
+                .usage, file: "--gtid", "the set contains transactions of an earlier repair, which can only be reverted without filters",
+                hint: "omit the table, row and column filters")
         }
         let summary = try undo.summary(plan)
         let names = try undo.names(in: plan)
@@ -109,7 +109,7 @@ final class RepairJob: PlannedJob {
             let (counts, examples) = try preview()
             dialogue.show(examples.lines + RepairText.plan(counts, context.settings, triggeredTables: context.tables.triggered))
             guard let (column, _) = counts.conflictingColumn, dialogue.canAsk, !dialogue.isConfirmed else { break }
-            let isLeftOut = dialogue.agrees(to: "Leave \(column.onOneLine) as it is, in all rows?")
+            let isLeftOut = dialogue.agrees(to: "Leave \(column.onOneLine) unchanged in all rows?")
             try context.target.reconnectIfLost()
             guard isLeftOut else { break }
             context.settings.columns.excluded.append(column)
@@ -118,7 +118,7 @@ final class RepairJob: PlannedJob {
         guard !dialogue.isDryRun, dialogue.canAsk else {
             dialogue.show(["Nothing was changed. To repair these rows:", "    \(command.text)"])
             if dialogue.isDryRun { return false }
-            throw ToolError(.usage, file: "--repair", "there is no terminal to ask on", hint: "run the printed command, which has --yes")
+            throw ToolError(.usage, file: "--repair", "cannot prompt without a terminal", hint: "run the printed command, which has --yes")
         }
         guard dialogue.agrees() else { throw Self.declined }
         try context.target.reconnectIfLost()
@@ -127,7 +127,7 @@ final class RepairJob: PlannedJob {
     }
 
     func perform(in dialogue: Dialogue) throws(ToolError) -> RepairCounts {
-        dialogue.show(["If this is interrupted, continue with:", "    \(command.text)"])
+        dialogue.show(["If the repair is interrupted, resume it with:", "    \(command.text)"])
         let signals = StopSignals()
         let counts: RepairCounts
         do throws(ToolError) {
@@ -156,7 +156,7 @@ final class RepairJob: PlannedJob {
         let isWhole = context.keepsTransactionsWhole && !context.summary.smallTransactions.isEmpty
         let way = context.settings.triggers == .fire ? ["--triggers", "fire"] : isWhole ? ["--whole-rows"] : []
         return [
-            "To take this run back:",
+            "To revert this repair:",
             "    " + RepairCommandLine.text(of: ["--repair", context.target.name, "--gtid", value] + login + way),
         ]
     }
@@ -189,7 +189,7 @@ final class RepairJob: PlannedJob {
             progress: progress, conflicts: conflicts, replicas: replicas, commits: commits, lockSeconds: lockSeconds)
         do { return try passes(memory, writing: writing).counts } catch {
             var error = error
-            if error.code == .unreachable { error.hint = "run the same command again to continue; after a failover, with the new primary" }
+            if error.code == .unreachable { error.hint = "run the same command again to resume; after a failover, use the new primary" }
             throw error
         }
     }

@@ -216,14 +216,14 @@ final class RepairParts: UndoSchedule {
         var hasReportedLock = false
         var middle = undoer.changes.unit(at: range.lowerBound).upperBound
         while true {
-            guard !StopSignals.areCaught else { throw ToolError(.interrupted, "interrupted", hint: "the printed command continues") }
+            guard !StopSignals.areCaught else { throw ToolError(.interrupted, "interrupted", hint: "run the printed command to resume") }
             do throws(ToolError) { return try attempt(range, writing, isUnit: middle == range.upperBound) } catch {
                 let isLock = error.code == .timedOut && target.hasMetLock
                 guard error.mayBeOfBulk || isLock && !isOneTransaction else { throw isLock ? locked(error) : error }
                 try rollBack(after: error)
                 guard middle == range.upperBound else { break }
                 if error.code == .conflict {
-                    let text = (range.count > 1 ? "its small transaction cannot be undone whole: " : "") + error.conflictText
+                    let text = (range.count > 1 ? "its small transaction cannot be undone atomically: " : "") + error.conflictText
                     for index in range { try list(index, .conflict(.refused(text)), writing) }
                     return
                 }
@@ -248,15 +248,15 @@ final class RepairParts: UndoSchedule {
             guard isOneTransaction, target.session.lastRefusal != nil else { throw error }
             // After some errors the server has rolled back the whole transaction, with its savepoint.
             throw ToolError(
-                .failure, file: target.name, "the transaction is rolled back: \(cause.conflictText)",
-                hint: "nothing was changed; without --part-rows all, such rows are listed")
+                .failure, file: target.name, "the transaction was rolled back: \(cause.conflictText)",
+                hint: "nothing was changed; without --part-rows all, such rows are listed as conflicts")
         }
     }
 
     private func locked(_ error: ToolError) -> ToolError {
         try? target.rollBack()
         return ToolError(
-            .timedOut, file: error.file, "a row stays locked: \(target.lockHolders())", hint: "run the same command again to continue")
+            .timedOut, file: error.file, "lock wait timeout: \(target.lockHolders())", hint: "run the same command again to resume")
     }
 
     /// Undoes changes, and commits them.
@@ -293,7 +293,7 @@ final class RepairParts: UndoSchedule {
             // The rows are counted, so they must not be tried again.
             throw ToolError(
                 error.code == .unreachable ? .unreachable : .interrupted, file: error.file, error.reason,
-                hint: error.hint ?? "run the same command again to continue")
+                hint: error.hint ?? "run the same command again to resume")
         }
     }
 

@@ -44,7 +44,7 @@ final class ReplicaLag {
             throw ToolError(.usage, file: "--replica", "\(replica.name) is not a replica")
         }
         let lags = status.rows.indices.map { status.text(row: $0, column: column).flatMap { Int($0) } }
-        guard let lag = lags.compactMap(\.self).max() else { return "\(replica.name) does not replicate" }
+        guard let lag = lags.compactMap(\.self).max() else { return "\(replica.name) is not replicating" }
         return lag > maxLagSeconds ? "\(replica.name) lags by \(lag) s" : nil
     }
 
@@ -67,7 +67,7 @@ final class ReplicaLag {
         guard !replicas.isEmpty, MonotonicTime.now >= nextProbe else { return }
         var isPaused = false
         while !StopSignals.areCaught, let problem = probe() {
-            if !isPaused { logLine(.notice, "paused, because \(problem); to go on without it, run the command again without --replica") }
+            if !isPaused { logLine(.notice, "paused because \(problem); to ignore this replica, run the command again without --replica") }
             isPaused = true
             usleep(UInt32(Self.probeMilliseconds * 1000))
         }

@@ -58,7 +58,7 @@ struct ExpandedPayload: ~Copyable {
             switch try reader.next(&input) {
             case .event(let header): return header
             case .end: return nil
-            case .needsInput: throw CodecError(.truncated, at: 0, "the payload ends before its events do")
+            case .needsInput: throw CodecError(.truncated, at: 0, "the transaction payload is truncated")
             }
         } catch { throw damage(error) }
     }

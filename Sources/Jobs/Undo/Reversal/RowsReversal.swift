@@ -39,7 +39,7 @@ struct RowsReversal: ~Copyable {
             try appendRows(bytes, plan, into: &sink)
         }
         guard let length = UInt32(exactly: sink.count - start + checksum.byteCount) else {
-            throw CodecError(.unsupported, at: 0, "the reversed event would be larger than an event can be")
+            throw CodecError(.unsupported, at: 0, "the reversed event would exceed the maximum event size")
         }
         var reversed = header
         reversed.type = try Self.reversed(header.type)

@@ -48,7 +48,7 @@ final class WorkQueue: @unchecked Sendable {  // Mutable state is used only insi
     }
 
     /// Ends the work at once.
-    func stop() { end(ToolError(.interrupted, file: "", "the work was ended")) }
+    func stop() { end(ToolError(.interrupted, file: "", "processing was stopped")) }
 
     /// Ends the work after an error in a work unit, unless there was one in a work unit before it.
     func fail(_ error: ToolError, at number: Int) {

@@ -63,7 +63,7 @@ final class RewindJob: PlannedJob {
             for xid in work.plan.preparedXA where try target.isPrepared(xid) { try rollBack(xid) }
             try undoRows(work)
             for ended in work.plan.endedXA where try !target.isPrepared(ended.xid) { try prepareAgain(ended, grants) }
-            logLine(.notice, "the transactions are undone at \(target.name)")
+            logLine(.notice, "the transactions have been undone on \(target.name)")
         } catch { refusal = try refusal(for: error) }
     }
 
@@ -140,7 +140,7 @@ final class RewindJob: PlannedJob {
         guard let error = cause as? ToolError else { return cause as? RewindRefusal ?? RewindRefusal(.other, "\(cause)") }
         if current.session.lastRefusal == .lockWaitTimeout, try target.hasOnlyPreparedTransactions() {
             return RewindRefusal(
-                .data, "a prepared XA transaction, which the other servers have too, locks rows that the undoing must read")
+                .data, "a prepared XA transaction, which also exists on the other servers, locks rows that the rollback must read")
         }
         if let code = current.session.lastRefusal, Self.passingErrors.contains(code) { throw error }
         switch error.code {
@@ -197,7 +197,7 @@ final class RewindJob: PlannedJob {
         current = target
         // MySQL also calls an XID unknown while another session has it.
         guard try target.isPrepared(xid) else { return }
-        throw ToolError(.timedOut, file: target.session.endpoint, "another session still has the XA transaction \(xid)")
+        throw ToolError(.timedOut, file: target.session.endpoint, "the XA transaction \(xid) is still attached to another session")
     }
 
     /// A plan that repeats the changes of an XA transaction. It undoes the binlog that would undo them.

@@ -80,7 +80,7 @@ struct ForeignKeyGuard: ~Copyable {
         for column in columns { statement.append(utf8: " AND \(column) IS NOT NULL") }
         end(key, parent: parent, locking: " LOCK IN SHARE MODE")
         return Check(query: statement.bytes.array, place: changes[rows[0]].source.place, columns: columns) {
-            "rows that come back into \(name.quoted) would have no parent in \(parent.quoted) (`\(key.name)`): \($0)"
+            "restored rows of \(name.quoted) would have no parent in \(parent.quoted) (`\(key.name)`): \($0)"
         }
     }
 

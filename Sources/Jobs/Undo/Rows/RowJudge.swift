@@ -42,19 +42,19 @@ struct RowJudge {
 
         var description: String {
             switch self {
-            case .gone: "the row is gone, or has another key"
-            case .goneWithoutKey: "the row was changed or deleted since, and cannot be found without a primary key"
-            case .changed: "the row was changed since"
-            case .keyTaken: "another row has its key"
+            case .gone: "the row was deleted, or its key was changed"
+            case .goneWithoutKey: "the row was changed or deleted later, and cannot be found without a primary key"
+            case .changed: "the row was changed later"
+            case .keyTaken: "another row has the same key"
             case .laterConflict: "a later selected change of the row is not undone"
             case .generatedInRowEvent:
-                "other columns must stay, and the table has generated columns, and a trigger or JSON that SQL cannot create"
-            case .parentConflict: "the change of its parent is not undone"
+                "other columns must be kept, but the table has generated columns and either a trigger or JSON that SQL cannot reproduce"
+            case .parentConflict: "the change of its parent row is not undone"
             case .restOfTransaction: "another change of its small transaction is not undone"
-            case .equalRow: "an equal row was inserted since, and the table has no primary key"
-            case .columnsWithoutKey: "only whole rows can be put back without a primary key"
-            case .columnsWithNewKey: "the change of its key is not among the chosen columns"
-            case .postponed: "its parent is not back yet"
+            case .equalRow: "an identical row was inserted later, and the table has no primary key"
+            case .columnsWithoutKey: "only whole rows can be reverted in a table without a primary key"
+            case .columnsWithNewKey: "its key was changed, but the key is not among the selected columns"
+            case .postponed: "its parent row is not restored yet"
             case .refused(let text): text
             }
         }

@@ -145,7 +145,7 @@ final class RowUndoer {
             let first = run[run.startIndex].change
             blamed = run.count == 1 ? first : nil
             guard try !writer.write(run) else { continue }
-            guard rule != .wholeRows else { throw ToolError(.conflict, file: "", "a statement has not found its row") }
+            guard rule != .wholeRows else { throw ToolError(.conflict, file: "", "a statement did not find its row") }
             decisions[first - range.lowerBound].verdict = .conflict(.goneWithoutKey)
         }
         try writer.finish()
@@ -223,11 +223,11 @@ final class RowUndoer {
 
     // MARK: - Messages
 
-    static let zoneAdvice = "if its writer had another time zone, name it with --writer-time-zone"
+    static let zoneAdvice = "if the row was written in another time zone, specify that zone with --writer-time-zone"
 
     private static func wrongResult(_ text: String, isOfTimeZone: Bool, at place: EventPlace?) -> ToolError {
-        let advice = isOfTimeZone ? zoneAdvice : "binlog output does not write values as text"
-        return ToolError(.conflict, file: "", "the undoing gives a wrong result: \(text)", hint: advice).located(at: place)
+        let advice = isOfTimeZone ? zoneAdvice : "try binlog output, which does not convert values to text"
+        return ToolError(.conflict, file: "", "verification after the undo failed: \(text)", hint: advice).located(at: place)
     }
 
     /// The values by which a person finds the row of a change.

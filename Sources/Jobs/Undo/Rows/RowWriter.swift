@@ -172,7 +172,7 @@ final class RowWriter {
     private func now() throws(ToolError) -> UInt64 {
         if let (microseconds, at) = serverTime { return microseconds + UInt64((.now - at) / .microseconds(1)) }
         let text = try target.session.value("SELECT FLOOR(UNIX_TIMESTAMP(SYSDATE(6))*1000000)")
-        guard let microseconds = UInt64(text) else { throw ToolError(.failure, file: target.name, "its time cannot be read: \(text)") }
+        guard let microseconds = UInt64(text) else { throw ToolError(.failure, file: target.name, "invalid server time: \(text)") }
         serverTime = (microseconds, .now)
         return microseconds
     }

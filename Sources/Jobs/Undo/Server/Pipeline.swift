@@ -40,7 +40,7 @@ struct Pipeline {
         try target.session.run(batch, streamingFrom: 0, takeRow: { takeRow($1) }) { answers.append($1) }
         for (answer, count) in zip(answers, expected) {
             let found = try target.rowCount(in: answer)
-            guard found == count ?? found else { throw ToolError(.conflict, file: "", "a statement has not found its row") }
+            guard found == count ?? found else { throw ToolError(.conflict, file: "", "a statement did not find its row") }
         }
     }
 

@@ -79,7 +79,7 @@ struct RunProgress {
             let mayWrite = privileges.allSatisfy { grants.mayHave($0, database: database, table: table) }
             let canExist = grants.mayHave("CREATE", database: database) ? true : try target.hasOwnTable(table)
             guard !mayWrite || !canExist else { continue }
-            return "the user may not record the repair in \(database): run GRANT ALL ON \(database).* TO \(grants.account)"
+            return "the account lacks privileges to record the repair in \(database): run GRANT ALL ON \(database).* TO \(grants.account)"
         }
         return nil
     }
@@ -132,8 +132,8 @@ struct RunProgress {
                 + "run<>'\(run)' ORDER BY begun_at")
         return rows.rows.indices.map { row in
             let values = (0..<5).map { rows.text(row: row, column: $0) ?? "" }
-            return "another run of \(values[4]) UTC (\(values[1])) has undone \(values[2]) of \(values[3]) transactions and has not ended "
-                + "(\(target.progressTable), run \(values[0]))"
+            return "another run, started at \(values[4]) UTC (\(values[1])), has undone \(values[2]) of \(values[3]) transactions and is "
+                + "unfinished (\(target.progressTable), run \(values[0]))"
         }
     }
 
@@ -147,7 +147,7 @@ struct RunProgress {
         if let undone { statement.append(utf8: " AND undone=\(undone)") }
         guard try target.execute(statement) != 1 else { return }
         throw ToolError(
-            .failure, file: target.session.endpoint, "another process undoes the same changes there", hint: "wait until it has ended")
+            .failure, file: target.session.endpoint, "another process is undoing the same changes", hint: "wait until it finishes")
     }
 }
 
@@ -170,7 +170,7 @@ extension Target {
     /// The warning for ``filtersProgress()``; nil if it is false.
     func filterWarning() -> String? {
         guard filtersProgress() else { return nil }
-        return "the server's binlog filters leave out \(progressDatabase), so its replicas get the rows, but not what was undone: "
-            + "after a failover, this command cannot tell its earlier changes from those of the application"
+        return "the server's binlog filters exclude \(progressDatabase), so its replicas receive the rows, but not the undo record: "
+            + "after a failover, this command cannot distinguish its earlier changes from those of the application"
     }
 }

@@ -76,7 +76,7 @@ extension Target {
                 (executed.gtids, executed.purged) = (try GTIDSet(parsing: text(2)), try GTIDSet(parsing: text(3)))
                 if text(4) != "ON" { executed.end = try? binlog.files().last }
             }
-        } catch { throw ToolError(.failure, file: name, "its GTIDs cannot be read: \(error)") }
+        } catch { throw ToolError(.failure, file: name, "cannot read the server's GTIDs: \(error)") }
         return executed
     }
 
@@ -105,7 +105,7 @@ extension Target {
         }
         if opening != nil { wanted = wanted.subtracting(executed.purged) }
         let purged = wanted.intersection(executed.purged)
-        guard purged.isEmpty else { throw ToolError(.failure, file: name, "its binlog no longer has \(purged)") }
+        guard purged.isEmpty else { throw ToolError(.failure, file: name, "the server has purged \(purged) from its binlog") }
         guard !wanted.isEmpty else { return }
         let earliest = reach.hasRelayLog ? reach.firstSelected?.commitTime ?? 0 : 0
         var left = wanted.count
@@ -120,7 +120,7 @@ extension Target {
                 return opening == nil && head.commitTime >= earliest
             }
         }
-        guard left == 0 else { throw ToolError(.failure, file: name, "its binlog does not have \(wanted.subtracting(copy.gtids))") }
+        guard left == 0 else { throw ToolError(.failure, file: name, "its binlog does not contain \(wanted.subtracting(copy.gtids))") }
     }
 
     /// Looks for the last transaction of the inputs in the server's files, and copies what follows it.
@@ -176,5 +176,5 @@ extension Target {
         names.contains { $0 != file && path.hasSuffix("/\($0)") }
     }
 
-    private func purged(before file: String) -> ToolError { ToolError(.failure, file: name, "its binlog now begins with \(file)") }
+    private func purged(before file: String) -> ToolError { ToolError(.failure, file: name, "binlog files before \(file) were purged") }
 }

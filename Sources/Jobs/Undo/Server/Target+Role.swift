@@ -24,18 +24,18 @@ extension Target {
                 .failure, file: name,
                 "the server is a \(isReadOnly ? "read-only " : "")replica of \(field("Source_Host", "Master_Host")):"
                     + field("Source_Port", "Master_Port"),
-                hint: "run the same command at the primary (kingbus-ctl primary names it); to change only this server, add "
+                hint: "run the same command on the primary (see kingbus-ctl primary); to change only this server, add "
                     + "--disable-log-bin; if the application writes here, stop its replication first"
                     + (isReadOnly ? ", and turn read_only off" : ""))
         }
         if !isMariaDB, flags.text(row: 0, column: 1) == "1" {
-            throw ToolError(.failure, file: name, "the server is read-only (super_read_only)", hint: "run the same command at the primary")
+            throw ToolError(.failure, file: name, "the server is read-only (super_read_only)", hint: "run the same command on the primary")
         }
         guard isReadOnly, channels == nil else { return }
         let privilege = isMariaDB ? "SLAVE MONITOR" : "REPLICATION CLIENT"
         throw ToolError(
-            .failure, file: name, "the server is read-only, and the user may not see whether it is a replica",
-            hint: "run the same command at the primary; if this is the primary, run GRANT \(privilege) ON *.* TO \(try grants().account)")
+            .failure, file: name, "the server is read-only, and the account lacks the privilege to check whether it is a replica",
+            hint: "run the same command on the primary; if this is the primary, run GRANT \(privilege) ON *.* TO \(try grants().account)")
     }
 
     private func hasReplica(_ serverID: String) throws(ToolError) -> Bool {

@@ -74,8 +74,8 @@ extension Target {
         }
         let holder = try query("SELECT IS_USED_LOCK('\(Self.runLock)')").text(row: 0, column: 0) ?? "0"
         throw ToolError(
-            .failure, file: session.endpoint, "another process undoes changes there, in session \(holder)",
-            hint: "wait until it has ended; if its machine is gone, end it with KILL \(holder)")
+            .failure, file: session.endpoint, "another process is undoing changes on this server, in session \(holder)",
+            hint: "wait until it finishes; if its host is down, run KILL \(holder)")
     }
 
     /// The sessions that may hold a lock for which a statement has waited, as text for the user.
@@ -86,7 +86,7 @@ extension Target {
             "SELECT PROCESSLIST_ID, OBJECT_SCHEMA, OBJECT_NAME FROM performance_schema.metadata_locks JOIN performance_schema.threads ON "
                 + "THREAD_ID=OWNER_THREAD_ID WHERE OBJECT_TYPE='TABLE' AND LOCK_TYPE IN ('SHARED_READ_ONLY', 'SHARED_NO_WRITE', "
                 + "'SHARED_NO_READ_WRITE', 'EXCLUSIVE') LIMIT 1")
-        let table = tables?.first.map { "session \($0[0]) locks the table \(TableName(database: $0[1], table: $0[2]).quoted); " }
+        let table = tables?.first.map { "session \($0[0]) holds a lock on \(TableName(database: $0[1], table: $0[2]).quoted); " }
         return (table ?? "") + rowLockHolders()
     }
 
@@ -94,11 +94,11 @@ extension Target {
         let found = try? query(
             "SELECT trx_mysql_thread_id FROM information_schema.INNODB_TRX WHERE trx_rows_locked>0 AND trx_state<>'LOCK WAIT' AND "
                 + "trx_mysql_thread_id<>CONNECTION_ID() ORDER BY trx_started LIMIT 3")
-        guard let found else { return "with the privilege PROCESS, flashback would name the session that has the lock" }
+        guard let found else { return "the PROCESS privilege is required to identify the session that holds the lock" }
         let ids = found.rows.indices.compactMap { found.text(row: $0, column: 0) }
-        guard !ids.isEmpty else { return "no other transaction locks rows now" }
+        guard !ids.isEmpty else { return "no other transaction holds row locks now" }
         let sessions = ids.map { $0 == "0" ? "a prepared XA transaction" : "session \($0)" }
-        return "the oldest transactions that lock rows are: \(sessions.joined(separator: ", "))"
+        return "the oldest transactions that hold row locks are: \(sessions.joined(separator: ", "))"
     }
 
     /// Whether the last statement has failed because of another session's lock.

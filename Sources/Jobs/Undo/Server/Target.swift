@@ -61,8 +61,8 @@ final class Target {
             let found = try session.value("SELECT @@GLOBAL.server_uuid LIMIT 1")
             guard found.lowercased() == uuid.lowercased() else {
                 throw ToolError(
-                    .unreachable, file: session.endpoint, "another server answers there, with the server_uuid \(found)",
-                    hint: "check where the address leads")
+                    .unreachable, file: session.endpoint, "a different server responds at this address, with server_uuid \(found)",
+                    hint: "check which server the address points to")
             }
         }
         zone = SessionZone(writers: try checked(writerZone))
@@ -95,7 +95,8 @@ final class Target {
         do throws(ClientError) { session = try Self.connect(credentials, profile) } catch { throw ToolError(error) }
         guard try session.rows(question) == identity else {
             throw ToolError(
-                .unreachable, file: name, "another server answers there now; nothing was changed", hint: "run the command again")
+                .unreachable, file: name, "a different server now responds at this address; nothing was changed",
+                hint: "run the command again")
         }
         try setSession()
         try session.use(profile)
@@ -105,7 +106,7 @@ final class Target {
     func checkSession(_ id: UInt64) throws(ToolError) {
         let isHolder = "ID = \(id) AND COMMAND <> 'Killed' AND IS_USED_LOCK('kingbus.change') = \(id)"
         guard try query("SELECT 1 FROM information_schema.PROCESSLIST WHERE \(isHolder)").rows.isEmpty else { return }
-        throw ToolError(.unreachable, file: session.endpoint, "the session \(id), which has started the undoing, has ended")
+        throw ToolError(.unreachable, file: session.endpoint, "session \(id), which started the rollback, no longer holds its lock")
     }
 
     /// The zone if the server knows it, or the server's default.
@@ -114,7 +115,8 @@ final class Target {
             do { try query(writerZone.setting) } catch {
                 guard session.lastRefusal != nil else { throw error }
                 throw ToolError(
-                    .usage, file: "--writer-time-zone", error.reason, hint: "name a zone that the server knows, or an offset: +08:00")
+                    .usage, file: "--writer-time-zone", error.reason,
+                    hint: "specify a time zone that the server knows, or an offset such as +08:00")
             }
             return writerZone
         }
@@ -166,19 +168,19 @@ final class Target {
 
     func statementIsTooLong(_ byteCount: Int) -> ToolError {
         ToolError(
-            .failure, file: session.endpoint, "a statement of \(byteCount) bytes is larger than the server's max_allowed_packet",
-            hint: "raise max_allowed_packet there, and run the same command again")
+            .failure, file: session.endpoint, "a statement of \(byteCount) bytes exceeds the server's max_allowed_packet",
+            hint: "increase max_allowed_packet, and run the same command again")
     }
 
     private static func error(_ error: ClientError) -> ToolError {
         var converted = ToolError(error)
         if converted.code == .notPermitted {
             converted.hint =
-                "--verify needs SELECT on the tables; --repair INSERT, UPDATE, DELETE and TRIGGER too, and CREATE, SELECT, INSERT and "
-                + "UPDATE on \(RunProgress.database).* (with --disable-log-bin on \(RunProgress.localDatabase).*)"
+                "--verify requires SELECT on the tables; --repair also requires INSERT, UPDATE, DELETE and TRIGGER, plus CREATE, SELECT, "
+                + "INSERT and UPDATE on \(RunProgress.database).* (with --disable-log-bin, on \(RunProgress.localDatabase).*)"
         }
         if case .server(.optionPreventsStatement) = error.code {
-            converted.hint = "if that is no longer the primary, run the same command at the new one"
+            converted.hint = "if this server is no longer the primary, run the same command on the new primary"
         }
         return converted
     }

@@ -138,20 +138,20 @@ struct ChangedCheck: RowCheck, ~Copyable {
         switch answer {
         case .rows(let result): rows = result
         case .refused(let packet): throw target.session.error(for: packet)
-        case .ok: throw ToolError(.failure, file: target.session.endpoint, "the server answers a query without rows")
+        case .ok: throw ToolError(.failure, file: target.session.endpoint, "the server returned no result set for a query")
         }
         switch question.kind {
         case .same:
             guard let text = rows.text(row: 0, column: 0) else { return try conflict(question, "the row does not exist") }
-            if text != "1" { try conflict(question, "the row does not have the values that the change left") }
+            if text != "1" { try conflict(question, "the row does not match the after image of the change") }
         case .free(let mention, let key):
             guard let found = rows.rows.first, try !isExplained(found, key, question.table, before: mention) else { return }
-            try conflict(question, "there is a row, but the change left none")
+            try conflict(question, "a row exists, but none is expected after the change")
         case .count(let need):
             let count = rows.text(row: 0, column: 0).flatMap { Int32($0) } ?? 0
             guard count < need else { return }
             try conflict(
-                question, need == 1 ? "the row does not exist" : "there are \(count) rows like it, but the changes left \(need)")
+                question, need == 1 ? "the row does not exist" : "found \(count) identical rows, but expected \(need) after the changes")
         }
     }
 

@@ -19,11 +19,11 @@ extension UndoEngine {
         let summary = try summary(plan)
         guard !isUndone || summary.transactionCount > 0 else {
             throw ToolError(
-                .usage, file: "--undone", "no row change is selected, so nothing shows that rows are as they were",
-                hint: "use the inputs and filters with which the changes were undone")
+                .usage, file: "--undone", "no row changes match the filters, so there is nothing to verify",
+                hint: "use the same inputs and filters as for the undo")
         }
         let nameless = summary.namelessTables.sorted().map {
-            "the columns of \($0.quoted) have no names in the binlog, or other names there"
+            "the column names of \($0.quoted) are missing from the binlog, or differ from those on the server"
         }
         guard nameless.isEmpty else { return (nameless, true) }
         let tables = try TargetTables(summary, on: target, changes: false)
@@ -50,14 +50,15 @@ extension UndoEngine {
         try target.query("ROLLBACK")
         logLine(
             .notice,
-            "\(verification.comparedCount) rows and keys of \(summary.transactionCount) transactions have been compared at \(target.name)")
+            "compared \(verification.comparedCount) rows and keys of \(summary.transactionCount) transactions on \(target.name)")
         guard verification.conflictCount == 0 else {
-            let expected = isUndone ? "what they were before the changes" : "what the changes left"
-            throw ToolError(.conflict, file: target.name, "\(verification.conflictCount) rows or keys are not \(expected)")
+            let expected = isUndone ? "their state before the changes" : "their state after the changes"
+            throw ToolError(.conflict, file: target.name, "\(verification.conflictCount) rows or keys differ from \(expected)")
         }
         guard verification.uncertainCount > 0 else { return ([], false) }
         let reason =
-            "\(verification.uncertainCount) rows without a key are equal to rows that the changes have made: check whether they existed before"
+            "\(verification.uncertainCount) rows without a key are identical to rows that the changes wrote: "
+            + "check whether they existed before"
         return ([reason], true)
     }
 }

@@ -16,7 +16,7 @@ enum CandidateText {
         }
         var lines = table([["", "TIME (UTC)", "THREAD", "ROWS", "CHANGE"]] + rows, rightAligned: [0, 3])
         if candidates.rest.transactionCount > 0 {
-            lines.append("    and \(size(candidates.rest)); --table, --changed, --where or --thread shortens the list")
+            lines.append("    and \(size(candidates.rest)); narrow the list with --table, --changed, --where or --thread")
         }
         return lines
     }
@@ -25,8 +25,8 @@ enum CandidateText {
     static func warnings(_ candidates: Candidates) -> [String] {
         guard candidates.lines.contains(where: { $0.tally.hasUnknownThread && $0.tally.transactionCount > 1 }) else { return [] }
         return [
-            "This binlog lacks the threads of some transactions, so a line may mix the accident with right writes.",
-            "If a former MySQL primary wrote them, add its binlog as the input, or the log or archive of nodes that followed it.",
+            "This binlog has no thread IDs for some transactions, so a line may mix bad changes with legitimate writes.",
+            "If a former MySQL primary wrote them, use its binlog as the input, or the cluster log or archive of nodes that followed it.",
         ]
     }
 
@@ -79,7 +79,7 @@ enum CandidateText {
         var text = shortened(changes, to: maxChanges).joined(separator: "; ")
         if changes.isEmpty { text = common.map { "\($0), with other changes" } ?? "other changes" }
         if line.tally.transactionCount > 1 { text += " (\(size(line.tally)))" }
-        return (text + (line.hasObstacle ? " [cannot be undone]" : line.wasRepaired ? " [repaired before]" : "")).onOneLine
+        return (text + (line.hasObstacle ? " [cannot be undone]" : line.wasRepaired ? " [already repaired]" : "")).onOneLine
     }
 
     private static func shortened(_ items: [String], to limit: Int) -> [String] {

@@ -27,7 +27,7 @@ enum ChoiceAnswer: Equatable {
     /// Asks until the answer is valid. The end of the input means ``nothing``.
     static func ask(lineCount: Int, in dialogue: Dialogue) -> ChoiceAnswer {
         let question = "Undo which? [\(lineCount == 1 ? "1" : "1-\(lineCount)"), all, none] "
-        return dialogue.ask(question, help: "Type numbers of the list, such as 1 or 1-3,5.") { ChoiceAnswer($0, lineCount: lineCount) }
+        return dialogue.ask(question, help: "Enter line numbers, such as 1 or 1-3,5.") { ChoiceAnswer($0, lineCount: lineCount) }
             ?? .nothing
     }
 }

@@ -61,11 +61,11 @@ struct RepairScope {
         guard mayMissRest else { return [] }
         let uncut = settings.columns.isEmpty ? all : try choice.changes(in: log.walk(whole, settings.columns))
         let rest = uncut.parts(besides: chosen).filter { !$0.isOfChosenRows }
-        var lines = rest.isEmpty ? [] : ["Left out of the same transactions: \(Self.names(of: rest))."]
+        var lines = rest.isEmpty ? [] : ["Not selected, in the same transactions: \(Self.names(of: rest))."]
         var wider = typed
         wider.replaceRows(with: [])
         if let action {
-            lines.append("Left out: other transactions of thread \(action.thread), in \(Wording.list(action.tables)).".onOneLine)
+            lines.append("Not selected: other transactions of thread \(action.thread), in \(Wording.list(action.tables)).".onOneLine)
             wider.selectConnection(action.options)
         } else {
             guard !rest.isEmpty else { return [] }
@@ -73,7 +73,7 @@ struct RepairScope {
         }
         // A connection of a pool also serves other requests, so a person has to read that list.
         let text = dialogue.isConfirmed && action == nil ? wider.text : wider.askingText
-        return lines + ["If that belongs to the accident, undo all of it with:", "    " + text]
+        return lines + ["If these changes are part of the incident, undo everything with:", "    " + text]
     }
 
     private static func names(of parts: [Part]) -> String {
@@ -86,11 +86,11 @@ struct RepairScope {
     func lines(fate: (TableName) -> String?) -> [String] {
         let (first, last) = (choice.first?.time ?? 0, choice.last?.time ?? 0)
         let times = first == last ? "at" : "from \(CandidateText.time(first)) to"
-        var lines = ["To be undone, of \(choice.tally.transactionCount.counting("transaction")) \(times) \(CandidateText.time(last)) UTC:"]
+        var lines = ["Changes to undo (\(choice.tally.transactionCount.counting("transaction"))) \(times) \(CandidateText.time(last)) UTC:"]
         lines += Self.table(chosen.parts) { $0.kind.statement == "INSERT" ? fate(today($0.kind.table)) : nil }
-        if let statement = choice.first?.statement { lines.append("The first statement: \(statement.onOneLine)") }
+        if let statement = choice.first?.statement { lines.append("First statement: \(statement.onOneLine)") }
         let rest = all.parts(besides: chosen)
-        if !rest.isEmpty { lines += ["Also changed by them, and left as it is:"] + Self.table(rest) { _ in nil } }
+        if !rest.isEmpty { lines += ["Also changed by these transactions, and not undone:"] + Self.table(rest) { _ in nil } }
         return lines + (action?.lines ?? [])
     }
 
@@ -148,10 +148,10 @@ struct RepairScope {
         let (options, also) = (limited.included.flatMap { ["--column", $0] }, Wording.list(Set(others)))
         guard !dialogue.isConfirmed else {
             throw ToolError(
-                .usage, file: "--yes", "the selected changes have also changed \(also), which may be right writes",
-                hint: "add \(options.map(ShellText.word).joined(separator: " ")) to put back only that, or --column '*' for all columns")
+                .usage, file: "--yes", "the selected transactions also changed \(also), which may be legitimate writes",
+                hint: "add \(options.map(ShellText.word).joined(separator: " ")) to revert only that, or --column '*' for all columns")
         }
-        let question = "These transactions have also changed \(also). Put back only \(Wording.list(limited.included))?"
+        let question = "These transactions also changed \(also). Revert only \(Wording.list(limited.included))?"
         guard try agrees(to: question, usually: isOfFilter || choice.lines.contains { $0.first.changes.isEmpty } ? true : nil) else {
             if isOfFilter { command.add(["--column", ColumnChoice.all]) }
             return
@@ -171,12 +171,12 @@ struct RepairScope {
             guard !needed.isEmpty else { return }
             let way =
                 hasConditions
-                ? "name the transactions with --gtid, and leave out \(rows.conditionOptions),"
+                ? "select the transactions with --gtid and omit \(rows.conditionOptions)"
                 : "use \(widened(by: needed).options.map(ShellText.word).joined(separator: " "))"
-            let kind = tied.isEmpty ? "a part of a small transaction" : "changes that a foreign key ties to the selected ones"
+            let kind = tied.isEmpty ? "part of a small transaction" : "changes that are related to the selected ones by a foreign key"
             throw ToolError(
-                .usage, file: "--yes", "the filters cut off \(kind): \(Self.names(of: needed))",
-                hint: "\(way) to undo them too, or add --exclude-rest to leave them as they are")
+                .usage, file: "--yes", "the filters exclude \(kind): \(Self.names(of: needed))",
+                hint: "\(way) to undo these changes too, or add --exclude-rest to keep them")
         }
         // A small transaction is one action of a person, also if no foreign key connects its tables.
         let small =
@@ -194,14 +194,14 @@ struct RepairScope {
         }
         let heading =
             usual.isEmpty
-            ? "The same transactions have also changed:"
+            ? "The same transactions also changed:"
             : usual.count == tied.count
-                ? "A foreign key ties these changes of the same transactions to them:"
+                ? "These changes in the same transactions are related by a foreign key:"
                 : tied.isEmpty
-                    ? "The filters cut off these parts of small transactions:" : "These changes of the same transactions belong to them:"
+                    ? "The filters exclude these parts of small transactions:" : "The same transactions contain these related changes:"
         dialogue.show([heading] + Self.table(offered) { _ in nil })
-        guard dialogue.canAsk || !hasConditions else { return dialogue.show(["To leave them as they are, add --exclude-rest."]) }
-        let question = hasConditions ? "Undo them, too, and all other rows that \(rows.conditionOptions) cuts off?" : "Undo them, too?"
+        guard dialogue.canAsk || !hasConditions else { return dialogue.show(["To keep these changes, add --exclude-rest."]) }
+        let question = hasConditions ? "Undo them, too, and all other rows that \(rows.conditionOptions) excludes?" : "Undo them, too?"
         // Without its conditions, the filter also selects the rest of large transactions.
         let isAllSmall = !small.isEmpty && small.map(\.rowCount) == rest.map(\.rowCount)
         let isExact = reached.reduce(0) { $0 + $1.rowCount } == usual.reduce(0) { $0 + $1.rowCount }
