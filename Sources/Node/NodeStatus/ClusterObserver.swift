@@ -253,16 +253,16 @@ package struct ClusterObserver: Sendable {
                     code: .diskSpace,
                     message: "\(log.directory) has \(space.shortage)\(isLeader ? ": reading from the upstream is paused" : "")",
                     hint: isLeader
-                        ? "Free space on that disk; reading then continues by itself. \(Self.spaceHint(state))"
-                        : "Free space on that disk. Once it is full, this node stores nothing more, and its replicas get nothing new."))
+                        ? "Free up space on that disk; reading then resumes automatically. \(Self.spaceHint(state))"
+                        : "Free up space on that disk. Once it is full, this node stops storing events, and its replicas stop receiving."))
         }
         if let alert = smallDisk(state.settings, space) { alerts.append(alert) }
         if log.stalledNanoseconds > DiskGuard.alertNanoseconds {
             alerts.append(
                 AlertAnswer(
                     code: .diskStalled,
-                    message: "the disk of \(log.directory) has not finished a write for \(log.stalledNanoseconds / 1_000_000_000) s",
-                    hint: "Check the disk. The node ends after \(DiskGuard.maxStallNanoseconds / 1_000_000_000) s if it does not go on."))
+                    message: "the disk of \(log.directory) has not completed a write for \(log.stalledNanoseconds / 1_000_000_000) s",
+                    hint: "Check the disk. The node exits if the stall lasts \(DiskGuard.maxStallNanoseconds / 1_000_000_000) s."))
         }
         alerts += limits.alerts()
         alerts += certificates.value.compactMap { $0.alert(at: Int64(UnixTime.now.seconds)) }
@@ -271,8 +271,8 @@ package struct ClusterObserver: Sendable {
         if let reason = mysql.definitions.recentFailure {
             alerts.append(
                 AlertAnswer(
-                    code: .definitionsUnavailable, message: "the upstream cannot be asked for the definitions of tables: \(reason)",
-                    hint: "Check that this node can reach the upstream and log in there. Until then, tools that ask wait or fail."))
+                    code: .definitionsUnavailable, message: "cannot query the upstream for table definitions: \(reason)",
+                    hint: "Check that this node can reach the upstream and log in. Until then, tools that need definitions wait or fail."))
         }
         alerts += repairStatus().damaged.map {
             AlertAnswer($0, directory: log.directory, isAlone: isOnlyVoter, hasArchive: state.settings.archive != nil)
@@ -283,8 +283,8 @@ package struct ClusterObserver: Sendable {
                 AlertAnswer(
                     code: .diskSpace, subject: AlertSubject.cluster,
                     message:
-                        "reading from the upstream is paused: the disks of so many members are nearly full that no majority could store more",
-                    hint: "Free space on their disks; reading then continues by itself. \(Self.spaceHint(state))"))
+                        "reading from the upstream is paused: too many members are low on disk space for a quorum to store more events",
+                    hint: "Free up space on their disks; reading then resumes automatically. \(Self.spaceHint(state))"))
         }
         alerts += oneWayAlerts(state)
         alerts += consumerAlerts(state)
@@ -297,7 +297,7 @@ package struct ClusterObserver: Sendable {
 
     /// What else ends a pause for space.
     private static func spaceHint(_ state: LogState) -> String {
-        "If the log takes it, shorten that with kingbus-ctl purge or retention set; consumers list shows who keeps it."
+        "If the cluster log uses the space, shrink it with kingbus-ctl purge or retention set; consumers list shows who still needs it."
             + (state.settings.failover.primary == nil ? "" : " \(AlertAnswer.bypassHint)")
     }
 
@@ -306,12 +306,12 @@ package struct ClusterObserver: Sendable {
         guard let limit = settings.retainBytes, space.freeBytes > 0, !space.isLow else { return nil }
         let room = log.catalog.segments().reduce(0) { $0 + $1.byteCount } + space.freeBytes - space.minimumBytes
         guard limit > room else { return nil }
-        let effect = settings.archive == nil ? "" : ", unless the archive has the oldest part"
+        let effect = settings.archive == nil ? "" : ", unless the oldest segments are already archived"
         return AlertAnswer(
             code: .diskTooSmall,
             message:
-                "the log may grow to \(limit) bytes, and \(log.directory) has room for \(room); when it is full, nothing more is stored, "
-                + "and commits that wait for the cluster stop\(effect)",
+                "the cluster log may grow to \(limit) bytes, but \(log.directory) has room for only \(room); when the disk is full, "
+                + "no more events are stored, and semi-sync commits block\(effect)",
             hint: "Run kingbus-ctl retention set --retain-bytes \(max((room / 4 * 3) >> 20, 1))MiB. Or give the node a larger disk.")
     }
 
@@ -326,7 +326,8 @@ package struct ClusterObserver: Sendable {
             return AlertAnswer(
                 code: .memberOneWay, subject: member.name,
                 message:
-                    "member \(member.name) sends reports, but cannot be reached at \(unreached.address) and gets no events: \(unreached.reason)",
+                    "member \(member.name) sends reports, but is unreachable at \(unreached.address) "
+                    + "and receives no events: \(unreached.reason)",
                 hint: "If it has moved, set its new address: kingbus-ctl members add \(member.name) HOST:PORT.")
         }
     }
@@ -339,9 +340,11 @@ package struct ClusterObserver: Sendable {
             AlertAnswer(
                 code: .consumerPurged, subject: consumer.name,
                 message:
-                    "the log that the consumer '\(consumer.name)' needs next is purged: it was behind by more than the \(consumer.holdBytes) bytes that are kept for it, or a purge was forced",
+                    "the binlogs that consumer '\(consumer.name)' needs next were purged: "
+                    + "it lagged by more than the \(consumer.holdBytes) bytes retained for it, or a purge was forced",
                 hint:
-                    "Set the consumer up again and let it connect, or remove it with kingbus-ctl consumers remove \(ShellText.word(consumer.name)). With a higher --hold-bytes more is kept."
+                    "Reinitialize the consumer and reconnect it, or remove it with "
+                    + "kingbus-ctl consumers remove \(ShellText.word(consumer.name)). Raise --hold-bytes to retain more."
             )
         }
     }
@@ -364,7 +367,7 @@ extension UpstreamStatusAnswer {
             status.server ?? settings.urls.first.flatMap { try? MySQLURL(parsing: $0) }.map { HostPort(host: $0.host, port: $0.port) }
         let isTakingOver = status.state == .stopped && settings.isStarted && !settings.urls.isEmpty
         let isConnecting = status.state == .connecting && status.failures.isEmpty
-        let progress = isTakingOver ? "a new leader is taking over" : isConnecting ? "the leader is connecting to it" : nil
+        let progress = isTakingOver ? "a new leader is taking over" : isConnecting ? "the leader is connecting to the upstream" : nil
         self.init(
             state: isTakingOver ? .connecting : UpstreamState(status.state), host: server?.host, port: server?.port,
             reason: progress ?? status.failure?.message, semiSync: status.isSemiSync,
@@ -392,9 +395,10 @@ extension AlertAnswer {
     /// The alert of a node that was removed from its cluster.
     package init(removed name: String) {
         self.init(
-            code: .memberRemoved, subject: name, message: "\(name) was removed from the cluster, and gets no new transactions",
+            code: .memberRemoved, subject: name, message: "\(name) was removed from the cluster and receives no new transactions",
             hint:
-                "Stop kingbus-node there. To add it again, start it with an empty data directory, and with --join. With --rejoin, restart it twice."
+                "Stop kingbus-node on that host. To add the node again, start it with an empty data directory and --join. "
+                + "If it runs with --rejoin, restart it twice."
         )
     }
 

@@ -68,7 +68,7 @@ package struct MetricsAPI: MetricsBackend {
         let role = consensus.currentRole
         metrics.gauge("kingbus_leader", "1 if this node is the leader.", role.isLeader ? 1 : 0)
         metrics.counter(
-            "kingbus_leader_changes_total", "How often this node has seen a new leader, or a new term of the same one.", role.leaderChanges)
+            "kingbus_leader_changes_total", "Leader changes seen by this node, including new terms of the same leader.", role.leaderChanges)
         metrics.gauge(
             "kingbus_members_reachable", "Members that this node can reach, itself included.", view.members.count(where: \.reachable))
         for member in view.members {
@@ -94,34 +94,34 @@ package struct MetricsAPI: MetricsBackend {
             repair.replaced)
         metrics.gauge(
             "kingbus_scrub_last_round_timestamp_seconds",
-            "When the last check of all closed segments ended; 0 before the first one.",
+            "Time when the last check of all closed segments finished; 0 before the first check.",
             repair.lastRound ?? 0)
         metrics.gauge("kingbus_queued_bytes", "Bytes that are written but not durable yet.", log.queuedBytes)
-        metrics.histogram("kingbus_fsync_seconds", "How long the disk took to make a part of the log durable.", log.syncTimes)
+        metrics.histogram("kingbus_fsync_seconds", "Duration of an fsync of the cluster log.", log.syncTimes)
         metrics.gauge(
-            "kingbus_disk_stalled_seconds", "How long the disk has not finished a write.", Double(log.stalledNanoseconds / 1_000_000) / 1000
+            "kingbus_disk_stalled_seconds", "How long a disk write has been stalled.", Double(log.stalledNanoseconds / 1_000_000) / 1000
         )
         let space = diskGuard.space
         metrics.gauge("kingbus_disk_free_bytes", "Free bytes on the data directory's disk.", space.freeBytes)
         metrics.gauge(
-            "kingbus_disk_minimum_free_bytes", "Reading from the upstream pauses while the disk has fewer free bytes.", space.minimumBytes)
+            "kingbus_disk_minimum_free_bytes", "Free bytes below which reading from the upstream pauses.", space.minimumBytes)
     }
 
     private func writeArchive(_ state: LogState, _ view: ClusterView, _ metrics: inout MetricsWriter) {
         guard let archive = state.settings.archive else { return }
         if let writer = view.own.archive?.writer {
             metrics.gauge(
-                "kingbus_archive_lag_seconds", "How long the oldest transaction that is not archived has waited.", writer.lagSeconds)
+                "kingbus_archive_lag_seconds", "How long the oldest unarchived transaction has waited.", writer.lagSeconds)
             metrics.gauge("kingbus_archive_pending_bytes", "Size of the part of the log that is not archived.", writer.pendingBytes)
             if let age = writer.checkAgeSeconds {
-                metrics.gauge("kingbus_archive_check_age_seconds", "How long ago the leader has checked all archived segments.", age)
+                metrics.gauge("kingbus_archive_check_age_seconds", "Time since the leader last checked all archived segments.", age)
             }
         }
         metrics.gauge(
-            "kingbus_archive_holes", "Places at which the archive cannot be read, and that nobody has accepted.",
+            "kingbus_archive_holes", "Unreadable gaps in the archive that no operator has accepted.",
             archive.holes.count { !$0.isAccepted })
         metrics.gauge("kingbus_archive_bytes", "Size of the archived segments in the store.", archive.byteCount)
-        metrics.gauge("kingbus_archive_dumps", "Dumps that this node serves from the archive now.", mysql.archiveDumpCount)
+        metrics.gauge("kingbus_archive_dumps", "Binlog dumps that this node is serving from the archive.", mysql.archiveDumpCount)
         for kind in StoreRequests.Kind.allCases {
             for outcome in StoreRequests.Outcome.allCases {
                 metrics.counter(
@@ -135,14 +135,14 @@ package struct MetricsAPI: MetricsBackend {
         let state = observer.drillOverview(view).state
         guard state != .untried else { return }
         metrics.gauge(
-            "kingbus_drill_recoverable", "1 if the last drill has passed, and all of the log since its backup is there.",
+            "kingbus_drill_recoverable", "1 if the last restore drill passed, and all binlogs since its backup are available.",
             state == .recoverable ? 1 : 0)
         // The selection whose proof is the oldest stands for all.
         guard let passed = drill.selections.compactMap(\.passed).min(by: { $0.time < $1.time }) else { return }
-        metrics.gauge("kingbus_drill_passed_timestamp_seconds", "When a drill has last passed.", passed.time)
+        metrics.gauge("kingbus_drill_passed_timestamp_seconds", "Time of the last successful restore drill.", passed.time)
         metrics.gauge("kingbus_drill_restore_seconds", "How long the restore of that drill took.", passed.seconds)
         if let time = passed.backupTime {
-            metrics.gauge("kingbus_drill_backup_timestamp_seconds", "When the proved backup was made.", time)
+            metrics.gauge("kingbus_drill_backup_timestamp_seconds", "Time when the verified backup was taken.", time)
         }
     }
 
@@ -151,37 +151,37 @@ package struct MetricsAPI: MetricsBackend {
         let answer = UpstreamStatusAnswer(status, state.settings.upstream, at: .now(), time: UnixTime.now.seconds)
         metrics.gauge("kingbus_upstream_running", "1 while events are read from the upstream.", status.state == .running ? 1 : 0)
         metrics.gauge(
-            "kingbus_upstream_semi_sync", "1 if a commit that the primary reports to a client is stored on a majority of the nodes.",
+            "kingbus_upstream_semi_sync", "1 if each commit is stored on a quorum of nodes before the primary confirms it to the client.",
             status.isSemiSync ? 1 : 0)
         if let seconds = answer.lagSeconds {
-            metrics.gauge("kingbus_upstream_lag_seconds", "Age of the newest event while there are more to come, otherwise 0.", seconds)
+            metrics.gauge("kingbus_upstream_lag_seconds", "Age of the newest received event while more are pending, otherwise 0.", seconds)
             metrics.gauge(
-                "kingbus_upstream_lag_transactions", "Transactions that the upstream had when it was last asked, and the log still lacks.",
+                "kingbus_upstream_lag_transactions", "Transactions that the upstream had at the last poll and that are not stored yet.",
                 status.serverExecuted.subtracting(state.executed).count)
         }
         metrics.histogram(
-            "kingbus_commit_seconds", "How long the leader took to store events on a majority of the nodes.", upstream.commitTimes)
-        metrics.counter("kingbus_upstream_connections_total", "Binlog dumps that were started at an upstream.", status.connections)
+            "kingbus_commit_seconds", "How long the leader took to store events on a quorum of nodes.", upstream.commitTimes)
+        metrics.counter("kingbus_upstream_connections_total", "Binlog dumps started on upstreams.", status.connections)
         metrics.counter("kingbus_upstream_transactions_total", "Transactions received from upstreams.", status.transactions)
         metrics.counter("kingbus_upstream_events_total", "Events received from upstreams and stored.", status.events)
-        metrics.counter("kingbus_upstream_bytes_total", "Bytes of those events.", status.bytes)
+        metrics.counter("kingbus_upstream_bytes_total", "Bytes of the events received from upstreams and stored.", status.bytes)
         let (registered, answers, now) = (state.settings.failover, failover.watch.answers, UnixTime.now.seconds)
         if let primary = registered.primary {
-            metrics.gauge("kingbus_primary_epoch", "Increases each time that the primary is replaced.", primary.epoch)
-            metrics.gauge("kingbus_failover_automatic", "1 if automatic failover is on.", registered.isAutomatic ? 1 : 0)
+            metrics.gauge("kingbus_primary_epoch", "Increases with each failover or switchover.", primary.epoch)
+            metrics.gauge("kingbus_failover_automatic", "1 if automatic failover is enabled.", registered.isAutomatic ? 1 : 0)
             metrics.gauge(
                 "kingbus_maintenance", "1 while the whole cluster is in maintenance.",
                 registered.maintenance(of: "", at: now) == nil ? 0 : 1)
         }
         for server in registered.servers {
             metrics.gauge(
-                "kingbus_server_info", "1; the labels have the name and the server_uuid of a registered MySQL server.",
+                "kingbus_server_info", "Always 1; the labels contain the name and server_uuid of a registered MySQL server.",
                 labels: ["server": server.name, "server_uuid": server.serverUUID], 1)
             metrics.gauge(
                 "kingbus_server_maintenance", "1 while a registered MySQL server is in maintenance.", labels: ["server": server.name],
                 registered.maintenance(of: server.name, at: now) == nil ? 0 : 1)
             metrics.gauge(
-                "kingbus_server_up", "1 if this node gets answers from a registered MySQL server.", labels: ["server": server.name],
+                "kingbus_server_up", "1 if a registered MySQL server responds to this node.", labels: ["server": server.name],
                 answers[server.name] == nil ? 0 : 1)
             metrics.gauge(
                 "kingbus_server_primary", "1 if a registered MySQL server is the primary.", labels: ["server": server.name],
@@ -193,7 +193,7 @@ package struct MetricsAPI: MetricsBackend {
                 labels: ["server": server.name],
                 channel?.isConnected == true && channel?.isApplying == true ? 1 : 0)
             metrics.gauge(
-                "kingbus_server_lag_seconds", "How old the data of a registered replica is, at least.", labels: ["server": server.name],
+                "kingbus_server_lag_seconds", "Replication lag of a registered replica (a lower bound).", labels: ["server": server.name],
                 answer.progress.lagSeconds(of: answer.facts, behind: state.executed) ?? answer.progress.behindSeconds)
             metrics.gauge(
                 "kingbus_server_delay_seconds", "The SOURCE_DELAY of a registered replica.", labels: ["server": server.name],
@@ -202,9 +202,9 @@ package struct MetricsAPI: MetricsBackend {
     }
 
     private func writeLag(_ overview: ServerOverview, _ metrics: inout MetricsWriter) {
-        metrics.gauge("kingbus_flow_control_delay_seconds", "By how much flow control delays a commit.", overview.commitDelaySeconds)
+        metrics.gauge("kingbus_flow_control_delay_seconds", "Delay that flow control adds to a commit.", overview.commitDelaySeconds)
         guard let seconds = overview.failoverSeconds else { return }
-        metrics.gauge("kingbus_failover_expected_seconds", "About how long writers would wait if the primary crashed now.", seconds)
+        metrics.gauge("kingbus_failover_expected_seconds", "Estimated write downtime if the primary crashed now.", seconds)
     }
 
     private func writeReaders(_ state: LogState, _ metrics: inout MetricsWriter) {
@@ -223,39 +223,39 @@ package struct MetricsAPI: MetricsBackend {
         for consumer in observer.consumersAnswer().consumers {
             let labels: KeyValuePairs = ["consumer": consumer.name]
             metrics.gauge(
-                "kingbus_consumer_connected", "1 if the consumer is reading, at any node.", labels: labels, consumer.connected ? 1 : 0)
+                "kingbus_consumer_connected", "1 if the consumer is reading from any node.", labels: labels, consumer.connected ? 1 : 0)
             metrics.gauge(
-                "kingbus_consumer_behind_bytes", "Size of the log from the segment on that the consumer needs.", labels: labels,
+                "kingbus_consumer_behind_bytes", "Size of the log, starting at the oldest segment that the consumer needs.", labels: labels,
                 consumer.behindBytes)
             metrics.gauge(
                 "kingbus_consumer_held_bytes", "Size of the log that exceeds the retention and is kept for the consumer.", labels: labels,
                 held[consumer.name] ?? 0)
             metrics.gauge(
-                "kingbus_consumer_hold_bytes", "The most of the log that is kept for the consumer.", labels: labels, consumer.holdBytes)
+                "kingbus_consumer_hold_bytes", "Maximum size of the log that is kept for the consumer.", labels: labels, consumer.holdBytes)
         }
     }
 
     private func writeBudgets(_ metrics: inout MetricsWriter) {
-        metrics.gauge("kingbus_max_connections", "The most connections that the MySQL port accepts.", budgets.serving.connections.limit)
+        metrics.gauge("kingbus_max_connections", "Maximum number of connections to the MySQL port.", budgets.serving.connections.limit)
         for limit in ReachedLimits.Limit.allCases {
             metrics.counter(
                 "kingbus_limit_reached_total", "How often this node has reached a limit of connections, files or memory.",
                 labels: ["limit": limit.rawValue], budgets.reached.count(of: limit))
         }
         if let open = ProcessUsage.openFiles { metrics.gauge("process_open_fds", "Files and sockets that the process has open.", open) }
-        metrics.gauge("process_max_fds", "The most files and sockets that the process may open.", budgets.files.limit)
+        metrics.gauge("process_max_fds", "Maximum number of open file descriptors.", budgets.files.limit)
     }
 
     private func writeProcess(_ metrics: inout MetricsWriter) {
-        metrics.gauge("kingbus_build_info", "1; the label has the release.", labels: ["version": kingbusVersion], 1)
+        metrics.gauge("kingbus_build_info", "Always 1; the label contains the version.", labels: ["version": kingbusVersion], 1)
         for certificate in observer.certificates.value {
             metrics.gauge(
-                "kingbus_certificate_expiry_timestamp_seconds", "When the certificates of this option expire.",
+                "kingbus_certificate_expiry_timestamp_seconds", "Expiry time of the certificates specified by this option.",
                 labels: ["option": certificate.option], certificate.end)
         }
         let usage = ProcessUsage.now
-        metrics.counter("process_cpu_seconds_total", "Processor time that the process has used.", usage.processorSeconds)
-        metrics.gauge("process_resident_memory_bytes", "Memory that the process uses.", usage.residentBytes)
+        metrics.counter("process_cpu_seconds_total", "CPU time that the process has used.", usage.processorSeconds)
+        metrics.gauge("process_resident_memory_bytes", "Resident memory of the process.", usage.residentBytes)
         metrics.gauge("process_start_time_seconds", "When the node started.", startTime)
     }
 }
@@ -270,16 +270,16 @@ extension MetricsWriter {
         for (reader, sent) in readers.sorted(by: { ($0.key.user, $0.key.serverUUID) < ($1.key.user, $1.key.serverUUID) }) {
             let labels: KeyValuePairs = ["user": reader.user, "server_uuid": reader.serverUUID]
             let own = statuses[reader] ?? []
-            gauge("kingbus_replica_connections", "Binlog dumps that a replica or tool is reading now.", labels: labels, sent.dumps)
+            gauge("kingbus_replica_connections", "Active binlog dumps of a replica or CDC tool.", labels: labels, sent.dumps)
             counter("kingbus_replica_bytes_total", "Bytes sent to a replica, over all of its connections.", labels: labels, sent.bytes)
             counter(
                 "kingbus_replica_transactions_total", "Transactions sent to a replica, over all of its connections.", labels: labels,
                 sent.transactions)
             if let seconds = own.compactMap(\.lagSeconds).max() {
-                gauge("kingbus_replica_lag_seconds", "How far a replica is behind in time.", labels: labels, seconds)
+                gauge("kingbus_replica_lag_seconds", "Lag of a replica in seconds.", labels: labels, seconds)
             }
             if let transactions = own.compactMap(\.lagTransactions).max() {
-                gauge("kingbus_replica_lag_transactions", "Transactions that a replica lacks.", labels: labels, transactions)
+                gauge("kingbus_replica_lag_transactions", "Lag of a replica in transactions.", labels: labels, transactions)
             }
         }
     }

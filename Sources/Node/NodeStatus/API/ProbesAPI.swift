@@ -33,12 +33,12 @@ package struct ProbesAPI: ProbesBackend {
         }
         // Whatever starts such nodes takes a ready one for a part of the majority, and may stop another one.
         if rejoins, !state.membership.members.contains(where: { memberID($0) == memberID(identity) && $0.role != .learner }) {
-            return "this node copies the log, and does not vote yet"
+            return "this node is still copying the cluster log and is not a voter yet"
         }
         guard state.epoch > 0 || state.settings.upstream.urls.isEmpty else {
             return "no events have been received from the upstream yet: \(observer.clusterView().upstream.reason ?? "connecting")"
         }
-        guard !mysql.logins.refusesAll else { return "the passwords of the users cannot be decrypted: see the alerts" }
+        guard !mysql.logins.refusesAll else { return "the users' passwords cannot be decrypted: see the alerts" }
         return port.isServing ? nil : "the MySQL port does not accept clients yet"
     }
 }

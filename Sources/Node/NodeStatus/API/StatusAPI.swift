@@ -43,9 +43,9 @@ package struct StatusAPI: StatusBackend {
         let warnings =
             [
                 view.pairWarning, view.zoneWarning(serverZones: failover.servers.map(\.zone)),
-                suspension.map { "a primary that fails now is not replaced, because \($0.subject) is in maintenance" },
+                suspension.map { "automatic failover is paused, because \($0.subject) is in maintenance" },
                 state.settings.upstream.acknowledging == .off
-                    ? "the cluster only listens: commits do not wait for it. kingbus-ctl servers add, or upstream acknowledge on, ends that"
+                    ? "the cluster only listens (no semi-sync ACKs); to change that, run kingbus-ctl servers add or upstream acknowledge on"
                     : nil,
                 failover.primary == nil ? nil : state.settings.retentionWarning,
             ]
@@ -71,6 +71,7 @@ extension ClusterSettings {
     /// The risk for a primary whose commits wait for the cluster; nil if the log has a limit.
     package var retentionWarning: String? {
         guard retainBytes == nil, retainAge == nil else { return nil }
-        return "the log has no limit, and all commits stop when the nodes' disks are full; set one with kingbus-ctl retention set"
+        return "the cluster log has no retention limit, and all commits block when the nodes' disks are full; "
+            + "set a limit with kingbus-ctl retention set"
     }
 }

@@ -75,11 +75,11 @@ struct ArchiveOverview {
         if let pauseReason { return (.paused, pauseReason) }
         guard let writer else { return (.unknown, view.leader.map { "the leader \($0) has not reported yet" } ?? "there is no leader") }
         if let failure = writer.failure { return (.failing, failure) }
-        return writer.hasCompared ? (.writing, nil) : (.comparing, "the leader compares the store with its log")
+        return writer.hasCompared ? (.writing, nil) : (.comparing, "the leader is comparing the archive with the cluster log")
     }
 
     private var pauseReason: String? {
-        guard !settings.isDetached else { return "this cluster is a detached copy, which only reads" }
+        guard !settings.isDetached else { return "this cluster is a detached copy with read-only access to the archive" }
         return settings.pause.map { $0.reason + (writer?.conflict.map { " (\($0))" } ?? "") }
     }
 
@@ -93,16 +93,16 @@ struct ArchiveOverview {
         guard let pauseReason, !settings.isDetached else { return nil }
         return AlertAnswer(
             code: .archivePaused, subject: AlertSubject.archive,
-            message: "nothing is written to the archive, and the nodes keep their log: \(pauseReason)",
-            hint: "If this cluster continues the history, stop any other one and run kingbus-ctl archive resume. If it is a copy, run "
-                + "kingbus-ctl archive off.")
+            message: "archiving is paused, and the nodes are not purging the cluster log: \(pauseReason)",
+            hint: "If this cluster should continue the archive, stop any other cluster that writes to it and run kingbus-ctl archive "
+                + "resume. If this cluster is a copy, run kingbus-ctl archive off.")
     }
 
     private var behindAlert: AlertAnswer? {
         guard !settings.isDetached else { return nil }
         guard let writer, writer.lagSeconds >= max(Self.behindSeconds, 3 * Double(settings.intervalMilliseconds) / 1000) else { return nil }
         var message = "the archive is \(Self.text(seconds: writer.lagSeconds)) and \(writer.pendingBytes) bytes behind"
-        message += ", and the nodes purge nothing that it lacks"
+        message += ", and the nodes do not purge unarchived segments"
         let purges = settings.whenFull == .purge && hasLocalLimits
         if let (name, seconds) = firstFullDisk(writer, minimums: purges ? 2 : 1) {
             let time = seconds < 1 ? "now" : "in about \(Self.text(seconds: seconds))"
@@ -133,7 +133,7 @@ struct ArchiveOverview {
                 code: .archiveUnreachable, subject: AlertSubject.archive, message: "\(names) cannot use the archive: \(failure)",
                 hint: "Start or mount the store, or correct the settings with kingbus-ctl archive set."
                     + (settings.isDetached
-                        ? "" : " If the objects are lost, kingbus-ctl archive resume --force begins again from the nodes' log."))
+                        ? "" : " If the objects are lost, kingbus-ctl archive resume --force restarts the archive from the cluster log."))
         }
     }
 
@@ -141,20 +141,21 @@ struct ArchiveOverview {
         settings.holes.filter { !$0.isAccepted }.map { hole in
             let lacking = hole.gtids.map { $0.isEmpty ? "a segment without transactions" : "\($0)" } ?? "some transactions"
             return AlertAnswer(
-                code: .archiveDamaged, subject: AlertSubject.archive, message: "the archive lacks \(lacking): \(hole.reason)",
+                code: .archiveDamaged, subject: AlertSubject.archive, message: "the archive is missing \(lacking): \(hole.reason)",
                 hint:
-                    "The leader uploads again what the nodes have. Restore other objects from a copy or from their storage class, or give "
-                    + "a missing key to kingbus-ctl archive set. kingbus-ctl archive accept \(hole.indexes.lowerBound) gives them up.")
+                    "The leader re-uploads the segments that the nodes still have. Restore other objects from a copy or from their storage "
+                    + "class, or pass a missing key to kingbus-ctl archive set. "
+                    + "To accept the loss, run kingbus-ctl archive accept \(hole.indexes.lowerBound).")
         }
     }
 
     private var damageAlerts: [AlertAnswer] {
         Self.namesByText(reports.compactMapValues(\.damage)).map { damage, names in
             AlertAnswer(
-                code: .archiveDamaged, subject: AlertSubject.archive, message: "\(names) cannot read a part of the archive: \(damage)",
+                code: .archiveDamaged, subject: AlertSubject.archive, message: "\(names) cannot read part of the archive: \(damage)",
                 hint:
-                    "Restore the object from a copy, or give a missing key to kingbus-ctl archive set --old-key-file. Readers cannot pass "
-                    + "it. The leader uploads it again if the nodes have it.")
+                    "Restore the object from a copy, or pass a missing key to kingbus-ctl archive set --old-key-file. Binlog clients "
+                    + "cannot read past this object. The leader re-uploads it if the nodes still have the segment.")
         }
     }
 
@@ -162,9 +163,9 @@ struct ArchiveOverview {
         guard let time = settings.lastGapAt, now - min(now, time) < Self.gapAlertSeconds else { return nil }
         return AlertAnswer(
             code: .archiveGap, subject: AlertSubject.archive,
-            message: "the archive has a gap since \(UnixTime.text(time)): segments were purged before they were archived",
-            hint: "Make a new backup of the primary, because older ones cannot be rolled forward across the gap. kingbus-ctl archive "
-                + "list shows the timelines with the older history.")
+            message: "the archive has had a gap since \(UnixTime.text(time)): segments were purged before they were archived",
+            hint: "Take a new backup of the primary, because older backups cannot be rolled forward across the gap. kingbus-ctl archive "
+                + "list shows the timelines that contain the older history.")
     }
 
     /// - Parameter texts: by the members' names.
@@ -196,8 +197,8 @@ extension ClusterView {
 extension ArchiveSettings.Pause {
     fileprivate var reason: String {
         switch self {
-        case .newCluster: "this cluster was recovered or restored, and the former one may still write there"
-        case .conflict: "the store has objects of another cluster with the same id, such as a copy of this one"
+        case .newCluster: "this cluster was recovered or restored, and the original cluster may still be writing to the archive"
+        case .conflict: "the store contains objects from another cluster with the same ID, such as a copy of this cluster"
         }
     }
 }

@@ -17,7 +17,7 @@ extension ClusterView {
         if let silent {
             throw AdminError(
                 .serviceUnavailable, code: .needsUnknown,
-                message: "member '\(silent.name)' has not told in the last seconds what its replicas still need",
+                message: "member '\(silent.name)' has not reported in the last few seconds which binlogs its replicas still need",
                 hint: "Try again in a moment.")
         }
         // If a disk is nearly full, keep nothing for connected readers and members that are behind. They must not prevent the cluster from storing

@@ -45,8 +45,8 @@ extension ClusterView {
     private typealias Holder = (name: String, secret: SecretReport)
 
     private static let bundleHint =
-        "Install the newest bundle on each node that lacks it: sudo kingbus-node install NAME.bundle. "
-        + "Without bundles, give all nodes the same file."
+        "Install the newest bundle on each node that does not have it yet: sudo kingbus-node install NAME.bundle. "
+        + "If you do not use bundles, copy the same file to all nodes."
 
     /// What is wrong with the secret files, or whether the secret or a ``SharedFile`` is being changed.
     package var secretAlerts: [AlertAnswer] {
@@ -60,8 +60,8 @@ extension ClusterView {
         return wrong.map { holder in
             AlertAnswer(
                 code: .secretWrong, subject: holder.name,
-                message: "\(holder.name) cannot decrypt passwords of the cluster: its secret file is not the same as that of \(right.name)",
-                hint: "Copy the file of --secret-file from \(right.name) to \(holder.name).")
+                message: "\(holder.name) cannot decrypt the cluster's passwords: its secret file differs from the one on \(right.name)",
+                hint: "Copy the secret file (--secret-file) from \(right.name) to \(holder.name).")
         }
     }
 
@@ -75,11 +75,11 @@ extension ClusterView {
         ].filter { kind, _ in names.contains { $0.hasPrefix(kind) } }.map(\.1)
         var hints: [String] = []
         if Set(holders.map(\.secret.first)).count > 1 {
-            hints.append("Give all nodes the same --secret-file.")
+            hints.append("Use the same secret file (--secret-file) on all nodes.")
         }
         if !commands.isEmpty {
             hints.append(
-                "If you have the former secret, add it to the file on all nodes as another line. Otherwise, set the passwords "
+                "If you have the previous secret, add it as another line to the secret file on all nodes. Otherwise, set the passwords "
                     + "again: \(commands.joined(separator: "; "))")
         }
         return AlertAnswer(
@@ -95,14 +95,14 @@ extension ClusterView {
         guard let next = holders.first(where: \.secret.needsOther)?.secret else { return nil }
         let reasons = membership.members.compactMap { member -> String? in
             guard let report = current(member) else { return "\(member.name) is not reachable" }
-            guard let secret = report.secret else { return "\(member.name) runs \(report.version), which cannot change it" }
-            guard secret.first == next.first else { return "\(member.name) has another first line" }
+            guard let secret = report.secret else { return "\(member.name) runs \(report.version), which cannot rotate the secret" }
+            guard secret.first == next.first else { return "\(member.name) has a different first line" }
             return secret.check == check ? nil : "\(member.name) has not received the change yet"
         }
         return AlertAnswer(
             code: .secretChange, subject: AlertSubject.cluster,
-            message: "the secret file has a new first line, but the other ones are still needed: "
-                + (reasons.isEmpty ? "the leader encrypts the passwords again" : reasons.joined(separator: "; ")),
+            message: "the secret file has a new secret in its first line, but the old secrets are still needed: "
+                + (reasons.isEmpty ? "the leader is re-encrypting the passwords" : reasons.joined(separator: "; ")),
             hint: Self.bundleHint)
     }
 
@@ -125,10 +125,10 @@ extension ClusterView {
         guard !differences.isEmpty else { return nil }
         func list(_ words: [String]) -> String { words.joined(separator: ", ") }
         let clauses = differences.map { few, most, nouns in
-            "\(list(few)) \(few.count == 1 ? "does" : "do") not have the \(list(nouns)) of \(list(most))"
+            "\(list(few)) \(few.count == 1 ? "does" : "do") not have the same \(list(nouns)) as \(list(most))"
         }
         return AlertAnswer(
             code: .secretChange, subject: AlertSubject.cluster,
-            message: clauses.joined(separator: "; ") + ", so a replaced one may still work", hint: Self.bundleHint)
+            message: clauses.joined(separator: "; ") + ", so an old token or CA may still be accepted", hint: Self.bundleHint)
     }
 }

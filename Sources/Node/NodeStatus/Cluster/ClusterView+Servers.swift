@@ -86,7 +86,7 @@ extension ClusterView: PrimaryWitnesses {
     ///
     /// - Parameter log: every committed transaction.
     package func lossRisk(about primary: String, log: GTIDSet) -> String? {
-        guard let seen = sightings(of: primary).first else { return "it has not answered any node since the nodes started" }
+        guard let seen = sightings(of: primary).first else { return "it has not responded to any node since the nodes started" }
         // While commits wait for the cluster, the server executes no transaction before the log has it.
         let isStored = (try? GTIDSet(parsing: seen.unstored))?.isSubset(of: log) == true
         return seen.lossRisk ?? shutdownRisk(about: primary, answeredAgo: seen.ageSeconds)
@@ -186,7 +186,7 @@ extension ClusterView: PrimaryWitnesses {
         guard voters.count > 1, Set(byZone.keys).union(serverZones.filter { !$0.isEmpty }).count > 1,
             let (zone, members) = byZone.filter({ 2 * $0.value.count >= voters.count }).min(by: { $0.key < $1.key })
         else { return nil }
-        return "the zone \(zone) has \(members.count) of the \(voters.count) voters (\(members.map(\.name).joined(separator: ", "))); "
-            + "if it fails, commits stop and no primary is replaced"
+        return "zone \(zone) has \(members.count) of the \(voters.count) voters (\(members.map(\.name).joined(separator: ", "))); "
+            + "if that zone fails, the cluster loses quorum: commits block and failover is not possible"
     }
 }

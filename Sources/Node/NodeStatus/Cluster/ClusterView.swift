@@ -135,13 +135,13 @@ package struct ClusterView: Sendable {
         /// The last sentences of the hint, with a leading space.
         fileprivate var advice: String {
             let caution =
-                " This node does not know whether the application can commit: it may be cut off from the others, and may have missed a "
-                + "failover. Look at the status of another node."
+                " This node cannot tell whether the application can commit: it may be partitioned from the other nodes, and may have "
+                + "missed a failover. Check the status on another node."
             return switch self {
             case .unregistered, .bypassed: ""
             case .unknown: caution
-            case .readOnly: "\(caution) If no server accepts writes and commits must go on now, run \(AlertAnswer.bypassCommand)."
-            case .open: "\(caution) If commits wait and must go on now, run \(AlertAnswer.bypassCommand)."
+            case .readOnly: "\(caution) If no server is writable and commits must resume now, run \(AlertAnswer.bypassCommand)."
+            case .open: "\(caution) If commits are blocked and must resume now, run \(AlertAnswer.bypassCommand)."
             case .waiting: " \(AlertAnswer.bypassHint)"
             }
         }
@@ -161,15 +161,15 @@ package struct ClusterView: Sendable {
         let names = missing.map(\.name).joined(separator: ", ")
         let hint =
             needed <= 0
-            ? "A leader will be elected within seconds. If none is, \(missing.isEmpty ? "" : "start \(names), and ")read the logs of "
+            ? "A leader should be elected within seconds. If not, \(missing.isEmpty ? "" : "start \(names), and ")check the logs of "
                 + "\(voters.filter(isReachable).map(\.name).joined(separator: ", "))."
-            : "A majority of the \(voters.count) voters must run: start \(needed < missing.count ? "\(needed) of " : "")\(names). If their data is "
-                + "lost, kingbus-ctl recover --help shows how to continue without them."
+            : "A quorum of the \(voters.count) voters must be running: start \(needed < missing.count ? "\(needed) of " : "")\(names). "
+                + "If their data is lost, kingbus-ctl recover --help shows how to continue without them."
         // A node keeps such a connection only to a primary whose commits wait for the cluster.
         // Without it, the node may only not know yet that they do.
         let likely = own.canPull == true ? "the primary" : needed > 0 ? "a semi-synchronous primary" : nil
         let primary = state == .waiting ? "the primary" : state == .unregistered ? likely : nil
-        let effect = primary.map { ", so commits at \($0) wait until a majority of the nodes runs" } ?? ""
+        let effect = primary.map { ", so commits on \($0) block until a quorum of nodes is running" } ?? ""
         return [
             AlertAnswer(code: .noLeader, subject: AlertSubject.cluster, message: "there is no leader" + effect, hint: hint + state.advice)
         ]
@@ -182,8 +182,8 @@ package struct ClusterView: Sendable {
             return [
                 AlertAnswer(
                     code: .memberOutdated, subject: member.name,
-                    message: "member \(member.name) \(runs) \(report.version), which cannot read the cluster's log",
-                    hint: "Install release \(featureLevel.release) or newer there, and start it again.")
+                    message: "member \(member.name) \(runs) \(report.version), which cannot read the cluster log",
+                    hint: "Install release \(featureLevel.release) or newer on that node, and restart it.")
             ]
         }
         guard isReachable(member) else {
@@ -192,7 +192,7 @@ package struct ClusterView: Sendable {
                 AlertAnswer(
                     code: .memberUnreachable, subject: member.name,
                     message: "member \(member.name) is not reachable: it has not sent a report\(silence)",
-                    hint: "Check that kingbus-node runs there, and that \(own.name) can connect to \(member.peerAddress).")
+                    hint: "Check that kingbus-node is running on that host, and that \(own.name) can connect to \(member.peerAddress).")
             ]
         }
         let alerts = report(of: member)?.alerts ?? []
@@ -210,8 +210,8 @@ package struct ClusterView: Sendable {
             steady.filter { report(of: member)?.unheard?.contains($0.name) == true }.map { other in
                 AlertAnswer(
                     code: .memberLink, subject: member.name,
-                    message: "member \(member.name) gets no reports from \(other.name), although both run",
-                    hint: "Check that \(other.name) can connect to \(member.peerAddress), and read the logs of both.")
+                    message: "member \(member.name) receives no reports from \(other.name), although both are running",
+                    hint: "Check that \(other.name) can connect to \(member.peerAddress), and check the logs of both nodes.")
             }
         }
     }
@@ -224,8 +224,10 @@ package struct ClusterView: Sendable {
                 AlertAnswer(
                     code: .noStandby, subject: member.name,
                     message:
-                        "\(member.name) has no standby connection to the primary: \($0); if it becomes the leader and cannot log in, all commits wait",
-                    hint: "Restart no other node until this ends. If it stays, check the account of Kingbus and its limits there.")
+                        "\(member.name) has no standby connection to the primary: \($0); "
+                        + "if this node becomes the leader and cannot log in, all commits block",
+                    hint: "Do not restart another node until this alert clears. "
+                        + "If it persists, check the Kingbus account and its connection limits on the primary.")
             }
         }
     }
@@ -233,14 +235,14 @@ package struct ClusterView: Sendable {
     /// A sentence if the cluster needs both of its voters; otherwise nil.
     var pairWarning: String? {
         guard membership.members.count(where: { $0.role != .learner }) == 2 else { return nil }
-        return "the cluster has two voters, so the loss of either one stops it, and all commits that wait for it; add a third"
+        return "the cluster has only two voters, so losing either one loses quorum and blocks all semi-sync commits; add a third node"
     }
 
     private var refusalAlerts: [AlertAnswer] {
         refusals.map {
             // In all other cases the message itself says what to do.
             AlertAnswer(
-                code: .memberRefused, subject: $0.name, message: "member \($0.name) refuses this node: \($0.message)",
+                code: .memberRefused, subject: $0.name, message: "member \($0.name) refuses connections from this node: \($0.message)",
                 hint: $0.code == PeerError.Code.notFounded.rawValue ? featureLevel.beginningHint : "")
         }
     }
@@ -249,7 +251,7 @@ package struct ClusterView: Sendable {
 extension FeatureLevel {
     /// What to do with an empty node that refuses the first entry of a log with this level.
     package var beginningHint: String {
-        "It must run release \(release) or newer, with the cluster's --secret-file. It then joins by itself."
+        "That node must run release \(release) or newer, with the cluster's --secret-file. It then joins automatically."
     }
 }
 

@@ -43,7 +43,7 @@ struct DrillOverview {
         if selections.contains(where: { !$0.drill.name.isEmpty }) { answer.selections = selections.map(\.answer) }
         // Without obstacles, the level rises before a report is refused.
         if view.featureLevel < .six, case let obstacles = view.obstacles(to: .six), !obstacles.isEmpty {
-            let need = "the record of a drill needs all members to run \(FeatureLevel.six.release) or newer"
+            let need = "recording a restore drill requires all members to run \(FeatureLevel.six.release) or newer"
             answer.refusal = ([need] + obstacles).joined(separator: "; ")
         }
         return answer
@@ -53,14 +53,14 @@ struct DrillOverview {
 
     private var holdAlert: AlertAnswer? {
         guard let until = drill.heldUntil, let backup = drill.oldestBackup else { return nil }
-        let (keeper, command) = isInArchive ? ("archive", "archive set") : ("log", "retention set")
+        let (keeper, command) = isInArchive ? ("archive", "archive set") : ("cluster log", "retention set")
         let hasWindow = drill.selections.contains { $0.backups.dropLast().contains(backup) }
         return AlertAnswer(
             code: .drillHoldsLog, subject: AlertSubject.drill,
             message:
-                "the \(keeper) exceeds its limits, because the proved backup \(backup.name) needs its oldest part; that part is purged "
-                + "after \(UnixTime.text(until)), or if a disk is nearly full",
-            hint: (hasWindow ? "Give the drill a shorter --window." : SelectionOverview.advice)
+                "the \(keeper) exceeds its retention limits, because the verified backup \(backup.name) needs its oldest segments; "
+                + "they are purged after \(UnixTime.text(until)), or earlier if a disk is nearly full",
+            hint: (hasWindow ? "Run the restore drill with a shorter --window." : SelectionOverview.advice)
                 + " Or raise the limits with kingbus-ctl \(command).")
     }
 }

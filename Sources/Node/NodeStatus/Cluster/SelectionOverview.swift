@@ -45,26 +45,26 @@ struct SelectionOverview {
     {
         func text(_ set: GTIDSet) -> String { set.text(upTo: maxSetBytes) }
         let skipped = lost.subtracting(backup)
-        guard skipped.isEmpty else { return .broken("the log has skipped \(text(skipped))") }
+        guard skipped.isEmpty else { return .broken("the cluster log has skipped \(text(skipped))") }
         let earlier = first.executedBefore.subtracting(backup)
         if !earlier.isEmpty {
             guard let archive = settings.archive, settings.firstReadable(withLogFrom: first.firstIndex) < first.firstIndex else {
-                return .broken("the log was purged of \(text(earlier))")
+                return .broken("\(text(earlier)) was purged from the cluster log")
             }
             let purged = archive.purged.subtracting(backup)
-            guard purged.isEmpty else { return .broken("the archive was purged of \(text(purged))") }
+            guard purged.isEmpty else { return .broken("\(text(purged)) was purged from the archive") }
             let holes = archive.holes.filter { $0.indexes.lowerBound < first.firstIndex }
             let lacking = holes.compactMap(\.gtids).reduce(GTIDSet()) { $0.union($1) }.intersection(earlier)
-            guard lacking.isEmpty else { return .broken("the archive lacks \(text(lacking))") }
-            guard holes.allSatisfy({ $0.gtids != nil }) else { return .unknown("the archive has a hole whose transactions are not known") }
+            guard lacking.isEmpty else { return .broken("the archive is missing \(text(lacking))") }
+            guard holes.allSatisfy({ $0.gtids != nil }) else { return .unknown("the archive has a gap whose GTIDs are unknown") }
             let reports = view.freshReports.compactMap(\.archive).filter { $0.timeline == archive.timeline.id }
-            guard reports.contains(where: { $0.reachesStore == true }) else { return .unknown("no node reaches the archive") }
+            guard reports.contains(where: { $0.reachesStore == true }) else { return .unknown("no node can reach the archive") }
             guard !reports.contains(where: { $0.damagedIndex ?? .max < first.firstIndex }) else {
-                return .unknown("a node cannot read a part of the archive")
+                return .unknown("a node cannot read part of the archive")
             }
         }
         let isSound = view.freshReports.contains { report in !report.alerts.contains { $0.has(.segmentDamaged) } }
-        return isSound ? .whole : .unknown("each node that answers has a damaged segment")
+        return isSound ? .whole : .unknown("every reachable node has a damaged segment")
     }
 
     // MARK: - State
@@ -96,13 +96,13 @@ struct SelectionOverview {
     private var proofText: String {
         let failure = drill.failed.map { "the last drill failed \(ago($0.time))" }
         guard let passed = drill.passed, let reach else {
-            return failure.map { "\($0), and none has passed" } ?? "not proved; kingbus-ctl restore --drill proves one"
+            return failure.map { "\($0), and none has passed" } ?? "not verified; verify a backup with kingbus-ctl restore --drill"
         }
         let start = passed.backupTime.map(day) ?? "the backup \(passed.backup)"
-        if let failure { return "\(failure); the last one that passed was \(ago(passed.time)), from \(start)" }
+        if let failure { return "\(failure); the last successful drill was \(ago(passed.time)), from \(start)" }
         let proof =
-            "proved \(ago(passed.time)), in \(Self.text(passed.seconds))" + (passed.isCompared ? "" : ", without comparing rows")
-            + (passed.excluded.isEmpty ? "" : "; left out: \(passed.excluded)")
+            "verified \(ago(passed.time)), in \(Self.text(passed.seconds))" + (passed.isCompared ? "" : ", without comparing rows")
+            + (passed.excluded.isEmpty ? "" : "; excluded: \(passed.excluded)")
         switch reach {
         case .whole: return "recoverable from \(oldest?.time.map(day) ?? start) to \(end); \(proof)"
         case .broken(let reason): return "no longer recoverable from \(start) to now: \(reason)"
@@ -113,7 +113,7 @@ struct SelectionOverview {
     /// How far the log reaches.
     private var end: String {
         let upstream = view.upstream
-        guard upstream.state == .running else { return "the end of the log, which gets nothing from the primary now" }
+        guard upstream.state == .running else { return "the end of the cluster log, which is not receiving from the primary now" }
         let lag = upstream.lagSeconds ?? 0
         return lag < Self.behindSeconds ? "now" : "\(ArchiveOverview.text(seconds: lag)) ago"
     }
@@ -139,7 +139,7 @@ struct SelectionOverview {
 
     var alerts: [AlertAnswer] { [lossAlert, failureAlert, overdueAlert, ageAlert].compactMap(\.self) }
 
-    static let advice: String = "Make a new backup, and prove it with kingbus-ctl restore --drill."
+    static let advice: String = "Take a new backup, and verify it with kingbus-ctl restore --drill."
 
     /// The words after "drill" or "backup" that name the tables.
     private var ofTables: String { isOfAllTables ? "" : " of \(drill.name)" }
@@ -154,15 +154,15 @@ struct SelectionOverview {
         guard case .broken(let reason)? = reach, let passed = drill.passed else { return nil }
         return AlertAnswer(
             code: .drillLogLost, subject: AlertSubject.drill,
-            message: "the proved backup \(passed.backup)\(ofTables) can no longer be rolled forward to now: \(reason)", hint: Self.advice)
+            message: "the verified backup \(passed.backup)\(ofTables) can no longer be rolled forward to now: \(reason)", hint: Self.advice)
     }
 
     private var failureAlert: AlertAnswer? {
         drill.failed.map {
             AlertAnswer(
                 code: .drillFailed, subject: AlertSubject.drill,
-                message: "the drill of the backup \($0.backup)\(ofTables) failed at \(UnixTime.text($0.time)): \($0.reason)",
-                hint: "Remove the cause or make a new backup, and run the same drill again. If it was a mistake, run: \(forgetting)")
+                message: "the restore drill of the backup \($0.backup)\(ofTables) failed at \(UnixTime.text($0.time)): \($0.reason)",
+                hint: "Fix the cause or take a new backup, and repeat the drill. If the drill was run by mistake, run: \(forgetting)")
         }
     }
 
@@ -170,16 +170,16 @@ struct SelectionOverview {
         guard isOverdue, let every = drill.everySeconds, let age else { return nil }
         return AlertAnswer(
             code: .drillOverdue, subject: AlertSubject.drill,
-            message: "the last drill\(ofTables) was \(Self.text(age)) ago, and one is due every \(Self.text(every))",
-            hint: "Check the job that runs the drill. If there are no more drills, run: \(forgetting)")
+            message: "the last restore drill\(ofTables) was \(Self.text(age)) ago, but one is due every \(Self.text(every))",
+            hint: "Check the job that runs the drill. If you no longer run drills, run: \(forgetting)")
     }
 
     private var ageAlert: AlertAnswer? {
         guard let age = excessiveAge, let passed = drill.passed else { return nil }
         return AlertAnswer(
             code: .drillBackupOld, subject: AlertSubject.drill,
-            message: "the newest proved backup\(ofTables) is \(Self.text(age)) old: \(passed.backup)",
-            hint: "Check the job that makes the backups, and run the drill again. If this age is right, give the drill a higher --max-age.")
+            message: "the newest verified backup\(ofTables) is \(Self.text(age)) old: \(passed.backup)",
+            hint: "Check the backup job, and repeat the restore drill. If this age is expected, run the drill with a higher --max-age.")
     }
 
     // MARK: - Words

@@ -4,15 +4,16 @@ import LogFormat
 
 extension AlertAnswer {
     init(_ damage: SegmentDamage, directory: String, isAlone: Bool, hasArchive: Bool = false) {
-        let reason = damage.reason.map { ": \($0)" } ?? ", as was found before this start"
+        let reason = damage.reason.map { ": \($0)" } ?? " (detected before this node was last started)"
         let obstacle = damage.obstacle.map { "; \($0)" } ?? ""
         self.init(
             code: .segmentDamaged, message: "\(damage.path) is damaged\(reason)\(obstacle)",
             hint: isAlone && hasArchive
-                ? "The archive's copy takes its place by itself. If the archive lacks it, stop the node and put the file back from a backup."
+                ? "The file is restored from the archive automatically. If it is not archived, stop the node and restore it from a backup."
                 : isAlone
-                    ? "Everything else is served. Stop the node, put the file back from a backup, and start it; or begin with an empty data "
-                        + "directory, if the upstream still has all that the replicas need."
-                    : "Another member's copy takes its place by itself; until then the others vote and lead without this node if they can.")
+                    ? "All other segments are still served. Stop the node, restore the file from a backup, and start the node. Or start "
+                        + "with an empty data directory, if the upstream still has all binlogs that the replicas need."
+                    : "The file is replaced automatically with another member's copy. Until then, the other members elect a leader "
+                        + "without this node if they can.")
     }
 }

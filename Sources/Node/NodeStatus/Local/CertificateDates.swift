@@ -25,7 +25,7 @@ package struct CertificateDates: Hashable, Sendable {
     package static func check(_ next: [CertificateDates], inUse: [CertificateDates], at now: Int64) throws(NodeError) {
         for dates in next where !inUse.contains(dates) {
             guard now < dates.end else {
-                throw NodeError("the certificate \(dates.file) of --\(dates.option) has expired on \(dates.endText)")
+                throw NodeError("the certificate \(dates.file) (--\(dates.option)) expired on \(dates.endText)")
             }
             if let earliness = dates.earliness(at: now) { throw NodeError(earliness) }
         }
@@ -33,18 +33,18 @@ package struct CertificateDates: Hashable, Sendable {
 
     /// Says that the certificate cannot be used yet; nil if its time has begun.
     package func earliness(at now: Int64) -> String? {
-        now < begin ? "the certificate \(file) of --\(option) is not valid before \(Self.text(begin))" : nil
+        now < begin ? "the certificate \(file) (--\(option)) is not valid before \(Self.text(begin))" : nil
     }
 
     /// Nil while the certificate can be used for a long time.
     package func alert(at now: Int64) -> AlertAnswer? {
         guard let expiry = Self.expiry(from: begin, to: end, at: now) else { return nil }
         let isPeer = option.hasPrefix("peer-")
-        let effect = now >= end && isPeer ? ", so this node cannot connect to the others" : ""
+        let effect = now >= end && isPeer ? ", so this node cannot connect to the other nodes" : ""
         return AlertAnswer(
             code: .certificateExpires,
-            message: "the certificate \(file) of --\(option) \(expiry)\(effect)",
-            hint: renewal ?? "Replace the file; the node then reads it by itself.")
+            message: "the certificate \(file) (--\(option)) \(expiry)\(effect)",
+            hint: renewal ?? "Replace the file; the node reloads it automatically.")
     }
 
     /// The commands that replace the certificate of a bundle; nil for other files.
@@ -52,7 +52,8 @@ package struct CertificateDates: Hashable, Sendable {
         let parts = file.split(separator: "/").map(String.init)
         guard let cluster = parts.dropLast().last, file.hasSuffix("\(NodeBundle.folder)/\(cluster)/\(NodeBundle.File.certificate.rawValue)")
         else { return nil }
-        return "Run kingbus-ctl init \(cluster) --renew where its folder is, and sudo kingbus-node install with the node's new bundle."
+        return "Run kingbus-ctl init \(cluster) --renew in the directory where you ran init. "
+            + "Then run sudo kingbus-node install with the node's new bundle."
     }
 
     /// "expires on …" or "has expired on …"; nil while a certificate with these dates can be used for a long time.

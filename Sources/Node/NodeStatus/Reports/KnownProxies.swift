@@ -85,7 +85,7 @@ package final class KnownProxies: Sendable {
             let causes = refusals.map { Self.cause(of: ErrorCode(rawValue: $0.value), at: $0.key) }
             return AlertAnswer(
                 code: .proxyRefused, subject: entry.sender.name,
-                message: "the proxy \(entry.sender.name) is refused: \(causes.map(\.text).joined(separator: "; "))",
+                message: "connections from the proxy \(entry.sender.name) are refused: \(causes.map(\.text).joined(separator: "; "))",
                 hint: causes.map(\.hint).joined(separator: " "))
         }
     }
@@ -93,9 +93,9 @@ package final class KnownProxies: Sendable {
     private static func cause(of code: ErrorCode, at server: String) -> (text: String, hint: String) {
         switch code {
         case .hostBlocked:
-            ("\(server) has blocked its host after too many interrupted connections", ConnectErrors.remedy.hint(at: server))
+            ("\(server) has blocked the proxy's host (max_connect_errors)", ConnectErrors.remedy.hint(at: server))
         case .tooManyConnections: ("\(server) has too many connections", "Raise max_connections on \(server), or use smaller pools.")
-        default: ("\(server) sends error \(code.rawValue)", "Check that \(server) has an account for the host of the proxy.")
+        default: ("\(server) returns error \(code.rawValue)", "Check that \(server) has an account for the proxy's host.")
         }
     }
 
@@ -104,11 +104,11 @@ package final class KnownProxies: Sendable {
         statuses(at: now).filter { !$0.following }.map { proxy in
             AlertAnswer(
                 code: .proxySilent, subject: proxy.name,
-                message: "the proxy \(proxy.name) has not asked any node for \(proxy.silentSeconds) s; if it still runs, its clients stay "
-                    + "at the primary of epoch \(proxy.epoch)",
+                message: "the proxy \(proxy.name) has not polled any node for \(proxy.silentSeconds) s; if it is still running, it keeps "
+                    + "routing clients to the primary of epoch \(proxy.epoch)",
                 hint:
-                    "Check that it runs, and that it reaches the nodes' admin ports. After a change of the tokens or the CA, install the new client.bundle there. "
-                    + "If its machine is gone, this ends after an hour.")
+                    "Check that the proxy is running and can reach the nodes' admin ports. If the tokens or the CA have changed, install "
+                    + "the new client.bundle on its host. If the host is gone, this alert clears after an hour.")
         }
     }
 }

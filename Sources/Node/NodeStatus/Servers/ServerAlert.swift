@@ -4,7 +4,7 @@ import LogFormat
 /// What is wrong with one registered server. The API reports it twice: as an alert, and as a problem of that server.
 struct ServerAlert {
     var code: AlertCode
-    /// The message without its subject, such as "does not answer".
+    /// The message without its subject, such as "is unreachable".
     var predicate: String
     var hint: String
     /// Whether a new copy of the data is a remedy.

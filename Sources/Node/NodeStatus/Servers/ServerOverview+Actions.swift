@@ -12,14 +12,14 @@ extension ServerOverview {
 
     /// What to do about a primary whose commits wait for its disk.
     var stuckHint: String {
-        let check = "If this is not one very large transaction, check whether its disk is full or hangs"
+        let check = "Unless this is one very large transaction, check whether the primary's disk is full or hung"
         guard let limit = settings.policy.stuckSeconds else {
-            return "\(check), or leave it with kingbus-ctl failover --force. "
-                + "With kingbus-ctl failover settings --stuck-after, Kingbus does that by itself."
+            return "\(check), or fail over with kingbus-ctl failover --force. "
+                + "To fail over automatically in this case, set kingbus-ctl failover settings --stuck-after."
         }
         let reason =
             decision.reasonNotToReplace ?? (decision.automaticCandidates.isEmpty ? Self.noCandidate(decision) : nil)
-        return reason.map { "\(check). Kingbus does not replace it: \($0)." } ?? "Kingbus replaces it when this has lasted \(limit) s."
+        return reason.map { "\(check). Kingbus will not fail over: \($0)." } ?? "Kingbus fails over once this has lasted \(limit) s."
     }
 
     func stoppedEvents(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
@@ -28,19 +28,19 @@ extension ServerOverview {
         let isEnabling = settings.policy.enablesEvents
         return ServerAlert(
             code: .eventsDisabled,
-            predicate: "is the primary, and does not run scheduled events that ran before: \(events.brief)"
+            predicate: "is the primary, but scheduled events that ran on a former primary are disabled: \(events.brief)"
                 + (isEnabling ? failure(at: server) : ""),
-            hint: grant + (isEnabling ? "Kingbus tries to enable them. " : "Run kingbus-ctl failover settings --enable-events. ")
-                + "Or enable each one there with ALTER DEFINER = … EVENT … ENABLE. If one is not needed, disable it with ALTER EVENT.")
+            hint: grant + (isEnabling ? "Kingbus is trying to enable them. " : "Run kingbus-ctl failover settings --enable-events. ")
+                + "Or enable each event on the primary with ALTER DEFINER = … EVENT … ENABLE. Disable unneeded events with ALTER EVENT.")
     }
 
     /// Shows before a failover that `--enable-events` would not work.
     func eventPrivileges(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         guard settings.policy.enablesEvents, role(of: server) == .primary, let grant = Self.grantForEvents(facts) else { return nil }
         return ServerAlert(
-            code: .eventsDisabled, predicate: "does not let Kingbus see and enable all scheduled events",
+            code: .eventsDisabled, predicate: "does not grant the Kingbus account the privileges to see and enable all scheduled events",
             hint: "Run on the primary: \(grant). "
-                + "If that is not wanted, switch it off with kingbus-ctl failover settings --no-enable-events.")
+                + "Or disable this feature with kingbus-ctl failover settings --no-enable-events.")
     }
 
     /// The statement that lets Kingbus see events, and enable them with their definers; nil if it can.
@@ -61,8 +61,8 @@ extension ServerOverview {
             guard case .failed(let failure) = event.hook, event.time / 1000 + Self.hookAlertSeconds > view.now else { return nil }
             return AlertAnswer(
                 code: .hookFailed, subject: event.subject,
-                message: "the hook \(event.kind.rawValue) for \(event.subject) at \(UnixTime.text(event.time / 1000)) \(failure)",
-                hint: "Do by hand what the hook should have done. Its output is in the log of the node that led then.")
+                message: "the \(event.kind.rawValue) hook for \(event.subject) at \(UnixTime.text(event.time / 1000)) \(failure)",
+                hint: "Perform the hook's actions manually. Its output is in the log of the node that was the leader at the time.")
         }
     }
 }

@@ -30,18 +30,18 @@ extension ServerOverview {
         guard view[server.name].facts?.hasUnfinishedCopy != true else {
             return [
                 ServerAlert(
-                    code: .serverOther, predicate: "is left alone by Kingbus: a copy of the data to it has not ended",
-                    hint: "If the command no longer runs, repeat it: \(Self.clone(server))")
+                    code: .serverOther, predicate: "is not being managed by Kingbus: a clone to this server has not finished",
+                    hint: "If the command is no longer running, run it again: \(Self.clone(server))")
             ]
         }
         return causes(at: server).map { alert in
             var alert = alert
             if mayBeOutdated(alert, about: server) {
                 alert.hint =
-                    "This node may have missed a failover. Before you change \(server.name), look at the status of the leader, "
-                    + "or without one at read_only of all servers."
+                    "This node may have missed a failover. Before you change \(server.name), check the status on the leader. "
+                    + "If there is no leader, check read_only on all servers."
             } else if !isPrimary(server), alert.needsCopy || alert.code == .serverHeld {
-                alert.hint += " The command \(Self.clone(server)) replaces its data with a copy, and does the rest."
+                alert.hint += " To re-clone \(server.name) and resume its replication in one step, run \(Self.clone(server))."
             }
             return alert
         }
@@ -68,14 +68,14 @@ extension ServerOverview {
 
     /// What to do if the server has been set up again.
     private static func successor(_ server: RegisteredServer) -> String {
-        "An empty server takes its place with \(clone(server)) --login ADMIN."
+        "To replace it with an empty server, run \(clone(server)) --login ADMIN."
     }
 
     private func leaving(_ server: RegisteredServer) -> ServerAlert {
         ServerAlert(
-            code: .serverLeaving, predicate: "is being given back, and Kingbus no longer looks after it",
-            hint: "If the command was interrupted, repeat kingbus-ctl leave or kingbus-ctl servers remove. "
-                + "If the server is to stay, run kingbus-ctl servers add \(server.name) \(ShellText.word(server.url)) --yes.")
+            code: .serverLeaving, predicate: "is being detached from Kingbus and is no longer managed",
+            hint: "If the command was interrupted, run kingbus-ctl leave or kingbus-ctl servers remove again. "
+                + "To keep the server, run kingbus-ctl servers add \(server.name) \(ShellText.word(server.url)) --yes.")
     }
 
     private func causes(at server: RegisteredServer) -> [ServerAlert] {
@@ -91,7 +91,8 @@ extension ServerOverview {
             if isPrimary(server), facts.isReadOnly {
                 alerts.append(
                     ServerAlert(
-                        code: .primaryClosed, predicate: "is the primary, and is not opened while it may lack rows", hint: alert.hint))
+                        code: .primaryClosed, predicate: "is the primary, but stays read-only because it may be missing rows",
+                        hint: alert.hint))
             } else if isPrimary(server) {
                 alerts.append(writes(server, facts))
             }
@@ -135,15 +136,15 @@ extension ServerOverview {
         let waitsFor = cluster.failover.waitsFor
         return AlertAnswer(
             code: .noPrimary, subject: AlertSubject.cluster,
-            message: "there is no primary: " + (waitsFor.isEmpty ? "it is being replaced" : "waiting for \(waitsFor)"),
-            hint: "If it stays so, the other alerts show why. "
-                + (decision.candidateAfterReset.map { "Go on with \(Self.resetCommand(for: $0))" }
-                    ?? "If another server should be the primary, name it with kingbus-ctl failover --to.\(lastResort)"))
+            message: "there is no primary: " + (waitsFor.isEmpty ? "a primary change is in progress" : "waiting for \(waitsFor)"),
+            hint: "If this persists, the other alerts show why. "
+                + (decision.candidateAfterReset.map { "Continue with \(Self.resetCommand(for: $0))" }
+                    ?? "To promote a different server, specify it with kingbus-ctl failover --to.\(lastResort)"))
     }
 
     /// The command for a server that ``FailoverDecision/needsReset(_:)``, and a sentence about its effect.
     static func resetCommand(for name: String) -> String {
-        "kingbus-ctl failover --force --to \(name). That deletes the binlog files of \(name), so copy them first if a backup needs them."
+        "kingbus-ctl failover --force --to \(name). This deletes the binlog files of \(name), so copy them first if a backup needs them."
     }
 
     /// Ends a sentence with the command that replaces the open primary.
@@ -156,38 +157,38 @@ extension ServerOverview {
         let others = settings.servers.filter { !isPrimary($0) && $0.priority > 0 && view[$0.name].facts != nil }
         guard !others.isEmpty, others.allSatisfy({ decision.reasonNotToChoose($0, isNamed: true) != nil }) else { return "" }
         let held = others.first { $0.isHeldForOwnTransactions && $0.surplus.isEmpty }
-        return " First correct what the alerts say about that server."
-            + (held.map { " If only \($0.name) is left, rejoin.md has the steps to go on with its own transactions." } ?? "")
+        return " First fix the problems that the alerts report for that server."
+            + (held.map { " If only \($0.name) is left, see rejoin.md for how to promote it with its errant transactions." } ?? "")
     }
 
     private func gone(_ server: RegisteredServer) -> ServerAlert {
         // Only the leader's own answers count for its choice.
         let (waitsFor, isLeader) = (cluster.failover.waitsFor, cluster.leader == cluster.own.name)
         let leaders =
-            isLeader || !view.isPrimaryOverdue || waitsFor.isEmpty ? nil : "the leader \(cluster.leader ?? "") waits for \(waitsFor)"
+            isLeader || !view.isPrimaryOverdue || waitsFor.isEmpty ? nil : "the leader \(cluster.leader ?? "") is waiting for \(waitsFor)"
         let reason =
             decision.reasonOfLoss ?? decision.reasonNotToReplace ?? leaders
             ?? (decision.automaticCandidates.isEmpty ? Self.noCandidate(decision) : nil)
-        let other = view.lossRisk == nil ? "Or make" : "If you accept that loss, make"
+        let other = view.lossRisk == nil ? "Or promote" : "If you accept that loss, promote"
         let command = failoverCommand(isForced: view.lossRisk != nil)
         // A server that runs and lets nobody in looks the same. The leader's alert has the way out of that.
         let start = cluster.leaderReport?.alerts.contains { $0.has(.upstreamSilent) } == true ? "If it is down, start" : "Start"
-        let later = "replaced as the primary after \(settings.policy.detectSeconds) s without an answer"
+        let later = "failover starts after \(settings.policy.detectSeconds) s without a response"
         return ServerAlert(
             code: .primaryGone,
-            predicate: "does not answer, and is "
-                + (reason.map { "not replaced as the primary: \($0)" }
+            predicate: "is the primary and is unreachable; "
+                + (reason.map { "Kingbus is not failing over: \($0)" }
                     ?? (cluster.leader == nil
-                        ? "not replaced as the primary until the cluster has a leader"
-                        : view.isPrimaryOverdue ? "being replaced as the primary" : later)),
+                        ? "failover cannot start until the cluster has a leader"
+                        : view.isPrimaryOverdue ? "failover is in progress" : later)),
             hint: reason == nil
-                ? "" : "\(start) \(server.name) again. \(other) another server the primary with \(command)")
+                ? "" : "\(start) \(server.name) again. \(other) another server with \(command)")
     }
 
     /// Why no server would be chosen without a person, as a clause.
     static func noCandidate(_ decision: FailoverDecision) -> String {
         decision.candidates(besides: decision.primaryName).isEmpty
-            ? "no other server can become the primary" : "no other server in its zone can become the primary"
+            ? "no other server can be promoted" : "no other server in the primary's zone can be promoted"
     }
 
     /// A primary that is not replaced because some node still reaches it. Most clients may not.
@@ -199,8 +200,9 @@ extension ServerOverview {
         return ServerAlert(
             code: .primaryIsolated,
             predicate:
-                "is the primary, and answers only \(cluster.members(reaching: name).joined(separator: ", ")), so it is not replaced",
-            hint: "Check the network and the firewall of its machine. If clients do not reach it, run kingbus-ctl failover.")
+                "is the primary, but is reachable only from \(cluster.members(reaching: name).joined(separator: ", ")); "
+                + "Kingbus does not fail over while a node can reach it",
+            hint: "Check the network and the firewall on its host. If clients cannot reach it, run kingbus-ctl failover.")
     }
 
     /// Why clients cannot commit at the primary.
@@ -208,24 +210,24 @@ extension ServerOverview {
         let name = server.name
         if case let forgotten = view[name].progress.forgotten, !forgotten.isEmpty {
             return ServerAlert(
-                code: .primaryClosed, predicate: "has lost transactions, as by RESET BINARY LOGS AND GTIDS: \(forgotten.brief)",
-                hint: "Its commits cannot be stored. Make another server the primary with \(failoverCommand(isForced: true))")
+                code: .primaryClosed, predicate: "has lost transactions, possibly through RESET BINARY LOGS AND GTIDS: \(forgotten.brief)",
+                hint: "Kingbus cannot store its commits. Promote another server with \(failoverCommand(isForced: true))")
         }
         let lost = view.required.subtracting(facts.executed)
         if view.isBarred || facts.isYetToBeOpened, !lost.isEmpty {
             return ServerAlert(
                 code: .primaryClosed, predicate: "has lost transactions: \(lost.brief)\(failure(at: server))",
-                hint: "If it does not get them back by itself, make another server the primary with \(failoverCommand(isForced: true))")
+                hint: "If it does not recover them automatically, promote another server with \(failoverCommand(isForced: true))")
         }
         if facts.isYetToBeOpened || facts.isReadOnly && settings.primary?.step == .leaving {
             let waitsFor = cluster.failover.waitsFor
             return ServerAlert(
                 code: .primaryClosed,
                 predicate:
-                    "is the primary, and not open for writes\(waitsFor.isEmpty ? "" : ": waiting for \(waitsFor)")\(failure(at: server))",
+                    "is the primary, but is not writable\(waitsFor.isEmpty ? "" : ": waiting for \(waitsFor)")\(failure(at: server))",
                 hint: settings.maintenanceOfPrimary(at: view.now).flatMap { maintenance in
                     let command = "kingbus-ctl maintenance off" + (maintenance.server.isEmpty ? "" : " \(maintenance.server)")
-                    return facts.isYetToBeOpened ? "Kingbus opens it after the maintenance. End that with \(command)." : nil
+                    return facts.isYetToBeOpened ? "Kingbus makes it writable when maintenance ends. End maintenance with \(command)." : nil
                 } ?? missingGrant(server, facts)?.hint(at: name) ?? "")
         }
         // A person has done this, so Kingbus does not change it.
@@ -245,7 +247,7 @@ extension ServerOverview {
         else { return nil }
         return Remedy(
             facts.despiteReadOnly([grant]),
-            remark: "Send them as one line: between them, commits of users with SUPER do not wait for the cluster.")
+            remark: "Send these statements as one line: in between, commits by users with SUPER do not wait for a semi-sync ACK.")
     }
 
     /// Why commits at the primary do not wait for the cluster.
@@ -255,12 +257,12 @@ extension ServerOverview {
         return ServerAlert(
             code: .primarySemiSync,
             predicate:
-                "is the primary, and its commits can be lost: \(weaknesses.joined(separator: "; "))\(failure(at: server))",
+                "is the primary, and its confirmed commits can be lost: \(weaknesses.joined(separator: "; "))\(failure(at: server))",
             hint: facts.semiSyncReplicas > 1
-                ? "Switch rpl_semi_sync_replica_enabled off on all other replicas of it."
+                ? "Set rpl_semi_sync_replica_enabled = OFF on all other replicas of the primary."
                 : settings.maintenanceOfPrimary(at: view.now) != nil
-                    ? "Kingbus corrects this by itself after the maintenance."
-                    : "Kingbus corrects this by itself when it has stored all that the primary has committed.")
+                    ? "Kingbus corrects this automatically when maintenance ends."
+                    : "Kingbus corrects this automatically once it has caught up with the primary.")
     }
 
     /// Why the primary would not be replaced within seconds, although a person expects that.
@@ -272,8 +274,8 @@ extension ServerOverview {
             let minutes = (max(first + FailoverSettings.automaticPeriod, view.now) - view.now + 59) / 60
             return AlertAnswer(
                 code: .failoverPaused, subject: AlertSubject.cluster,
-                message: "\(settings.policy.limitReached), so the next one is not replaced automatically",
-                hint: "This ends in \(minutes) min. If the primary fails before, replace it with kingbus-ctl failover.")
+                message: "\(settings.policy.limitReached), so automatic failover is paused",
+                hint: "Automatic failover resumes in \(minutes) min. If the primary fails before then, run kingbus-ctl failover.")
         }
         let others = settings.servers.filter { $0.name != primary.name }
         guard settings.isAutomatic || others.contains(where: { $0.priority > 0 }),
@@ -287,8 +289,8 @@ extension ServerOverview {
         let lagging = others.filter { decision.reasonNotToChoose($0) == nil && decision.zoneToStayIn($0) == nil }
         return AlertAnswer(
             code: .noCandidate, subject: AlertSubject.cluster,
-            message: "no server could take the place of \(primary.name) within seconds: "
-                + (others.isEmpty ? "no other one is registered" : reasons.joined(separator: "; ")),
+            message: "no server could take over from \(primary.name) within seconds: "
+                + (others.isEmpty ? "no other server is registered" : reasons.joined(separator: "; ")),
             hint: (lagging.compactMap { lagCause(at: $0.name) }.first.map { $0.hint + " " } ?? "")
                 + "If no other alert shows what to do, register another replica with kingbus-ctl servers add."
                 + (settings.policy.crossesZones ? "" : " Or allow other zones with kingbus-ctl failover settings --cross-zones."))
@@ -302,17 +304,20 @@ extension ServerOverview {
         let reason = server.reason.hasSuffix(".") ? String(server.reason.dropLast()) : server.reason
         // A person who lets it rejoin gives these up, whatever it was held for.
         let surplus = view[name].facts?.executed.subtracting(view.log).subtracting(server.surplus) ?? GTIDSet()
-        let first = surplus.isEmpty ? "" : "Repeat on the primary what is needed of \(surplus.brief) before that server loses it. "
+        let first = surplus.isEmpty ? "" : "Before \(surplus.brief) is discarded on \(name), reapply what you need of it on the primary. "
         // A stored reason may name this command already, and the alert should not repeat it.
         var steps = [reason.contains("servers rejoin") ? String(first.dropLast()) : first + "Run kingbus-ctl servers rejoin \(name)."]
         if server.isHeldForOwnTransactions {
-            steps.insert("See them with kingbus-ctl servers errant \(name).", at: 0)
-            steps.append("If they may stay only there, add --cover --force to servers errant: that needs no copy and undoes nothing.")
+            steps.insert("List the errant transactions with kingbus-ctl servers errant \(name).", at: 0)
+            steps.append(
+                "To keep them on \(name) only, add --cover --force to servers errant: this injects empty transactions on the primary, "
+                    + "and needs no re-clone or rollback.")
         }
         // Otherwise its clients would commit more between the operator's look and the rollback.
         if view[name].facts?.isReadOnly == false { steps.insert(Remedy(["SET GLOBAL super_read_only = ON"]).hint(at: name), at: 0) }
         return ServerAlert(
-            code: .serverHeld, predicate: "waits for a person: \(reason)", hint: steps.filter { !$0.isEmpty }.joined(separator: " "))
+            code: .serverHeld, predicate: "is held (excluded from failover until an operator acts): \(reason)",
+            hint: steps.filter { !$0.isEmpty }.joined(separator: " "))
     }
 
     private func login(_ server: RegisteredServer) -> ServerAlert? {
@@ -320,11 +325,11 @@ extension ServerOverview {
         guard name != added, let error = loginFailures[name] else {
             if server.standing == .member, settings.primary?.server != name, view[name].facts?.isOffline == true {
                 return ServerAlert(
-                    code: .serverLogin, predicate: "is in offline mode, and accepts no clients",
+                    code: .serverLogin, predicate: "has offline_mode=ON and refuses client connections",
                     hint: Remedy(["SET GLOBAL offline_mode = OFF"]).hint(at: name))
             }
             guard view[name].facts?.hasFreeConnection == false else { return nil }
-            return ServerAlert(code: .serverLogin, predicate: "has no free connection for clients", hint: Self.fullHint(name))
+            return ServerAlert(code: .serverLogin, predicate: "has reached max_connections", hint: Self.fullHint(name))
         }
         let hint =
             switch error.code {
@@ -333,21 +338,21 @@ extension ServerOverview {
                     ? "\(AlertAnswer.snapshotHint(for: server.address)) Otherwise run" : "Run")
                     + " kingbus-ctl servers add \(name) \(ShellText.word(server.url)) --password-file FILE."
                     + (server.standing == .member
-                        ? "" : " If the password was changed while it was away, it has the old one until it replicates.")
+                        ? "" : " If the password was changed while the server was away, it keeps the old password until it replicates.")
                     + (isPrimary(server)
                         ? " \(UpstreamFailure.passwordCaution)" : view[name].facts != nil ? "" : " \(Self.successor(server))")
             case .refused(.accountLocked) where isPrimary(server): accountHint(server, "ACCOUNT UNLOCK")
             case .refused(.passwordExpired) where isPrimary(server):
-                "Put its present password in the place of the dots. " + accountHint(server, "IDENTIFIED BY '…' PASSWORD EXPIRE NEVER")
+                "Replace the dots with the account's current password. " + accountHint(server, "IDENTIFIED BY '…' PASSWORD EXPIRE NEVER")
             case .refused(.tooManyConnections): Self.fullHint(name)
             case .tls where error.hint != nil: error.remedy ?? ""
             case .refused(.hostBlocked): ConnectErrors.remedy.hint(at: name)
             default:
-                "If this stays, check the account of Kingbus there, and read the server's error log."
+                "If this persists, check the Kingbus account on that server, and read the server's error log."
                     + (isPrimary(server) ? " \(UpstreamFailure.accountCaution)" : "")
                     + (error.code == .silent ? Self.killAdvice(server) : "")
             }
-        return ServerAlert(code: .serverLogin, predicate: "does not let Kingbus log in: \(error.reason)", hint: hint)
+        return ServerAlert(code: .serverLogin, predicate: "does not accept logins from Kingbus: \(error.reason)", hint: hint)
     }
 
     /// The statement stays out of the binlog. Otherwise it would wait for an ACK, and block all logins.
@@ -357,18 +362,20 @@ extension ServerOverview {
         let user = SQLText.quoted((try? MySQLURL(parsing: primary.url).user) ?? "")
         let account = view[primary.name].facts?.grants?.account ?? user
         return Remedy(["SET sql_log_bin = 0", "ALTER USER \(account) \(change)"]).hint(at: primary.name)
-            + " Kingbus logs in again within a minute. The steps for the replicas, and for a server that is read-only after a restart, "
-            + "are in runbook-risks.md."
+            + " Kingbus logs in again within a minute. For the replicas, and for a server that is read-only after a restart, "
+            + "see runbook-risks.md."
     }
 
     /// A sentence with a leading space for a former primary that may still be open; otherwise empty. Without a default role, Kingbus cannot end
     /// a CREATE USER that waits there and blocks all logins. A shutdown would report the waiting commits.
     private static func killAdvice(_ server: RegisteredServer) -> String {
-        [.left, .fenced].contains(server.standing) ? " If it runs and lets nobody in, end \(server.name) with SIGKILL and start it." : ""
+        [.left, .fenced].contains(server.standing)
+            ? " If it is running but all logins hang, kill \(server.name) with SIGKILL and restart it." : ""
     }
 
     private static func fullHint(_ name: String) -> String {
-        "If this stays, end sessions on \(name), first those of administrators: Kingbus needs the connection that MySQL keeps for them."
+        "If this persists, kill sessions on \(name), administrators' sessions first: Kingbus needs the connection that MySQL reserves "
+            + "for administrators."
     }
 
     /// The alert about a server that has not answered this node.
@@ -378,13 +385,13 @@ extension ServerOverview {
         guard loginFailures[name] == nil else { return nil }
         guard cluster.members(reaching: name).isEmpty else {
             return ServerAlert(
-                code: .serverUnknown, predicate: "has not answered \(cluster.own.name) in the last seconds",
-                hint: "If this stays, check the network between them, and the server's load.")
+                code: .serverUnknown, predicate: "has not responded to \(cluster.own.name) in the last few seconds",
+                hint: "If this persists, check the network between the node and the server, and the server's load.")
         }
         return ServerAlert(
-            code: .serverUnsuitable, predicate: "does not answer",
+            code: .serverUnsuitable, predicate: "is unreachable",
             hint: "Start \(name) again.\(Self.killAdvice(server)) "
-                + "If it is gone for good, remove it with kingbus-ctl servers remove \(name). "
+                + "If it is permanently gone, remove it with kingbus-ctl servers remove \(name). "
                 + Self.successor(server))
     }
 
@@ -401,7 +408,8 @@ extension ServerOverview {
             steps.append("Run kingbus-ctl servers add \(name) \(ShellText.word(server.url)) --password-file FILE --yes.")
         }
         return ServerAlert(
-            code: .serverOther, predicate: "is left alone by Kingbus: \(reason)", hint: steps.joined(separator: " "), needsCopy: hasSkipped)
+            code: .serverOther, predicate: "is not being managed by Kingbus: \(reason)", hint: steps.joined(separator: " "),
+            needsCopy: hasSkipped)
     }
 
     private func serverID(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
@@ -410,7 +418,7 @@ extension ServerOverview {
             twin == settings.openPrimary?.name || twin < server.name || view[twin].facts == nil
         else { return nil }
         return ServerAlert(
-            code: .serverID, predicate: "has the server_id of \(twin), so each one skips the other's transactions",
+            code: .serverID, predicate: "has the same server_id as \(twin), so each skips the other's transactions",
             hint: facts.newServerID.hint(at: server.name))
     }
 
@@ -425,25 +433,26 @@ extension ServerOverview {
         if server.name != added { findings += facts.findings(for: role, .restored).filter { !facts.wrongSemiSyncSettings.contains($0) } }
         if !isPrimary(server), server.standing == .member, server.name != added, facts.waitsForACK, facts.isReplicating {
             let name = facts.name(of: Requirement.semiSyncSwitch)
-            findings.append(Finding(name, "it waits for ACKs before it applies a transaction", Remedy(["SET PERSIST \(name) = OFF"])))
+            findings.append(
+                Finding(name, "its applier waits for a semi-sync ACK on each transaction", Remedy(["SET PERSIST \(name) = OFF"])))
         }
         let lowerCase = "lower_case_table_names"
         if let own = facts[lowerCase], let wanted = settings.openPrimary.flatMap({ view[$0.name].facts?[lowerCase] }), own != wanted {
             findings.append(
-                Finding(lowerCase, is: own, Remedy(remark: "Set the server up again with \(lowerCase)=\(wanted), as the primary has it.")))
+                Finding(lowerCase, is: own, Remedy(remark: "Reinitialize the server with \(lowerCase)=\(wanted) to match the primary.")))
         }
         guard !findings.isEmpty else { return nil }
         let (hint, needsCopy) = (findings.hint(at: server.name), findings.contains(where: \.remedy.needsCopy))
         guard hasObstacles, !isPrimary(server) else {
             let syncs = findings.contains { ObservedServer.syncVariables.contains($0.name) }
-            let risk = syncs ? "; it can lose rows in a power cut, so after any crash it needs a new copy of the data" : ""
+            let risk = syncs ? "; it can lose rows in a power failure, so it must be re-cloned after any crash" : ""
             return ServerAlert(
                 code: .serverSettings, predicate: "has settings that put commits at risk: \(findings.problems)\(risk)", hint: hint,
                 needsCopy: needsCopy)
         }
         return ServerAlert(
-            code: .serverUnsuitable, predicate: "cannot become the primary: \(findings.problems)",
-            hint: hint + " If it is not meant to, give it the priority 0 with kingbus-ctl servers add.", needsCopy: needsCopy)
+            code: .serverUnsuitable, predicate: "cannot be promoted: \(findings.problems)",
+            hint: hint + " If it should never be promoted, set its priority to 0 with kingbus-ctl servers add.", needsCopy: needsCopy)
     }
 
     /// The primary needs these settings, too, for the time after a failover.
@@ -452,7 +461,7 @@ extension ServerOverview {
         // Kingbus gives them to a former primary when it lets that replicate.
         guard !hasServerLogin || !isPrimary(server) && server.standing == .member else { return nil }
         return ServerAlert(
-            code: .serverReplication, predicate: "has no settings for replication from the cluster",
+            code: .serverReplication, predicate: "is not configured to replicate from the Kingbus nodes",
             hint: Self.attach(server))
     }
 
@@ -467,10 +476,10 @@ extension ServerOverview {
         let name = server.name
         let canBeAdopted = decision.isPromotedByHand(name) && decision.reasonNotToChoose(server, isNamed: true) == nil
         // No other alert says why a change waits for the server that it has chosen.
-        let obstacle = isChosen(server) ? decision.reasonNotToChoose(server).map { "; the change waits, because \($0)" } : nil
+        let obstacle = isChosen(server) ? decision.reasonNotToChoose(server).map { "; its promotion is blocked because \($0)" } : nil
         return ServerAlert(
-            code: .serverWritable, predicate: "accepts writes, and is not the primary" + (obstacle ?? ""),
-            hint: (canBeAdopted ? "If it is meant to be the primary, make it so with kingbus-ctl servers adopt \(name). " : "")
+            code: .serverWritable, predicate: "is writable, but is not the primary" + (obstacle ?? ""),
+            hint: (canBeAdopted ? "If it should be the primary, run kingbus-ctl servers adopt \(name). " : "")
                 + Remedy(["SET GLOBAL super_read_only = ON"]).hint(at: name))
     }
 
@@ -481,43 +490,44 @@ extension ServerOverview {
         guard errant.isEmpty else {
             return ServerAlert(
                 code: .serverUnsuitable,
-                predicate: "has transactions that the cluster does not have: \(errant.brief)\(failure(at: server))",
-                hint: "Kingbus looks at them, except in maintenance. See them with kingbus-ctl servers errant \(name).")
+                predicate: "has errant transactions: \(errant.brief)\(failure(at: server))",
+                hint: "Kingbus inspects them automatically, except during maintenance. List them with kingbus-ctl servers errant \(name).")
         }
         guard let channel = facts.channel else { return nil }
         if !channel.sourceUUID.isEmpty, channel.sourceUUID != clusterUUID {
             return ServerAlert(
-                code: .serverReplication, predicate: "replicates from \(channel.source), and not from the cluster",
+                code: .serverReplication, predicate: "replicates from \(channel.source) instead of the Kingbus nodes",
                 hint: Self.attach(server))
         }
         if !channel.isReceiving, case let skipped = view.log.subtracting(view.required).subtracting(facts.executed), !skipped.isEmpty,
             !channel.error.isEmpty
         {
             return ServerAlert(
-                code: .serverReplication, predicate: "lacks transactions that the cluster has skipped: \(skipped.brief)",
+                code: .serverReplication, predicate: "is missing transactions that the cluster has skipped: \(skipped.brief)",
                 hint: Remedy(needsCopy: true).hint(at: name)
-                    + " If it has their rows, run on \(name): SET GLOBAL gtid_purged = '+\(skipped)'; START REPLICA.", needsCopy: true)
+                    + " If it already has their rows, run on \(name): SET GLOBAL gtid_purged = '+\(skipped)'; START REPLICA.",
+                needsCopy: true)
         }
         if let alert = failingTLS(channel) { return alert }
         if decision.canRefetchRelayLog(facts) {
             return ServerAlert(
                 code: .serverReplication, predicate: "cannot read its relay log: \(channel.error)\(failure(at: server))",
-                hint: "Kingbus lets it fetch these transactions again, except in maintenance. "
-                    + "If the error stays, correct its cause, and run START REPLICA there.")
+                hint: "Kingbus makes it fetch these transactions again, except during maintenance. "
+                    + "If the error persists, fix the cause and run START REPLICA on that server.")
         }
         guard channel.isConnected, channel.isApplying else {
             let hint =
                 !channel.applierError.isEmpty
-                ? Remedy(needsCopy: true).hint(at: name) + " Or correct the cause there, and start its replication."
+                ? Remedy(needsCopy: true).hint(at: name) + " Or fix the cause on that server and run START REPLICA."
                 : channel.isRefused
                     ? Self.attach(server)
                     : !channel.isReceiving || !channel.isApplying
-                        ? Remedy(["START REPLICA"]).hint(at: name) + " If it stops again, attach it again with kingbus-ctl attach."
-                        : "If this stays, check that it reaches the nodes."
-            let what = channel.isApplying ? "receive" : "apply"
+                        ? Remedy(["START REPLICA"]).hint(at: name) + " If replication stops again, reconfigure it with kingbus-ctl attach."
+                        : "If this persists, check that the server can reach the Kingbus nodes."
+            let what = channel.isApplying ? "receiving" : "applying"
             return ServerAlert(
                 code: .serverReplication,
-                predicate: "does not \(what) transactions" + (channel.error.isEmpty ? "" : ": \(channel.error)"), hint: hint,
+                predicate: "is not \(what) transactions" + (channel.error.isEmpty ? "" : ": \(channel.error)"), hint: hint,
                 needsCopy: !channel.applierError.isEmpty)
         }
         let progress = view[name].progress
@@ -527,13 +537,13 @@ extension ServerOverview {
         }
         guard progress.stalledSeconds >= Self.stalledSeconds || lag > Self.behindSeconds else { return nil }
         let isIdle = channel.lagSeconds == 0 && facts.owned.isEmpty && decision.twin(of: name) == nil
-        let stall = progress.stalledSeconds >= Self.stalledSeconds ? ", and has not advanced for \(progress.stalledSeconds) s" : ""
+        let stall = progress.stalledSeconds >= Self.stalledSeconds ? " and has made no progress for \(progress.stalledSeconds) s" : ""
         let cause = lagCause(at: name)
         return ServerAlert(
             code: .serverBehind, predicate: "is \(lag) s behind\(stall)" + (cause.map { ": \($0.text)" } ?? ""),
             hint: isIdle
                 ? Remedy(["STOP REPLICA", "START REPLICA"]).hint(at: name)
-                : cause?.hint ?? "If this stays, look there for a lock, a large transaction or a slow disk.")
+                : cause?.hint ?? "If this persists, check that server for a lock, a large transaction or a slow disk.")
     }
 
     private func returning(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
@@ -551,16 +561,17 @@ extension ServerOverview {
             if needsCopy {
                 Remedy(needsCopy: true).hint(at: server.name)
             } else if mayBeCured {
-                Remedy(["START REPLICA SQL_THREAD"]).hint(at: server.name) + " If it stops again, it needs a new copy of the data."
+                Remedy(["START REPLICA SQL_THREAD"]).hint(at: server.name) + " If the applier stops again, re-clone the server."
             } else if let alert = facts.channel.flatMap(failingTLS) {
                 alert.hint
             } else if facts.channel?.isRefused == true {
                 Self.attach(server)
             } else {
-                privileges.isEmpty ? "Kingbus brings it back, and tries again after a failure.\(kill)" : privileges.hint(at: server.name)
+                privileges.isEmpty
+                    ? "Kingbus rejoins it as a replica, and retries after a failure.\(kill)" : privileges.hint(at: server.name)
             }
         return ServerAlert(
-            code: .serverReturning, predicate: "was the primary, and does not replicate again yet\(failure)", hint: hint,
+            code: .serverReturning, predicate: "is a former primary and has not rejoined as a replica yet\(failure)", hint: hint,
             needsCopy: needsCopy)
     }
 
@@ -584,9 +595,10 @@ extension ServerOverview {
             return AlertAnswer(
                 code: .replicaServerID, subject: reader.address,
                 message:
-                    "the replica at \(reader.address) has the server_id \(owner.serverID) of \(owner.name), and skips its transactions",
+                    "the replica at \(reader.address) has the same server_id (\(owner.serverID)) as \(owner.name), "
+                    + "so it skips that server's transactions",
                 hint:
-                    "Give the replica another server_id, and start its replication again. If it has applied later transactions, it needs a new copy of the data."
+                    "Give the replica a unique server_id and restart its replication. If it has applied later transactions, re-clone it."
             )
         }
     }

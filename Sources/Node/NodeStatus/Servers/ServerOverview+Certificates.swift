@@ -11,8 +11,9 @@ extension ServerOverview {
             let expiry = CertificateDates.expiry(from: certificate.begin, to: certificate.end, at: Int64(clamping: view.now))
         else { return nil }
         return ServerAlert(
-            code: .certificateExpires, predicate: "has a certificate that \(expiry); without a valid one, no failover can log in there",
-            hint: "Replace the files of ssl_cert and ssl_key. " + Remedy([MySQLURL.reloadTLS]).hint(at: server.name))
+            code: .certificateExpires,
+            predicate: "has a certificate that \(expiry); without a valid certificate, Kingbus cannot log in to it during a failover",
+            hint: "Replace the ssl_cert and ssl_key files. " + Remedy([MySQLURL.reloadTLS]).hint(at: server.name))
     }
 
     /// MySQL reports the same error for a missing file, an unknown CA and an expired certificate.
@@ -20,12 +21,12 @@ extension ServerOverview {
         guard channel.hasTLSError, !channel.isConnected, channel.applierError.isEmpty else { return nil }
         let link = channel.tls.link
         let checks = [
-            link.authority.map { "Check that \($0) on its host has a valid CA for the certificates of the nodes." },
-            link.certificate.map { "Renew the client certificate \($0) there if it has expired." },
+            link.authority.map { "Check that \($0) on the server's host contains a valid CA for the nodes' certificates." },
+            link.certificate.map { "Renew the client certificate \($0) on the server's host if it has expired." },
         ].compactMap(\.self)
         guard !checks.isEmpty else { return nil }
         return ServerAlert(
-            code: .serverReplication, predicate: "does not receive transactions: \(channel.error)",
-            hint: checks.joined(separator: " ") + " Then run there: STOP REPLICA; START REPLICA.")
+            code: .serverReplication, predicate: "is not receiving transactions: \(channel.error)",
+            hint: checks.joined(separator: " ") + " Then run on that server: STOP REPLICA; START REPLICA.")
     }
 }

@@ -26,7 +26,7 @@ extension ServerOverview {
     /// Replaces ``choice(of:next:)`` if the first choice would be replaced; otherwise nil.
     func lagChoice(of server: RegisteredServer, first: String?, next: String?) -> String? {
         guard let first, let next, next != first else { return nil }
-        if server.name == first { return "it needs too long to catch up, so \(next) would take over" }
+        if server.name == first { return "it would take too long to catch up, so \(next) would take over" }
         return server.name == next ? "it would catch up long before \(first)" : nil
     }
 
@@ -34,7 +34,7 @@ extension ServerOverview {
     func zoneChoice(of server: RegisteredServer) -> String? {
         guard firstChoice != successors.first, !decision.isReturning(server), successors.contains(server.name) else { return nil }
         return decision.zoneToStayIn(server)
-            ?? firstChoice.map { $0 == server.name ? "it is the best server in the zone \(server.zone)" : "\($0) comes first" }
+            ?? firstChoice.map { $0 == server.name ? "it is the best candidate in zone \(server.zone)" : "\($0) is preferred" }
     }
 
     /// Why a server would be the next primary, or why not, as a clause.
@@ -47,7 +47,7 @@ extension ServerOverview {
         }
         if let reason = decision.reasonNotToChoose(server) { return reason }
         let first = next ?? "another server"
-        return decision.reasons(for: first, before: server.name).map { "\($0.worse), so \(first) comes first" } ?? "\(first) is chosen"
+        return decision.reasons(for: first, before: server.name).map { "\($0.worse), so \(first) is preferred" } ?? "\(first) is chosen"
     }
 
     /// What a request would do now.
@@ -58,7 +58,7 @@ extension ServerOverview {
         if let name = request.to, settings[name] == nil { throw .unknownServer(name) }
         var refusal: String?
         if let name = request.to, name == settings.openPrimary?.name {
-            refusal = "\(name) is the primary already"
+            refusal = "\(name) is already the primary"
         } else {
             do throws(AdminError) { try check(request) } catch { refusal = error.message }
         }
@@ -69,9 +69,9 @@ extension ServerOverview {
             let obstacle = reason(not: server, isForced: isForced, isNamed: request.to == server.name)
             let text =
                 if request.to != nil {
-                    obstacle ?? (server.name == request.to ? "it was asked for" : "it was not asked for")
+                    obstacle ?? (server.name == request.to ? "it was requested" : "it was not requested")
                 } else if server.name == next {
-                    choice(of: server, next: best) + (obstacle.map { "; \($0), so writers may wait for it" } ?? "")
+                    choice(of: server, next: best) + (obstacle.map { "; \($0), so writes may have to wait for it" } ?? "")
                 } else {
                     obstacle ?? choice(of: server, next: best)
                 }
@@ -79,10 +79,10 @@ extension ServerOverview {
         }
         // A planned change waits until the cluster has everything, unless the primary is silent.
         let lossRisk = settings.openPrimary != nil && (isForced || view.isPrimarySilent) ? view.lossRisk : nil
-        var warnings = lossRisk.map { ["commits that the primary has reported to clients can be lost: \($0)"] } ?? []
+        var warnings = lossRisk.map { ["commits that the primary confirmed to clients can be lost: \($0)"] } ?? []
         if let next, settings[next].map(decision.needsReset) == true { warnings.append("the binlog files of \(next) would be deleted") }
         if let next, !isForced, decision.mustCatchUp(next) {
-            warnings.append("flow control would first slow the writers until \(next) has caught up")
+            warnings.append("flow control would first throttle writes until \(next) has caught up")
         }
         return FailoverPlan(
             next: next, refusal: refusal, servers: servers, warning: warnings.isEmpty ? nil : warnings.joined(separator: "; "))

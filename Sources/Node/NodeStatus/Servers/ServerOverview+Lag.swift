@@ -30,8 +30,8 @@ extension ServerOverview {
         guard throttling.secondsAboveTarget >= Self.overshootSeconds || throttling.seconds >= Self.longThrottlingSeconds else { return nil }
         let (name, cause) = (throttling.server, lagCause(at: throttling.server))
         let isAbove = throttling.catchUpSeconds > Double(target)
-        let delay = throttling.delayMilliseconds > 0 ? "now by \(throttling.delayMilliseconds) ms" : "with gaps"
-        let result = isAbove ? "and \(name) still needs more than the target of \(target) s to catch up" : "so that \(name) keeps up"
+        let delay = throttling.delayMilliseconds > 0 ? "currently by \(throttling.delayMilliseconds) ms" : "intermittently"
+        let result = isAbove ? "but \(name) still needs more than the target of \(target) s to catch up" : "so that \(name) can keep up"
         return AlertAnswer(
             code: .flowControl, subject: AlertSubject.cluster,
             message: "flow control has delayed commits for \(throttling.seconds) s, \(delay), \(result)"

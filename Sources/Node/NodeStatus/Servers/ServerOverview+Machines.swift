@@ -17,8 +17,8 @@ extension ServerOverview {
         }
         guard !links.isEmpty else { return nil }
         return ServerAlert(
-            code: .weakLink, predicate: "has weaker TLS than the cluster's file says: \(links.joined(separator: "; "))",
-            hint: "Remove weaker options from its URL in the file. Run kingbus-ctl apply.")
+            code: .weakLink, predicate: "uses weaker TLS than the cluster configuration file specifies: \(links.joined(separator: "; "))",
+            hint: "Remove the weaker options from the server's URL in that file. Run kingbus-ctl apply.")
     }
 
     /// Debian's package starts MySQL with a temporary file that changes an account and shuts the server down. If the first statement is
@@ -26,8 +26,8 @@ extension ServerOverview {
     func waitingPackage(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         guard facts["init_file"]?.contains(/\/tmp\.[A-Za-z0-9]{10}(\/|$)/) == true else { return nil }
         return ServerAlert(
-            code: .packageUpdate, predicate: "was started by an update of its package, which waits until the server ends",
-            hint: (isPrimary(server) ? "Run kingbus-ctl failover. " : "") + Remedy(["SHUTDOWN"]).hint(at: server.name)
-                + " The update then goes on. Before the next one, run kingbus-ctl maintenance on \(server.name).")
+            code: .packageUpdate, predicate: "was started by a MySQL package upgrade, which is waiting for the server to shut down",
+            hint: (isPrimary(server) ? "Run kingbus-ctl switchover. " : "") + Remedy(["SHUTDOWN"]).hint(at: server.name)
+                + " The upgrade then continues. Before the next upgrade, run kingbus-ctl maintenance on \(server.name).")
     }
 }

@@ -27,9 +27,9 @@ extension ServerOverview {
     /// Why commits do not end at a primary that is open for writes.
     func stall(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         let progress = view[server.name].progress
-        let lockOut = facts.waitingAccountChange.map { "; nobody can log in there, because a \($0) is among them" } ?? ""
+        let lockOut = facts.waitingAccountChange.map { "; a waiting \($0) statement also blocks all logins" } ?? ""
         func stuck(_ reason: String, _ hint: String) -> ServerAlert {
-            ServerAlert(code: .primaryStuck, predicate: "is the primary, and its clients wait: \(reason)\(lockOut)", hint: hint)
+            ServerAlert(code: .primaryStuck, predicate: "is the primary, and its commits are blocked: \(reason)\(lockOut)", hint: hint)
         }
         if !isUpstreamStarted, facts.waitsForACK {
             return stuck(
@@ -43,17 +43,17 @@ extension ServerOverview {
         if facts.isLocked {
             return stuck(
                 reason,
-                "If the lock stays, kill the session that holds it, for example that of a backup with FLUSH TABLES WITH READ LOCK. "
-                    + "This query at \(server.name) prints the statement: \(Self.killOfLockHolder).")
+                "If the lock persists, kill the session that holds it, for example a backup that ran FLUSH TABLES WITH READ LOCK. "
+                    + "This query on \(server.name) prints the KILL statement: \(Self.killOfLockHolder).")
         }
-        let hint = "If this is not one very large transaction, check its disk, or leave it with kingbus-ctl failover --force."
+        let hint = "Unless this is one very large transaction, check the primary's disk, or fail over with kingbus-ctl failover --force."
         return stuck(reason, hint + (facts.isAwaitingACK ? " \(AlertAnswer.bypassHint)" : ""))
     }
 
     /// Why the cluster acknowledges nothing, as a clause; nil if it can.
     private var reasonNotToStore: String? {
         guard cluster.leader != nil else { return "the cluster has no leader" }
-        guard cluster.upstream.state == .running else { return "the leader does not read from it" }
+        guard cluster.upstream.state == .running else { return "the leader is not reading the primary's binlog" }
         return cluster.leaderReport?.alerts.contains { $0.has(.diskSpace) } == true ? "the nodes' disks are full" : nil
     }
 
@@ -62,12 +62,12 @@ extension ServerOverview {
         guard progress.awaitingSeconds >= ServerProgress.stuckSeconds else { return nil }
         let cause =
             openRun.map { run in
-                "the transaction \(run.gtid.map { "\($0)" } ?? "that is arriving"), of which \((run.lastOffset - run.offset) / 1_000_000) MB are stored"
+                "the transaction \(run.gtid.map { "\($0)" } ?? "in transit") (\((run.lastOffset - run.offset) / 1_000_000) MB stored)"
             } ?? "earlier transactions that the cluster is still storing"
         return ServerAlert(
             code: .largeTransaction,
-            predicate: "is the primary, and for \(progress.awaitingSeconds) s all its commits have waited behind \(cause)",
-            hint: "They go on when that is stored. \(AlertAnswer.bypassHint)")
+            predicate: "is the primary, and all its commits have been blocked for \(progress.awaitingSeconds) s behind \(cause)",
+            hint: "Commits resume once the cluster has stored that data. \(AlertAnswer.bypassHint)")
     }
 
     /// The primary refuses Kingbus's account. Monitoring must tell that from the same at a replica, so it has a code of its own.
@@ -76,14 +76,15 @@ extension ServerOverview {
         if error.badCertificate != nil {
             return ServerAlert(
                 code: .primaryLogin,
-                predicate: "is the primary and TLS with it fails, so its commits stop when the nodes have used up their open connections",
-                hint: "Restart no node and no server until that is corrected. \(error.remedy ?? "")")
+                predicate: "is the primary, and new TLS connections to it fail; commits will block once the nodes' existing connections "
+                    + "are used up",
+                hint: "Do not restart any node or server until this is fixed. \(error.remedy ?? "")")
         }
         guard case .refused = error.code, !error.isTransient else { return nil }
         return ServerAlert(
             code: .primaryLogin,
-            predicate: "is the primary and refuses Kingbus, so its commits stop when the nodes have used up their open connections",
-            hint: "Restart no node until that is corrected. \(UpstreamFailure.accountCaution)")
+            predicate: "is the primary and refuses Kingbus's logins; commits will block once the nodes' existing connections are used up",
+            hint: "Do not restart any node until this is fixed. \(UpstreamFailure.accountCaution)")
     }
 
     /// The primary has GTIDs without events, as after the import of a dump.
@@ -92,10 +93,10 @@ extension ServerOverview {
         return ServerAlert(
             code: .primaryPurged,
             predicate:
-                "is the primary, and has transactions that are not in its binary log, as after the import of a dump: \(missing.brief); "
-                + "no other server gets their rows",
+                "is the primary and has GTIDs that are not in its binlog, possibly from an imported SQL dump: \(missing.brief); "
+                + "their rows do not replicate to any other server",
             hint: "Run kingbus-ctl upstream skip --gtid \(ShellText.word("\(missing)".filter { !$0.isWhitespace })). "
-                + "Each replica then needs servers add --clone --from-primary, unless the dump was imported there, too.")
+                + "Then re-clone each replica with servers add --clone --from-primary, unless the dump was also imported on it.")
     }
 
     /// The log of a follower may be behind the primary's own transactions.
@@ -114,7 +115,7 @@ extension ServerOverview {
         if facts.weaknesses.isEmpty, missingEvents(facts).isEmpty { view.lossRisk = nil }
         return FailoverDecision(view).reasonNotToReplace.map {
             AlertAnswer(
-                code: .failoverPaused, subject: AlertSubject.cluster, message: "if \(primary.name) fails, it is not replaced: \($0)",
+                code: .failoverPaused, subject: AlertSubject.cluster, message: "Kingbus will not fail over if \(primary.name) fails: \($0)",
                 hint: AlertAnswer.otherAlertsHint)
         }
     }
@@ -124,16 +125,16 @@ extension ServerOverview {
         let now = view[server.name].facts?.time ?? view.now
         let end =
             settings.maintenanceOfPrimary(at: view.now) != nil
-            ? "It can end only after the maintenance."
+            ? "The bypass cannot end until maintenance ends."
             : bypass.step == .ending
-                ? "It ends when the cluster has caught up."
-                : "It ends when the cluster has kept up for a minute"
+                ? "The bypass ends when the cluster has caught up."
+                : "The bypass ends when the cluster has kept up for a minute"
                     + (bypass.until > now ? ", and not before \(UnixTime.text(bypass.until))" : "")
-                    + ". If it is to end sooner, run kingbus-ctl bypass --end."
+                    + ". To end it sooner, run kingbus-ctl bypass --end."
         return AlertAnswer(
             code: .bypass, subject: server.name,
             message:
-                "the commits of \(server.name) can be lost, and it is not replaced automatically: they bypass the cluster \(bypass.summary)",
+                "commits on \(server.name) can be lost, and there is no automatic failover: a bypass has been active \(bypass.summary)",
             hint: end)
     }
 
@@ -161,6 +162,7 @@ extension ServerOverview {
 extension DirectReader {
     /// What can happen to it, as a sentence without a full stop.
     package func risk(at server: String) -> String {
-        "\(name) reads from \(server), and not from the nodes; it does not follow a failover, and can keep commits that are undone"
+        "\(name) reads directly from \(server) instead of the Kingbus nodes; it will not follow a failover, and may keep transactions "
+            + "that are rolled back"
     }
 }

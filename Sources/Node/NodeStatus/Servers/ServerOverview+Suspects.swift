@@ -9,7 +9,7 @@ extension ServerOverview {
         guard server.durability == .suspect else {
             return ServerAlert(
                 code: .serverSuspect,
-                predicate: "has restarted after a run without syncs, and is not used until Kingbus knows that it has not crashed"
+                predicate: "restarted after running with non-durable settings, and is not used until Kingbus verifies that it did not crash"
                     + failure(at: server), hint: "")
         }
         let accept = "If you accept that rows may be missing, run kingbus-ctl servers rejoin \(server.name)."
@@ -18,14 +18,14 @@ extension ServerOverview {
         if isPrimary(server) {
             hint =
                 hasCandidate
-                ? "Make another server the primary with kingbus-ctl failover. Run \(Self.clone(server)). \(accept)"
-                : "No other server can take its place now, which \(Self.clone(server)) needs. \(accept)"
+                ? "Promote another server with kingbus-ctl failover. Then run \(Self.clone(server)). \(accept)"
+                : "No other server can be promoted now, so you cannot re-clone it with \(Self.clone(server)) yet. \(accept)"
         } else {
             let primary = settings.openPrimary.flatMap { $0.durability == .suspect && !hasCandidate ? $0.name : nil }
             let delay = view[server.name].facts?.channel?.delaySeconds ?? 0
             hint =
-                (primary.map { "First decide about the primary \($0), because no server can give a copy. " } ?? "")
-                + (delay > 0 ? "Stop its replication, and set SOURCE_DELAY = 0 there until it has a copy. " : "")
+                (primary.map { "First resolve the suspect primary \($0), because there is no server to clone from. " } ?? "")
+                + (delay > 0 ? "Stop replication on this server, and set SOURCE_DELAY = 0 until it is re-cloned. " : "")
                 + "Run \(Self.clone(server)). \(accept)"
         }
         return ServerAlert(code: .serverSuspect, predicate: "is suspect: \(Durability.suspicion)", hint: hint)

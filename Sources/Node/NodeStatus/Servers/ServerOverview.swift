@@ -114,8 +114,9 @@ package struct ServerOverview: Sendable {
             problems.append(
                 ServerProblem(
                     .advice,
-                    "advice: its user has some privileges only through a role. If commits wait while accounts are changed, Kingbus may replace "
-                        + "this server. Grant the role's privileges to the user itself, and then restart one node after the other."))
+                    "advice: the Kingbus account has some privileges only through a role. If commits block while accounts are being "
+                        + "changed, Kingbus may fail over. Grant the role's privileges directly to the account, and then restart the "
+                        + "nodes one at a time."))
         }
         let advice = view[server.name].facts?.findings(for: role(of: server), .advice) ?? []
         return problems
@@ -137,8 +138,8 @@ package struct ServerOverview: Sendable {
         guard let primary = settings.primary else { throw .noServers }
         guard settings.openPrimary != nil || request.to != nil else {
             throw AdminError(
-                .conflict, code: .changeInProgress, message: "the primary is being replaced already",
-                hint: "kingbus-ctl servers list shows what that waits for. Name a server with --to if another one should be the primary.")
+                .conflict, code: .changeInProgress, message: "a primary change is already in progress",
+                hint: "kingbus-ctl servers list shows what it is waiting for. To promote a different server, specify it with --to.")
         }
         try checkBypass(request)
         if let name = settings.openPrimary?.name, request.force != true, view.isPrimarySilent, let risk = view.lossRisk {
@@ -148,8 +149,8 @@ package struct ServerOverview: Sendable {
         }
         if let rival = rival(of: request) {
             throw AdminError(
-                .conflict, code: .changeInProgress, message: "the primary is being replaced with \(rival) already",
-                hint: "kingbus-ctl history shows who has asked for that. Try again when it has ended.")
+                .conflict, code: .changeInProgress, message: "a primary change to \(rival) is already in progress",
+                hint: "kingbus-ctl history shows who requested it. Try again when it has finished.")
         }
         if settings.openPrimary != nil, request.force != true, !view.isPrimarySilent, decision.changeable(primary.server) == nil,
             view.maintenance(of: primary.server) == nil || view[primary.server].facts == nil,
@@ -157,7 +158,7 @@ package struct ServerOverview: Sendable {
         {
             throw AdminError(
                 .conflict, code: .serverRefuses, message: "Kingbus cannot make \(primary.server) read-only",
-                hint: "kingbus-ctl servers list shows why. With --force, Kingbus leaves the server as it is.")
+                hint: "kingbus-ctl servers list shows why. kingbus-ctl failover --force proceeds without making it read-only.")
         }
         try checkCandidates(for: request, after: primary)
     }
@@ -180,18 +181,18 @@ package struct ServerOverview: Sendable {
             .conflict, code: .noCandidate,
             message: wanted.isEmpty
                 ? "no other server is registered"
-                : "no server can take the place of \(settings.openPrimary?.name ?? primary.former): "
+                : "no server can take over from \(settings.openPrimary?.name ?? primary.former): "
                     + reasons.joined(separator: "; "),
             hint: wanted.isEmpty
                 ? "Add one with kingbus-ctl servers add."
-                : settings.openPrimary.map { "\($0.name) remains the primary." } ?? "The change goes on as before.")
+                : settings.openPrimary.map { "\($0.name) remains the primary." } ?? "The primary change in progress continues.")
     }
 
     private func checkReset(of server: RegisteredServer, _ request: FailoverRequest) throws(AdminError) {
         guard request.force != true, decision.needsReset(server), decision.reasonNotToChoose(server, isNamed: true) == nil else { return }
         throw AdminError(
             .conflict, code: .noCandidate,
-            message: "\(server.name) has undone transactions, and no primary can commit empty ones with their GTIDs",
+            message: "\(server.name) has rolled-back transactions, and there is no primary to inject empty transactions for their GTIDs",
             hint: "If the primary does not return, run \(Self.resetCommand(for: server.name))")
     }
 
@@ -222,7 +223,7 @@ package struct ServerOverview: Sendable {
     /// The server to which another request leads, if that goes on without a fault. Naming another one would have no effect then.
     private func rival(of request: FailoverRequest) -> String? {
         guard let primary = settings.primary else { return nil }
-        if primary.step == .leaving { return request.force == true ? nil : primary.target.isEmpty ? "the best server" : primary.target }
+        if primary.step == .leaving { return request.force == true ? nil : primary.target.isEmpty ? "the best candidate" : primary.target }
         guard primary.step == .chosen, let name = request.to, name != primary.server, !decision.isPromotedByHand(name),
             cluster.failover.problems[primary.server] == nil, let chosen = settings[primary.server],
             decision.reasonNotToChoose(chosen) == nil,
