@@ -169,7 +169,7 @@ struct DumpAssembler {
         } catch let error as CodecError {
             throw .malformed(error)
         } catch let error as LogError {
-            throw .retry(.upstreamSpool, "an event too large for memory could not be written: \(error)", hint: "Free space there.")
+            throw .retry(.upstreamSpool, "failed to spool a large event to disk: \(error)", hint: "Free up space on that disk.")
         } catch {
             throw .retry(.upstreamMalformedStream, "the upstream's packets cannot be read: \(error)")
         }
@@ -181,7 +181,7 @@ struct DumpAssembler {
             partial.removeAll(keepingCapacity: partial.capacity <= BatchBuilder.targetBytes)
         }
         if begins && ends {
-            guard fragment.byteCount > 0 else { throw CodecError(.truncated, at: 0, "an empty packet stands in the dump") }
+            guard fragment.byteCount > 0 else { throw CodecError(.truncated, at: 0, "empty packet in the binlog dump") }
             let status = fragment.byte(at: 0)
             guard status == 0 else { throw Self.endOfDump(fragment) }
             isAwaited = try isSemiSync && Self.isAwaited(fragment)
@@ -198,7 +198,7 @@ struct DumpAssembler {
             guard status == 0 else {
                 if ends { throw Self.endOfDump(partial.span.bytes) }
                 guard partial.count <= Self.maxErrorBytes else {
-                    throw CodecError(.invalid, at: 0, "packet type \(status) in the dump is unknown")
+                    throw CodecError(.invalid, at: 0, "unknown packet type \(status) in the binlog dump")
                 }
                 return
             }
@@ -235,7 +235,7 @@ struct DumpAssembler {
     }
 
     /// The server has ended the dump without an error, as at a shutdown.
-    static let orderlyEnd: UpstreamFailure = .retry(.upstreamDumpEnded, "the upstream ended the dump")
+    static let orderlyEnd: UpstreamFailure = .retry(.upstreamDumpEnded, "the upstream ended the binlog dump")
 
     private static func endOfDump(_ payload: RawSpan) -> UpstreamFailure {
         if let error = try? ErrorPacket(decoding: payload) {
@@ -252,14 +252,15 @@ struct DumpAssembler {
     private static let fatalError: UInt16 = 1236
 
     private static func refusal(_ error: ErrorPacket) -> UpstreamFailure {
-        let message = "the upstream ended the dump: \(error.code.rawValue) \(error.message)"
+        let message = "the upstream ended the binlog dump: \(error.code.rawValue) \(error.message)"
         guard error.code.rawValue == fatalError else { return .retry(.upstreamDumpError, message) }
         // As sql/rpl_source.cc and sql/rpl_binlog_sender.cc write them.
         if error.message.contains("same server_uuid") {
             return .refused(
                 .upstreamSameServerUUID, message,
                 hint:
-                    "Another cluster or replica has this cluster's server_uuid, as a copied data directory has. Stop it, or start it again with an empty data directory."
+                    "Another cluster or replica uses this cluster's server_uuid, possibly from a copied data directory. "
+                    + "Stop it, or restart it with an empty data directory."
             )
         }
         if error.message.contains("max_allowed_packet") {
@@ -271,7 +272,8 @@ struct DumpAssembler {
         return .refused(
             .upstreamDumpError, message,
             hint:
-                "Read from another server, or repair this one's binary log. Kingbus asks again once a minute; kingbus-ctl upstream start asks at once."
+                "Read from another server, or repair this server's binlog. "
+                + "Kingbus retries once a minute; kingbus-ctl upstream start retries immediately."
         )
     }
 
@@ -332,8 +334,9 @@ struct DumpAssembler {
             guard error.code == .checksumMismatch else { throw error }
             throw UpstreamFailure.blocked(
                 .upstreamChecksum,
-                "the \(header.type) event at \(String(decoding: position.file, as: UTF8.self)):\(position.offset) of the upstream has a wrong checksum",
-                hint: "Check the upstream's binlog with mysqlbinlog --verify-binlog-checksum; start again with kingbus-ctl upstream start.")
+                "the \(header.type) event at \(String(decoding: position.file, as: UTF8.self)):\(position.offset) "
+                + "on the upstream has an invalid checksum",
+                hint: "Check the upstream's binlog with mysqlbinlog --verify-binlog-checksum; then retry with kingbus-ctl upstream start.")
         }
     }
 
@@ -365,22 +368,22 @@ struct DumpAssembler {
     }
 
     private static let cutOff = UpstreamFailure.retry(
-        .upstreamCutOff, "the upstream's file ends inside a transaction: it was restarted while it wrote")
+        .upstreamCutOff, "the binlog file on the upstream ends inside a transaction: the server was restarted while writing it")
 
     private static func target(_ rotate: borrowing RotateEvent) throws -> UpstreamPosition {
         guard rotate.fileName.byteCount <= EntryHeader.maxFileNameBytes else {
-            throw CodecError(.invalid, at: EventHeader.byteCount, "a binlog file's name has \(rotate.fileName.byteCount) bytes")
+            throw CodecError(.invalid, at: EventHeader.byteCount, "binlog file name is too long (\(rotate.fileName.byteCount) bytes)")
         }
         return UpstreamPosition(file: rotate.fileName.array, offset: try checked(rotate.position))
     }
 
     private static func checked(_ position: UInt64) throws -> UInt64 {
-        guard position <= maxPosition else { throw CodecError(.invalid, at: EventHeader.byteCount, "no file has a position \(position)") }
+        guard position <= maxPosition else { throw CodecError(.invalid, at: EventHeader.byteCount, "invalid binlog position \(position)") }
         return position
     }
 
     private mutating func trackPosition(_ header: EventHeader) throws {
-        guard !position.file.isEmpty else { throw CodecError(.invalid, at: 0, "the dump does not begin with a ROTATE event") }
+        guard !position.file.isEmpty else { throw CodecError(.invalid, at: 0, "the binlog dump does not start with a ROTATE event") }
         guard header.endPosition != 0 else { return }
         let before = position.offset
         position.advance(toStartOf: header.eventLength, endingAt: header.endPosition)
@@ -395,7 +398,7 @@ struct DumpAssembler {
         if let stored = start.stored, !isPastStored { isPastStored = position.isAtOrAfter(stored) }
         if header.type == .formatDescription {
             guard event.byteCount <= Self.maxFormatBytes else {
-                throw CodecError(.invalid, at: 9, "a FORMAT_DESCRIPTION has \(event.byteCount) bytes")
+                throw CodecError(.invalid, at: 9, "FORMAT_DESCRIPTION event is too large (\(event.byteCount) bytes)")
             }
             let description = try FormatDescriptionEvent(decoding: event)
             checksum = description.checksum ?? .none
@@ -427,7 +430,7 @@ struct DumpAssembler {
 
     /// Call this before an event is stored. If the log's last segment does not fit the event's format or file, a new segment begins.
     private mutating func storeOlderFormat() throws {
-        guard hasFormat else { throw CodecError(.invalid, at: 0, "the dump has events before its FORMAT_DESCRIPTION") }
+        guard hasFormat else { throw CodecError(.invalid, at: 0, "the binlog dump has events before its FORMAT_DESCRIPTION event") }
         guard let older = olderFormat else { return }
         olderFormat = nil
         let beginsEpoch = try isInOtherFiles(older.event)
@@ -473,7 +476,7 @@ struct DumpAssembler {
             return .outside
         case .whole: throw anonymous(header)
         case .aborts:
-            throw UpstreamFailure.retry(.upstreamCutOff, "the upstream broke off a transaction: it was restarted while it wrote")
+            throw UpstreamFailure.retry(.upstreamCutOff, "the upstream sent an incomplete transaction: it was restarted while writing it")
         }
     }
 
@@ -487,7 +490,8 @@ struct DumpAssembler {
         .barred(
             .upstreamAnonymousTransaction, message,
             hint:
-                "Set gtid_mode=ON there and provision the replicas anew; then begin behind that transaction: --start-gtid-set on an empty data directory, or kingbus-ctl upstream start, which leaves it out."
+                "Set gtid_mode=ON on the upstream and rebuild the replicas. Then start after that transaction: "
+                + "use --start-gtid-set with an empty data directory, or run kingbus-ctl upstream start, which skips the transaction."
         )
     }
 
@@ -537,9 +541,10 @@ struct DumpAssembler {
             guard try reader.uint32() == event.crc else {
                 throw UpstreamFailure.blocked(
                     .upstreamChecksum,
-                    "the \(event.header.type) event at \(String(decoding: position.file, as: UTF8.self)):\(position.offset) of the upstream has a wrong checksum",
+                    "the \(event.header.type) event at \(String(decoding: position.file, as: UTF8.self)):\(position.offset) "
+                    + "on the upstream has an invalid checksum",
                     hint:
-                        "Check the upstream's binlog with mysqlbinlog --verify-binlog-checksum; start again with kingbus-ctl upstream start."
+                        "Check the upstream's binlog with mysqlbinlog --verify-binlog-checksum; then retry with kingbus-ctl upstream start."
                 )
             }
         }
@@ -550,7 +555,7 @@ struct DumpAssembler {
         }
         guard role == .continues || role == .ends else {
             throw CodecError(
-                .invalid, at: 4, "a \(event.header.type) event of \(event.header.eventLength) bytes stands outside any transaction")
+                .invalid, at: 4, "a \(event.header.type) event of \(event.header.eventLength) bytes is outside any transaction")
         }
         builder.append(event.spool, role: role, file: position.file, position: position.offset)
         isPastStored = true

@@ -95,7 +95,7 @@ extension SegmentReader {
                 let header = try EventHeader(decoding: payload(count))
                 let length = Int(header.eventLength)
                 guard UInt64(length) <= payloadRemaining else {
-                    throw LogError(.corruption, file: segment.path, offset: offset, "an event does not fit its entry")
+                    throw LogError(.corruption, file: segment.path, offset: offset, "an event extends past the end of its log entry")
                 }
                 let isGTID = header.type == .gtid || header.type == .gtidTagged
                 let isRead = (isGTID || open != nil && header.type == .query) && length <= Self.bufferBytes

@@ -88,7 +88,7 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
         task = upstream.loop.scheduleRepeatedTask(initialDelay: .zero, delay: interval) { [weak self] _ in self?.keep() }
     }
 
-    private static let notYet = "it has not logged in there yet"
+    private static let notYet = "the node has not logged in yet"
 
     deinit { task?.cancel() }
 

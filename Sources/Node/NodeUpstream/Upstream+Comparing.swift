@@ -33,7 +33,7 @@ extension Upstream {
             guard let connection, connection.handler === handler else { return }
             if let failure = comparison.failure, !connection.isTrusted || failure.kind == .barred { return disconnect(because: failure) }
             if comparison == .postponed {
-                if postponements == 0 { logger.warning("the upstream has no free connection, so its history is compared later") }
+                if postponements == 0 { logger.warning("the upstream has too many connections; postponing the history comparison") }
                 let pause = CandidateChoice.delay(after: postponements + 1, from: options.probeInterval, upTo: Self.maxComparisonPause)
                 self.connection?.comparison = loop.assumeIsolated().scheduleTask(in: pause) { [self] in
                     compareServerInUse(preparation, at: target, postponements: postponements + 1)
@@ -73,7 +73,7 @@ extension Upstream {
             if failure.alert == .upstreamTooManyConnections { return completion(.postponed) }
             // Kingbus can still pull with the connection that it has.
             guard failure.alert == .upstreamLoginFailed else { return completion(.failed(failure)) }
-            logger.warning("the upstream's history is not compared with the log's: \(failure.message)")
+            logger.warning("skipped comparing the upstream's history with the cluster log: \(failure.message)")
             completion(.noDifference)
         }
         handler.onEnd = end

@@ -53,7 +53,7 @@ extension Upstream {
         handler.onCertificate = { [self] certificate in presentedCertificates.withLock { $0[server] = certificate } }
         handler.onCompressionRequired = { [self] in
             guard compressingServers.insert(server).inserted else { return }
-            logger.notice("the upstream takes only compressed connections", metadata: ["upstream": "\(server)"])
+            logger.notice("the upstream accepts only compressed connections", metadata: ["upstream": "\(server)"])
         }
         return handler
     }

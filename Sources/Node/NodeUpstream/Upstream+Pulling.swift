@@ -40,7 +40,7 @@ extension Upstream {
                 // Do not disconnect at once: consensus may still be handling the proposal.
                 return loop.execute { [self] in
                     guard let connection = self.connection, ObjectIdentifier(connection.handler) == handler else { return }
-                    disconnect(because: .ended("not_leader", "this node no longer leads"))
+                    disconnect(because: .ended("not_leader", "this node is no longer the leader"))
                 }
             }
             commitTimes.add(nanoseconds: UInt64((NIODeadline.now() - began).nanoseconds))
@@ -105,8 +105,8 @@ extension Upstream {
     func brokenPromise(_ settings: SemiSyncSettings) -> UpstreamFailure? {
         guard !settings.corrections.isEmpty else { return nil }
         return .blocked(
-            .upstreamSemiSync, "the upstream can report commits that are not stored here yet, because of its settings",
-            hint: "Change them there, with SET PERSIST to keep them: \(settings.corrections.joined(separator: "; ")).")
+            .upstreamSemiSync, "the upstream has semi-sync settings that let it confirm commits before Kingbus has stored them",
+            hint: "Change them on the upstream, with SET PERSIST to make them permanent: \(settings.corrections.joined(separator: "; ")).")
     }
 
     private func dumpBegan(_ connection: DumpConnection) {
@@ -119,7 +119,8 @@ extension Upstream {
             $0.serverExecuted = facts.executed ?? GTIDSet()
         }
         logger.info(
-            "the upstream's dump begins", metadata: ["upstream": "\(connection.handler.endpoint)", "version": "\(facts.version)"])
+            "started the binlog dump from the upstream",
+            metadata: ["upstream": "\(connection.handler.endpoint)", "version": "\(facts.version)"])
         self.connection?.probe = loop.scheduleRepeatedTask(
             initialDelay: options.probeInterval, delay: options.probeInterval
         ) { [self] _ in probeNextCandidate() }

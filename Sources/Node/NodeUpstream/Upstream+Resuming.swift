@@ -39,7 +39,7 @@ extension Upstream {
 extension UpstreamFailure {
     static let misplacedCode = "misplaced"
     /// A dump has not begun with the log's last transaction.
-    static let misplaced = ended(misplacedCode, "the upstream does not have the log's last transaction at its former position")
+    static let misplaced = ended(misplacedCode, "the upstream does not have the last stored transaction at the expected binlog position")
 
     /// Whether the next dump should ask with GTIDs alone. MySQL may then begin in a later file, after the part that it cannot send.
     var prohibitsResuming: Bool {

@@ -36,7 +36,7 @@ extension Upstream {
         completion: @escaping ([Answer]) -> Void
     ) {
         var answers = urls.map { url in
-            Answer(url: url, failure: .retry(.upstreamSilent, "the upstream \(url) has not answered in time"), facts: .init())
+            Answer(url: url, failure: .retry(.upstreamSilent, "the upstream \(url) did not respond in time"), facts: .init())
         }
         var waiting = Set(answers.indices)
         guard !waiting.isEmpty else { return completion([]) }
@@ -153,7 +153,7 @@ extension Upstream {
                     [logger] answers in
                     let failures = answers.compactMap(\.failure)
                     if let other = failures.first(where: { $0.kind == .barred }) { return continuation.resume(returning: other) }
-                    for failure in failures { logger.warning("a transaction of the new upstream is not compared: \(failure.message)") }
+                    for failure in failures { logger.warning("could not compare a transaction of the new upstream: \(failure.message)") }
                     continuation.resume(returning: nil)
                 }
             }
@@ -198,8 +198,8 @@ extension Upstream {
             guard unwritten.isEmpty else {
                 return UpstreamFailure(
                     kind: .blocked, code: APIErrorCode.notWritten.rawValue,
-                    message: "the upstream \(answer.url) has yet to write \(unwritten)",
-                    hint: "Its next transactions will have these numbers, and would be missing here. Name only transactions that exist.")
+                    message: "the upstream \(answer.url) has not executed \(unwritten) yet",
+                    hint: "Its next transactions will get these GTIDs, and Kingbus would skip them. Specify only existing transactions.")
             }
         }
         if isForced || answers.contains(where: { gtids.isSubset(of: $0.facts.purged) }) { return nil }
@@ -211,6 +211,6 @@ extension Upstream {
         return UpstreamFailure(
             kind: .blocked, code: APIErrorCode.notPurged.rawValue,
             message: reasons.isEmpty ? "no upstream is set" : reasons.joined(separator: "; "),
-            hint: "Read from a server that has the transactions, or accept the gap all the same with --force (\"force\": true).")
+            hint: "Read from a server that has the transactions, or accept the gap anyway with --force (\"force\": true).")
     }
 }

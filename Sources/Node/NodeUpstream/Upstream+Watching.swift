@@ -15,7 +15,8 @@ extension Upstream {
         {
             // The standby's history was compared before the reset.
             standby?.end()
-            return disconnect(because: .retry(.upstreamDumpEnded, "the upstream does not send its new transactions, as after a reset"))
+            return disconnect(
+                because: .retry(.upstreamDumpEnded, "the upstream is not sending its new transactions; its binlog may have been reset"))
         }
         if connection.hasServed { choice.served(connection.candidate, at: .now()) }
         // The members may have been upgraded since the dump began.
@@ -82,7 +83,7 @@ extension Upstream {
                     self.connection?.variables = facts.variables
                     // The server treats a connection as a semi-synchronous replica only if it asked for that before its dump. So connect again.
                     guard connection.handler.facts.semiSync != nil || facts.semiSync == nil else {
-                        return disconnect(because: .retry(.upstreamSettings, "the upstream has semi-synchronous replication now"))
+                        return disconnect(because: .retry(.upstreamSettings, "the upstream now supports semi-sync replication"))
                     }
                     self.connection?.semiSync = facts.semiSync
                     publishStatus()
@@ -106,7 +107,7 @@ extension Upstream {
             let alone = executed.subtracting(committed.snapshot.state.executed)
             guard watch.note(alone, at: connection.candidate) != nil || isAwaited else { return }
             standby?.end()
-            disconnect(because: .retry(.upstreamMoved, "the upstream \(connection.handler.endpoint) is another server now"))
+            disconnect(because: .retry(.upstreamMoved, "the upstream \(connection.handler.endpoint) is now a different server"))
         }
     }
 
@@ -119,7 +120,7 @@ extension Upstream {
             let isLasting = failure.kind == .refused ? isAwaited && !isRegistered : failure.kind == .blocked && !failure.isImport
             guard isLasting, failure.alert != .upstreamErrant, failure.alert != .upstreamFollows else { return nil }
             var failure = failure
-            failure.message += "; after the next change of the leader, nothing is read" + (isAwaited ? ", and all commits wait" : "")
+            failure.message += "; after the next leader change, reading stops" + (isAwaited ? " and all commits block" : "")
             return failure
         }
         publishStatus()
@@ -155,8 +156,8 @@ extension Upstream {
 
     private func takeBack(_ earlier: Int) {
         choice.takeBack(earlier, at: .now())
-        logger.notice("an earlier candidate can be used again", metadata: ["upstream": "\(settings.urls[earlier])"])
-        disconnect(because: .ended(Self.returnCode, "an earlier candidate can be used again"))
+        logger.notice("a preferred upstream is usable again", metadata: ["upstream": "\(settings.urls[earlier])"])
+        disconnect(because: .ended(Self.returnCode, "a preferred upstream is usable again"))
     }
 
     // MARK: - Transactions that do not arrive
@@ -218,9 +219,10 @@ extension Upstream {
     func isAhead(_ candidate: Int, _ gtids: GTIDSet) -> UpstreamFailure {
         let url = settings.urls[candidate]
         return .blocked(
-            .upstreamCandidateAhead, "\(url) has transactions that neither Kingbus nor the server that it reads from has: \(gtids)",
+            .upstreamCandidateAhead, "\(url) has transactions that neither Kingbus nor its current upstream has: \(gtids)",
             hint:
-                "If it is the primary now, read from it: kingbus-ctl upstream set \(ShellText.word(url)). If not, they were written there by mistake."
+                "If that server is now the primary, read from it: kingbus-ctl upstream set \(ShellText.word(url)). "
+                + "Otherwise these are errant transactions."
         )
     }
 
@@ -237,9 +239,9 @@ extension Upstream {
     func awaitsACK(_ candidate: Int) -> UpstreamFailure {
         let url = settings.urls[candidate]
         return .blocked(
-            .upstreamCandidateWaits, "commits at \(url) wait for an acknowledgement, but Kingbus reads from another server",
+            .upstreamCandidateWaits, "commits on \(url) are waiting for a semi-sync ACK, but Kingbus reads from another server",
             hint:
-                "If it is the primary, read from it: kingbus-ctl upstream set \(ShellText.word(url)). If not, keep clients away from it, and switch"
-                + " semi-synchronous replication off there.")
+                "If that server is the primary, read from it: kingbus-ctl upstream set \(ShellText.word(url)). Otherwise keep clients"
+                + " away from it, and disable semi-sync on it.")
     }
 }

@@ -192,7 +192,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
             self.term = term
             guard let term else {
                 lastTerm = nil
-                return disconnect(because: .ended("not_leader", "this node does not lead"))
+                return disconnect(because: .ended("not_leader", "this node is not the leader"))
             }
             if term != lastTerm {
                 // Forget why an earlier leader could not pull. The cause may be gone; if not, this leader gets the same failure again.
@@ -280,7 +280,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
             standby?.end()
             standby = nil
             closeStalledLogins()
-            disconnect(because: .ended("stopped", "the node stops"))
+            disconnect(because: .ended("stopped", "the node is shutting down"))
             reconsider()
         }
     }
@@ -444,7 +444,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         }
         if isCut { reportCut() }
         if failure.prohibitsResuming { mayResume = false }
-        if failure.code == UpstreamFailure.misplacedCode { logger.notice("\(failure.message); the dump begins again") }
+        if failure.code == UpstreamFailure.misplacedCode { logger.notice("\(failure.message); restarting the binlog dump") }
         end(term)
         let progress = connection.handler.progress
         let reached: CandidateChoice.Progress =
@@ -531,7 +531,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         change(&next.upstream)
         guard current.featureLevel >= .two, next != current else { return }
         do { try consensus.changeSettings({ change(&$0.upstream) }, completion: { _ in }) } catch {
-            logger.error("what is known about the upstream's servers cannot be stored: \(error)")
+            logger.error("failed to store the state of the upstream servers: \(error)")
         }
     }
 

@@ -147,7 +147,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
         guard phase != .ended else { return }
         let quiet = NIODeadline.now() - lastActivity
         if quiet >= Self.timeout(silence: silence, isSearching: isSearching), !isPaused {
-            let what = phase == .login ? "has not answered the login" : "has sent nothing, not even a heartbeat,"
+            let what = phase == .login ? "has not responded to the login" : "has sent nothing, not even a heartbeat,"
             let message = "the upstream \(endpoint) \(what) for \(quiet.nanoseconds / 1_000_000_000) s"
             let failure: UpstreamFailure = phase == .login ? .stalledLogin(message) : .retry(.upstreamSilent, message)
             guard phase == .login, let onLoginStall else { return end(failure, context) }
@@ -254,12 +254,12 @@ final class UpstreamConnection: ChannelDuplexHandler {
                 case _ where pingedAt != nil: answeredPing(context)
                 case .login: perform(handshake.receive(payload.span.bytes), context)
                 case .comparing: try compare(payload.span.bytes, context)
-                case .standing: end(.retry(.upstreamConnectionClosed, "\(endpoint) ended a connection that was not in use"), context)
+                case .standing: end(.retry(.upstreamConnectionClosed, "\(endpoint) closed an idle connection"), context)
                 default: receiveAnswer(payload.span.bytes, context)
                 }
             }
         } catch {
-            end(.retry(.upstreamProtocol, "\(endpoint) does not speak MySQL's protocol: \(error)"), context)
+            end(.retry(.upstreamProtocol, "\(endpoint) does not speak the MySQL protocol: \(error)"), context)
             return
         }
         if phase == .dumping {
@@ -275,7 +275,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
         case .startTLS(let payload):
             // If there is unencrypted data after the greeting, an attacker between the two sides has inserted it.
             guard parser.bufferedByteCount == 0 else {
-                return end(.retry(.upstreamProtocol, "\(endpoint) sent more than its greeting before TLS"), context)
+                return end(.retry(.upstreamProtocol, "\(endpoint) sent unexpected data before the TLS handshake"), context)
             }
             send(payload, sequence: parser.nextSequence, context)
             startTLS(context)
@@ -298,7 +298,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
         do {
             try context.pipeline.syncOperations.addHandler(try target.makeTLSHandler(), position: .first)
         } catch {
-            end(.retry(.upstreamTLS, "TLS to the upstream \(endpoint) cannot begin: \(ConnectionReason.describe(error))"), context)
+            end(.retry(.upstreamTLS, "failed to start TLS with the upstream \(endpoint): \(ConnectionReason.describe(error))"), context)
         }
     }
 
@@ -329,7 +329,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
     }
 
     private func receiveAnswer(_ payload: RawSpan, _ context: ChannelHandlerContext) {
-        guard var response else { return end(.retry(.upstreamProtocol, "\(endpoint) sent an answer that nobody asked for"), context) }
+        guard var response else { return end(.retry(.upstreamProtocol, "\(endpoint) sent an unexpected response"), context) }
         let action = response.receive(payload)
         self.response = response
         do {

@@ -49,7 +49,7 @@ package struct UpstreamFailure: Error, Hashable, Sendable {
         return String(alert.rawValue.dropFirst(alertPrefix.count))
     }
 
-    private static let keepsTrying = "Kingbus keeps trying."
+    private static let keepsTrying = "Kingbus keeps retrying."
 
     /// The node itself ends the connection. There is no ``AlertCode`` for that.
     static func ended(_ code: String, _ message: String) -> UpstreamFailure {
@@ -73,7 +73,7 @@ package struct UpstreamFailure: Error, Hashable, Sendable {
     }
 
     static func malformed(_ error: CodecError) -> UpstreamFailure {
-        .retry(.upstreamMalformedStream, "the upstream sent what cannot be read: \(error.reason)")
+        .retry(.upstreamMalformedStream, "the upstream sent malformed data: \(error.reason)")
     }
 }
 
@@ -85,21 +85,22 @@ extension UpstreamFailure {
 
     /// For each hint to change Kingbus's account at a primary. A statement that waits for its ACK holds MySQL's lock of the accounts.
     package static let accountCaution =
-        "If commits wait, begin with SET sql_log_bin = 0: otherwise the statement waits, too, and nobody can log in. "
-        + "If the server is read-only after a restart, runbook-risks.md has the statements."
+        "If commits are blocked, run SET sql_log_bin = 0 first: otherwise the account statement also waits for an ACK, and blocks "
+        + "all logins. If the server is read-only after a restart, see runbook-risks.md for the statements."
 
     /// The same for a wrong password, which an operator may want to set back.
     package static let passwordCaution: String =
-        "If you set the password at the server instead, begin with SET sql_log_bin = 0: otherwise the statement may wait, and block all logins."
+        "If you change the password on the server instead, run SET sql_log_bin = 0 first: otherwise the statement may wait for an ACK, "
+        + "and block all logins."
 
-    private static let lockOut = "The server may be slow or stand still, or a CREATE USER or GRANT waits for an ACK and blocks all logins."
+    private static let lockOut = "The server may be slow or hung, or a CREATE USER or GRANT is waiting for an ACK and blocking all logins."
 
     /// The failure for a login without an answer. Only a connection from before could send that ACK, so further attempts may never help.
     static func stalledLogin(_ message: String) -> UpstreamFailure {
         var failure = retry(
             .upstreamSilent, message,
-            hint: "\(lockOut) If it is still the primary, its commits wait and nobody can log in, switch semi-sync off and on again "
-                + "in a session that is open. The waiting commits are then reported before the cluster has them.")
+            hint: "\(lockOut) If it is still the primary, its commits are blocked and nobody can log in, disable and re-enable semi-sync "
+                + "from an existing session. The blocked commits are then confirmed to clients before the cluster has stored them.")
         failure.isLoginStalled = true
         return failure
     }
@@ -107,7 +108,7 @@ extension UpstreamFailure {
     /// The failure for a login that did not succeed.
     init(login failure: HandshakeFailure, as user: String, at endpoint: String) {
         if failure.code == .compressionRequired {
-            self = .ended(Self.compressionCode, "the upstream \(endpoint) takes only compressed connections")
+            self = .ended(Self.compressionCode, "the upstream \(endpoint) accepts only compressed connections")
             return
         }
         if case .refused(let code) = failure.code, let hint = Self.hintForFullServer(code) {
@@ -120,17 +121,17 @@ extension UpstreamFailure {
             return
         }
         // Servers lock accounts after some wrong passwords in a row.
-        let again = "Kingbus tries again more and more slowly, up to once a minute, and at once after kingbus-ctl upstream start."
+        let again = "Kingbus retries at growing intervals of up to a minute, and immediately after kingbus-ctl upstream start."
         if code == .accessDenied {
             self = .refused(
                 .upstreamAccessDenied, "the upstream \(endpoint) refuses the login of '\(user)': \(failure.reason)",
-                hint: "Set the right password with kingbus-ctl upstream set URL --password-file FILE. If the account requires a client"
-                    + " certificate, name it in the URL (ssl-cert and ssl-key). \(Self.passwordCaution) \(again)")
+                hint: "Set the correct password with kingbus-ctl upstream set URL --password-file FILE. If the account requires a client"
+                    + " certificate, specify it in the URL (ssl-cert and ssl-key). \(Self.passwordCaution) \(again)")
         } else {
             let remedy =
                 code == .hostBlocked
-                ? "Unblock this node there: TRUNCATE TABLE performance_schema.host_cache. Raise max_connect_errors to prevent it."
-                : "Let the account in there. \(Self.accountCaution)"
+                ? "Unblock this node on the upstream: TRUNCATE TABLE performance_schema.host_cache. Raise max_connect_errors to prevent it."
+                : "Allow the account to log in on the upstream. \(Self.accountCaution)"
             self = .refused(
                 .upstreamLoginFailed, "the upstream \(endpoint) refuses the login of '\(user)': \(failure.reason)",
                 hint: "\(remedy) \(again)"
@@ -142,12 +143,12 @@ extension UpstreamFailure {
     private static func hintForFullServer(_ code: ErrorCode) -> String? {
         switch code {
         case .tooManyConnections:
-            "Commits that wait for Kingbus keep their connections. MySQL has one more for a user with CONNECTION_ADMIN or SUPER: close"
-                + " the sessions of administrators and monitors that may use it. Or, in a session that is open or at admin_port, raise"
-                + " max_connections or KILL an idle connection. Kingbus keeps trying."
+            "Commits that wait for a semi-sync ACK keep their connections. MySQL reserves one extra connection for CONNECTION_ADMIN or"
+                + " SUPER: close administrator and monitoring sessions that may be using it. Or, from an existing session or through"
+                + " admin_port, raise max_connections or KILL an idle connection. Kingbus keeps retrying."
         case .tooManyUserConnections, .userLimitReached:
-            "Raise max_user_connections there, or the limit of the account that the message names, or KILL idle connections of this user."
-                + " Kingbus keeps trying."
+            "Raise max_user_connections on the upstream, or the account limit named in the message, or KILL idle connections of this user."
+                + " Kingbus keeps retrying."
         default: nil
         }
     }
@@ -157,12 +158,12 @@ extension UpstreamFailure {
     /// - Parameter primary: the name of the registered server that is the upstream.
     package func hint(forPrimary primary: String) -> String {
         guard !isLoginStalled else {
-            return "\(Self.lockOut) If commits wait and must go on now, run kingbus-ctl bypass. "
-                + "If they wait and neither you nor that command can log in, end \(primary) with SIGKILL and start it."
+            return "\(Self.lockOut) If commits are blocked and must resume now, run kingbus-ctl bypass. "
+                + "If they are blocked and neither you nor that command can log in, kill \(primary) with SIGKILL and restart it."
         }
         guard advisesUpstreamSet else { return hint }
         guard errant.isEmpty else {
-            return "Kingbus repairs \(primary) if it can. If this alert stays, make another server the primary: kingbus-ctl failover"
+            return "Kingbus repairs \(primary) if it can. If this alert persists, promote another server: kingbus-ctl failover"
         }
         let caution = alert == .upstreamAccessDenied ? ". \(Self.passwordCaution)" : ""
         return "Correct its URL or password: kingbus-ctl servers add \(primary) URL --password-file FILE\(caution)"

@@ -239,17 +239,17 @@ package struct UpstreamPreparation {
     func failure(_ error: ErrorPacket) -> UpstreamFailure {
         if step == .facts, error.code == .unknownSystemVariable {
             return .blocked(
-                .upstreamFlavour, "the upstream is no MySQL server of 5.6 or newer: \(error.message)",
-                hint: "Kingbus reads from MySQL; name a MySQL server with kingbus-ctl upstream set.")
+                .upstreamFlavour, "the upstream is not MySQL 5.6 or newer: \(error.message)",
+                hint: "Kingbus reads only from MySQL; specify a MySQL server with kingbus-ctl upstream set.")
         }
         if error.code == .specificAccessDenied || error.code == .accessDenied {
             var failure = UpstreamFailure.refused(
-                .upstreamAccessDenied, "the upstream refuses: \(error.message)",
-                hint: "Grant it there: GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO the user of the upstream's URL.")
+                .upstreamAccessDenied, "the upstream denied access: \(error.message)",
+                hint: "Run on the upstream, for the user in the upstream URL: GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO …")
             failure.lacksPrivilege = true
             return failure
         }
-        return .retry(.upstreamQueryFailed, "the upstream answered error \(error.code.rawValue): \(error.message)")
+        return .retry(.upstreamQueryFailed, "the upstream returned error \(error.code.rawValue): \(error.message)")
     }
 
     /// Takes in the answer to the current request: rows for a question, nil for an OK.
@@ -311,15 +311,15 @@ package struct UpstreamPreparation {
         let follows = facts.sources.map { $0[ours.serverUUID.description] != nil } ?? ours.followers.contains(facts.serverUUID)
         guard !follows else {
             throw .blocked(
-                .upstreamFollows, "the upstream replicates from this cluster, and would send back only what it gets",
-                hint: "If it is the primary now, end its replication: STOP REPLICA; RESET REPLICA ALL. If not, leave it as it is.")
+                .upstreamFollows, "the upstream replicates from this cluster, so reading from it would create a replication loop",
+                hint: "If it is now the primary, run on it: STOP REPLICA; RESET REPLICA ALL. Otherwise leave it as it is.")
         }
         try compareSets(executed)
     }
 
     private mutating func receiveFacts(_ result: ResultSet?) throws(UpstreamFailure) {
         guard let result, result.rows.count == 1, result.columns.count >= 7 else {
-            throw .retry(.upstreamQueryFailed, "the upstream's answer to the first question has no row")
+            throw .retry(.upstreamQueryFailed, "the upstream returned no row for the initial query")
         }
         hasRowLimit = result.columns.count > 7 && result.text(row: 0, column: 7).flatMap { UInt64($0) } ?? .max < UInt32.max
         facts.version = result.text(row: 0, column: 0) ?? ""
@@ -328,22 +328,22 @@ package struct UpstreamPreparation {
         let mode = result.text(row: 0, column: 3) ?? ""
         guard mode == "ON" else {
             throw .blocked(
-                .upstreamGTIDMode, "the upstream has gtid_mode=\(mode), and Kingbus keeps transactions by their GTIDs",
+                .upstreamGTIDMode, "the upstream has gtid_mode=\(mode), but Kingbus requires GTIDs",
                 hint: "Set gtid_mode=ON and enforce_gtid_consistency=ON on the upstream.")
         }
         let logBin = result.text(row: 0, column: 4) ?? ""
         guard logBin == "1" || logBin.uppercased() == "ON" else {
-            throw .blocked(.upstreamLogBin, "the upstream writes no binary log", hint: "Start the upstream with --log-bin.")
+            throw .blocked(.upstreamLogBin, "the upstream has binary logging disabled", hint: "Start the upstream with --log-bin.")
         }
         guard facts.serverID != ours.serverID else {
             guard !facts.version.contains("kingbus") else {
                 throw .blocked(
                     .upstreamServerID, "the upstream is a node of this cluster",
-                    hint: "Name a MySQL server, with the port of the MySQL server.")
+                    hint: "Specify the host and port of a MySQL server, not of a Kingbus node.")
             }
             throw .blocked(
-                .upstreamServerID, "the upstream's server_id \(facts.serverID) is Kingbus's own",
-                hint: "Give one of them another: --server-id on a new data directory, or server_id on the upstream.")
+                .upstreamServerID, "the upstream has the same server_id (\(facts.serverID)) as Kingbus",
+                hint: "Change server_id on the upstream, or start Kingbus with a different --server-id and a new data directory.")
         }
         facts.checksum = result.text(row: 0, column: 5)?.uppercased() == "CRC32" ? .crc32 : .none
         facts.purged = try set(result.text(row: 0, column: 6) ?? "", of: "gtid_purged")
@@ -366,10 +366,10 @@ package struct UpstreamPreparation {
                 !ours.isFirstContact && !facts.isReplica && errant.entries.contains { "\($0.source)" == facts.serverUUID }
             var failure = UpstreamFailure(
                 kind: hasLostOwn ? .barred : .blocked, code: UpstreamFailure.code(of: .upstreamErrant),
-                message: "the upstream lacks transactions that Kingbus holds: \(errant)",
+                message: "the upstream is missing transactions that Kingbus has stored: \(errant)",
                 hint: hasLostOwn
                     ? UpstreamFailure.restoredHint
-                    : "Let it replicate from Kingbus until it has them, before it takes writes, or read from a server that has them.")
+                    : "Let it replicate these transactions from Kingbus before it accepts writes, or read from a server that has them.")
             failure.errant = errant
             failure.isCatchingUp = facts.isReceiving
             throw failure
@@ -384,11 +384,11 @@ package struct UpstreamPreparation {
         guard missing.isEmpty else {
             let archive =
                 ours.isArchivePaused
-                ? "If kingbus-ctl archive resume --dry-run names them, the archive has them: restore the cluster with kingbus-ctl recover "
-                    + "--from-archive. Otherwise read" : "Read"
+                ? "If kingbus-ctl archive resume --dry-run lists them, they are in the archive: restore the cluster with kingbus-ctl "
+                    + "recover --from-archive. Otherwise read" : "Read"
             var failure = UpstreamFailure.blocked(
                 .upstreamPurged, "the upstream has purged transactions that Kingbus needs: \(missing)",
-                hint: "\(archive) from a server that still has them. If none has, replicas can do without them once you accept the gap: "
+                hint: "\(archive) from a server that still has them. If no server does, accept the gap so that replicas can continue: "
                     + "kingbus-ctl upstream skip --gtid \(missing)")
             (failure.missing, failure.isImport) = (missing, isImport)
             throw failure
@@ -420,8 +420,9 @@ extension UpstreamPreparation.Facts {
 }
 
 extension UpstreamFailure {
-    fileprivate static let restoredHint =
-        "It was restored, reset or replaced by an older copy. Read from a server that has them: kingbus-ctl upstream set. Once this one has them again: kingbus-ctl upstream start."
+    fileprivate static let restoredHint: String =
+        "The server was restored, reset or replaced with an older copy. Read from a server that has the original transactions: "
+        + "kingbus-ctl upstream set. Once this server has them again, run kingbus-ctl upstream start."
 
     /// Whether a running dump must end for this reason. The dump itself would not show an error.
     var endsDump: Bool { !isCatchingUp && (alert == .upstreamErrant || alert == .upstreamFollows) }
@@ -429,7 +430,7 @@ extension UpstreamFailure {
     /// The failure for an upstream that has a different transaction than the log under the same GTID.
     static func other(_ gtid: GTID) -> UpstreamFailure {
         var failure = UpstreamFailure.barred(
-            .upstreamOtherTransactions, "the upstream has other transactions under the same GTIDs as Kingbus, the last of them \(gtid)",
+            .upstreamOtherTransactions, "the upstream and Kingbus have different transactions under the same GTIDs, most recently \(gtid)",
             hint: restoredHint)
         failure.errant.insert(gtid)
         return failure

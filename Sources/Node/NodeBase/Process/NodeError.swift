@@ -19,7 +19,7 @@ package struct NodeFailure: Sendable {
     package init() {}
 
     package func end(_ reason: String) -> Never {
-        LineLogHandler.report("\(reason); the process ends, and reads the disk again at its next start")
+        LineLogHandler.report("\(reason); the node exits, and will re-read its data from disk at the next start")
         _exit(1)
     }
 

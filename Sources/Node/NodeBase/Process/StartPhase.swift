@@ -10,8 +10,8 @@ package struct StartPhase: Hashable, Sendable {
     package var isEmpty: Bool = false
 
     /// Everything that depends neither on an operator nor on another member.
-    package static let opening = StartPhase(text: "it opens its log", isShort: true)
-    package static let repairing = StartPhase(text: "a file of its log is damaged, and it waits for a copy from another member")
+    package static let opening = StartPhase(text: "it is opening the cluster log", isShort: true)
+    package static let repairing = StartPhase(text: "a log segment is damaged, and the node is waiting for a copy from another member")
 
     /// The data directory is empty.
     package static func founding(_ problems: [String], isShort: Bool) -> StartPhase {

@@ -29,7 +29,7 @@ package struct Certificate: Sendable {
     package init(name: String, extensions: KeyValuePairs<String, String> = [:], issuer: Certificate? = nil, key ownKey: String? = nil)
         throws(NodeError)
     {
-        let failed = NodeError("no certificate can be created for \(name)")
+        let failed = NodeError("failed to create a certificate for \(name)")
         let found = if let ownKey { Self.read(ownKey) { PEM_read_bio_PrivateKey($0, nil, nil, nil) } } else { Self.makeKey() }
         guard let key = found, let certificate = X509_new() else { throw failed }
         let parent = issuer.flatMap { Self.read($0.pem) { PEM_read_bio_X509($0, nil, nil, nil) } }
@@ -43,7 +43,7 @@ package struct Certificate: Sendable {
             BN_free(number)
         }
         guard issuer == nil || parent != nil && parentKey != nil && X509_check_private_key(parent, parentKey) == 1 else {
-            throw NodeError("the authority's certificate and key cannot be read, or do not belong together")
+            throw NodeError("the CA certificate and key cannot be read, or do not match")
         }
         guard X509_set_version(certificate, 2) == 1, BN_to_ASN1_INTEGER(number, X509_get_serialNumber(certificate)) != nil,
             X509_gmtime_adj(X509_getm_notBefore(certificate), -86_400) != nil,

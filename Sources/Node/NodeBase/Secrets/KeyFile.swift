@@ -21,7 +21,7 @@ package enum KeyFile {
             guard makesKey else {
                 throw NodeError(
                     """
-                    the secret file \(path) is missing, and all nodes of a cluster need the same one: copy it here, or name it with \
+                    the secret file \(path) is missing, and all nodes of a cluster need the same one: copy it here, or specify it with \
                     --secret-file; for a new cluster, or if no node has it any more, create it with: \(command(path))
                     """)
             }

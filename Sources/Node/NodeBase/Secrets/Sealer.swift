@@ -64,7 +64,7 @@ package final class Sealer: Sendable {
     package func seal(_ plain: [UInt8], label: String) throws(NodeError) -> [UInt8] {
         let (keys, check) = state.withLock { ($0.keys, $0.settings.keyCheck) }
         guard let key = check.isEmpty ? keys.first : keys.first(where: { $0.open(check, label: Self.checkLabel) != nil }) else {
-            throw NodeError("the secret file does not have the cluster's secret, so no password can be stored")
+            throw NodeError("the secret file does not contain the cluster's secret, so passwords cannot be stored")
         }
         return try key.seal(plain, label: label)
     }
@@ -72,7 +72,7 @@ package final class Sealer: Sendable {
     /// - Throws: ``NodeError`` if the value was sealed with a secret that the file does not have, or with another label, or was changed.
     package func open(_ sealed: [UInt8], label: String) throws(NodeError) -> [UInt8] {
         for key in keys { if let plain = key.open(sealed, label: label) { return plain } }
-        throw NodeError("a password in the log cannot be decrypted: the secret file does not have the secret that it was encrypted with")
+        throw NodeError("failed to decrypt a password in the cluster log: the secret file does not contain the secret that encrypted it")
     }
 
     /// The value by which members recognise the cluster's secret, for a new cluster.

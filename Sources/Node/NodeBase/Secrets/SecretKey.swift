@@ -43,7 +43,7 @@ package struct SecretKey: Hashable, Sendable {
             plain.isEmpty || EVP_EncryptUpdate(context, &output, &count, plain, Int32(plain.count)) == 1,
             EVP_EncryptFinal_ex(context, nil, &count) == 1,
             EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_GET_TAG, Int32(Self.tagBytes), &tag) == 1
-        else { throw NodeError("a secret cannot be encrypted") }
+        else { throw NodeError("failed to encrypt a secret") }
         return nonce + output + tag
     }
 
