@@ -11,7 +11,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "The node {{ $labels.instance }} does not answer."
+          summary: "The node {{ $labels.instance }} is unreachable."
           runbook: docs/monitoring.md#kingbusnodedown
 
       - alert: KingbusNoLeader
@@ -24,7 +24,7 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}No node leads, and nothing is stored."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The cluster has no leader, so no binlog events are stored."
           runbook: docs/monitoring.md#kingbusnoleader
 
       - alert: KingbusNotReading
@@ -32,7 +32,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}Kingbus does not read from the primary."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}Kingbus is not reading the primary's binlog."
           runbook: docs/monitoring.md#kingbusnotreading
 
       - alert: KingbusCannotWrite
@@ -55,7 +55,7 @@ groups:
         expr: max by (job, cluster, exported_cluster) (kingbus_primary_epoch) > max by (job, cluster, exported_cluster) (kingbus_primary_epoch offset 15m)
         labels: { severity: info }
         annotations:
-          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The MySQL primary was replaced."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The MySQL primary has changed (failover or switchover)."
           runbook: docs/monitoring.md#kingbusprimaryreplaced
 
       - alert: KingbusBehindPrimary
@@ -92,7 +92,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The log that {{ $labels.consumer }} needs may soon be purged."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The binlogs that {{ $labels.consumer }} needs may soon be purged."
           runbook: docs/monitoring.md#kingbusconsumerbehind
 
       - alert: KingbusArchiveBehind
@@ -101,7 +101,7 @@ groups:
         for: 15m
         labels: { severity: critical }
         annotations:
-          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The archive is {{ $value | humanizeDuration }} behind, and the nodes cannot purge their logs."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}The archive is {{ $value | humanizeDuration }} behind, and the nodes cannot purge the cluster log."
           runbook: docs/monitoring.md#kingbusarchivebehind
 
       - alert: KingbusNotRecoverable
@@ -110,7 +110,7 @@ groups:
         for: 15m
         labels: { severity: critical }
         annotations:
-          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}No backup is known from which the data could be recovered to now."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}No verified backup is known that can be rolled forward to the current time."
           runbook: docs/monitoring.md#kingbusnotrecoverable
 
       - alert: KingbusDiskFillsUp
@@ -128,7 +128,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Writes of {{ $labels.instance }} to its disk take up to {{ $value | humanizeDuration }}."
+          summary: "Disk writes (fsync) on {{ $labels.instance }} take up to {{ $value | humanizeDuration }}."
           runbook: docs/monitoring.md#kingbusslowdisk
 
       - alert: KingbusSlowCommits
@@ -136,7 +136,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}A majority of the nodes needs up to {{ $value | humanizeDuration }} to store events."
+          summary: "{{ with or $labels.exported_cluster $labels.cluster }}{{ . }}: {{ end }}Storing events on a quorum of nodes takes up to {{ $value | humanizeDuration }}."
           runbook: docs/monitoring.md#kingbusslowcommits
 
       - alert: KingbusLeaderChanges
@@ -163,7 +163,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: >-
-            The certificate of --{{ $labels.option }} on {{ $labels.instance }}
+            The --{{ $labels.option }} certificate on {{ $labels.instance }}
             {{ if gt $value 0.0 }}expires in {{ $value | humanizeDuration }}{{ else }}has expired{{ end }}.
           runbook: docs/monitoring.md#kingbuscertificateexpires
 

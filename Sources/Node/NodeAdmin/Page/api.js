@@ -102,16 +102,16 @@ function otherReaders() {
 const byName = new Intl.Collator("en", { numeric: true });
 
 /** How bad the state of a reader is, and the state. */
-const readerState = reader => reader.last_seen ? ["idle", `gone for ${age(reader.last_seen)}`]
-  : lag(reader) >= LAGGING ? ["warn", "receives slowly"] : ["", "connected"];
+const readerState = reader => reader.last_seen ? ["idle", `disconnected for ${age(reader.last_seen)}`]
+  : lag(reader) >= LAGGING ? ["warn", "lagging"] : ["", "connected"];
 
 /** How bad the state of a member is, and the state unless it is the usual one. */
 function memberState(member) {
   const { reachable, silent_seconds: silence, disk_stalled_seconds: stall } = member;
-  if (!reachable && silence == null) return ["bad", "not heard from yet"];
-  if (!reachable || silence >= SILENT) return ["bad", `no answer for ${time(Math.round(silence))}`];
-  if (stall >= SLOW_WRITE) return ["warn", `no answer from its disk for ${time(stall)}`];
-  const states = { learner: ["warn", "copies the log"], candidate: ["warn", "asks for votes"] };
+  if (!reachable && silence == null) return ["bad", "no report yet"];
+  if (!reachable || silence >= SILENT) return ["bad", `no response for ${time(Math.round(silence))}`];
+  if (stall >= SLOW_WRITE) return ["warn", `disk stalled for ${time(stall)}`];
+  const states = { learner: ["warn", "copying the cluster log"], candidate: ["warn", "requesting votes"] };
   return states[member.role] || ["", ""];
 }
 
@@ -119,11 +119,11 @@ function memberState(member) {
 function serverState(server) {
   const { name, role, standing, read_only: isReadOnly, reached_by: reachedBy } = server;
   const maintenance = maintenanceOf(name);
-  const steps = { left: "was the primary", fenced: "was the primary, and gets no more writes", undoing: "undoes what only it has",
-    undone: "about to replicate", held: "waits for a person" };
+  const steps = { left: "former primary, not fenced yet", fenced: "former primary, fenced", undoing: "rolling back errant transactions",
+    undone: "about to replicate", held: "held until an operator acts" };
   const isSilent = role === "gone" || (role === "left" && !reachedBy.length);
-  if (maintenance) return ["idle", joined(isSilent && "no answer", `in maintenance for ${time(maintenance.seconds_left)}`)];
-  if (isSilent) return ["bad", role === "left" && standing !== "held" ? "was the primary; no answer" : "no answer"];
+  if (maintenance) return ["idle", joined(isSilent && "unreachable", `in maintenance for ${time(maintenance.seconds_left)}`)];
+  if (isSilent) return ["bad", role === "left" && standing !== "held" ? "former primary, unreachable" : "unreachable"];
   if (role === "left") return [standing === "held" ? "bad" : "warn", steps[standing] || standing];
   if (role === "primary" && isReadOnly) return ["warn", "read-only"];
   if (role !== "primary" && !readerOf(server)) return ["warn", "not connected to a node"];

@@ -70,7 +70,7 @@ function chart({ title, field, now, level, detail, text, least, isPeak, describe
     h("b", { class: pointedAt == null ? level : null }, value), h("small", { title: words }, words),
     h("div", { class: "chart" },
       h("div", { class: "scale", "aria-hidden": true }, [end, end / 2, 0].map(part => h("span", {}, part ? text(part) : "0"))),
-      svg("svg", { class: "plot", role: "img", "aria-label": `${title}: ${line.length ? `at most ${text(highest)}` : "nothing yet"}` },
+      svg("svg", { class: "plot", role: "img", "aria-label": `${title}: ${line.length ? `at most ${text(highest)}` : "no data yet"}` },
         svg("svg", { viewBox: "0 0 100 100", preserveAspectRatio: "none" },
           svg("path", { class: "area", d: runs.map(run => `M${run[0].split(" ")[0]} 100L${run.join("L")}V100Z`).join("") }),
           svg("path", { class: "grid", d: "M0 0H100M0 50H100M0 100H100" }),
@@ -92,12 +92,12 @@ function renderCharts({ upstream, executed_gtid_set: executed, leader, node }) {
   fill("figures",
     chart({ title: "Transactions", field: "transactions_per_second", text: perSecond, least: 10,
       now: shown(latest("transactions_per_second"), perSecond), detail: `${count(transactions(executed))} so far` }),
-    chart({ title: isLeader ? "A commit takes" : "A write to the disk takes", field: duration, text: time, least: 0.004,
-      now: shown(latest(duration), time), detail: isLeader ? "until a majority has it" : `at ${node}` }),
-    chart({ title: "Behind the upstream", field: "upstream_lag_seconds", text: time, least: 4, isPeak: true,
+    chart({ title: isLeader ? "Commit latency" : "Disk write latency", field: duration, text: time, least: 0.004,
+      now: shown(latest(duration), time), detail: isLeader ? "until stored on a quorum" : `on ${node}` }),
+    chart({ title: "Upstream lag", field: "upstream_lag_seconds", text: time, least: 4, isPeak: true,
       now: isRunning ? time(lag(upstream) || 0) : upstream.state, level: !isRunning || lag(upstream) >= LAGGING ? "warn" : null,
-      detail: upstreamAddress(upstream) || upstream.reason || "none is set" }),
+      detail: upstreamAddress(upstream) || upstream.reason || "no upstream is set" }),
     chart({ title: "Slowest replica", field: "replica_lag_seconds", text: time, least: 4, isPeak: true,
       now: shown(slowest, time), level: slowest >= LAGGING ? "warn" : null, describe: sample => sample.slowest_replica,
-      detail: slowest == null ? "no lag is known" : slowest ? seen.samples.at(-1).slowest_replica || "" : "none is behind" }));
+      detail: slowest == null ? "lag unknown" : slowest ? seen.samples.at(-1).slowest_replica || "" : "no replica lags" }));
 }

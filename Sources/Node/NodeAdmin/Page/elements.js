@@ -114,9 +114,9 @@ const LONGEST_WORD = 300;
 
 /** A GTID set, or its size if it is long. */
 function briefSet(set) {
-  if (set.length <= LONGEST_WORD) return set ? set.split(",").map(part => h("p", {}, h("code", {}, part.trim()))) : "nothing";
+  if (set.length <= LONGEST_WORD) return set ? set.split(",").map(part => h("p", {}, h("code", {}, part.trim()))) : "none";
   const servers = new Set(set.split(",").map(part => part.trim().split(":")[0])).size;
-  return `${plural(transactions(set), "transaction")} of ${plural(servers, "server")}`;
+  return `${plural(transactions(set), "transaction")} from ${plural(servers, "server")}`;
 }
 
 /** A message without the ends of the long GTID sets in it. */

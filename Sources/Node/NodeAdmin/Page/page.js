@@ -26,16 +26,16 @@ function renderFailure(silence) {
   const name = status?.node || location.host;
   if (failure instanceof Refusal) {
     mark(needsToken ? "warn" : "bad", `Kingbus · ${name}`);
-    fill("headline", needsToken ? `${name} needs a token` : `${name} cannot answer now`);
+    fill("headline", needsToken ? `${name} needs a token` : `${name} is unavailable`);
     const reason = [failure.message, failure.hint].filter(text => text).join(". ");
-    return fill("detail", !needsToken ? sentence(reason) : token ? "This is not the node's token." : "");
+    return fill("detail", !needsToken ? sentence(reason) : token ? "Invalid token for this node." : "");
   }
-  mark("bad", `No answer · Kingbus · ${name}`);
-  fill("headline", `${name} does not answer`);
-  if (!status) return fill("detail", "This page tries again every second.");
+  mark("bad", `No response · Kingbus · ${name}`);
+  fill("headline", `${name} is not responding`);
+  if (!status) return fill("detail", "This page retries every second.");
   const others = status.members.filter(member => member.admin && member.name !== status.node);
-  fill("detail", `The last answer came ${time(Math.round(silence / SECOND))} ago, at ${clock(seen.now, true)}. `,
-    others.length ? ["Look at ", others.map((member, place) => [place ? " or " : "", page(member)]), "."] : null);
+  fill("detail", `The last response was ${time(Math.round(silence / SECOND))} ago, at ${clock(seen.now, true)}. `,
+    others.length ? ["Try ", others.map((member, place) => [place ? " or " : "", page(member)]), "."] : null);
 }
 
 function render() {
@@ -51,13 +51,13 @@ function render() {
   mark(level, `${found.length ? `(${found.length}) ` : ""}${name ? `${name} · ` : ""}Kingbus · ${node}`);
   fill("node", `${name ? `${name}: ` : ""}${node}, ${version}`);
   const isChanging = servers.length > 0 && primary.step !== "open";
-  const attention = found.length ? `${plural(found.length, "thing needs", "things need")} attention`
+  const attention = found.length ? `${plural(found.length, "problem needs", "problems need")} attention`
     : isInMaintenance ? "The cluster is in maintenance" : "All is well";
   const state = !leader && found.some(({ code }) => code === "no_leader") ? "There is no leader"
-    : isChanging ? "The primary is being replaced" : attention;
+    : isChanging ? "A primary change is in progress" : attention;
   fill("headline", joined(state, COMMITS[status.triage?.commits]));
-  fill("detail", joined(primary.server && `${primary.server} is the primary`, leader ? `${leader} leads` : "no node leads",
-    `${answering} of ${plural(members.length, "node")} ${answering === 1 ? "answers" : "answer"}`));
+  fill("detail", joined(primary.server && `${primary.server} is the primary`, leader ? `${leader} is the leader` : "no leader",
+    `${answering} of ${plural(members.length, "node")} reachable`));
   Object.assign($("content"), { hidden: false, className: "" });
   fill("alerts", alertList(found, status));
   renderTopology(status);

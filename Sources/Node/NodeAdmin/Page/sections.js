@@ -15,23 +15,23 @@ function findings({ alerts, triage, members, upstream, replicas }) {
   for (const member of members) {
     const [level, text] = memberState(member);
     if (member.reachable && level === "bad") {
-      add(`${member.name}: ${text}`, "If this does not pass, check that kingbus-node runs there, and the network.");
+      add(`${member.name}: ${text}`, "If this persists, check the network, and that kingbus-node is running on that host.");
     } else if (member.reachable && member.disk_stalled_seconds >= SLOW_WRITE && !isKnown("disk_stalled")) {
       add(`${member.name}: ${text}`, "If this happens often, check the disk.");
     }
   }
   // A stopped upstream has no alert, so only the triage reports it. During a change of the primary, Kingbus stops and starts it itself.
   if (!triage && !isKnown("upstream_") && !isKnown("no_primary") && upstream.state === "stopped" && upstream.host) {
-    add("Nothing is read from the upstream: it is stopped", "To start it, run: kingbus-ctl upstream start");
+    add("Reading from the upstream is stopped", "To start it, run: kingbus-ctl upstream start");
   } else if (!upstream.host && !upstream.reason) {
-    add("No upstream is set", "Name the server to read from: kingbus-ctl upstream set mysql://user@host:3306");
+    add("No upstream is set", "Specify the server to read from: kingbus-ctl upstream set mysql://user@host:3306");
   }
   const slow = replicas.filter(reader => lag(reader) >= FAR_BEHIND).sort((a, b) => lag(b) - lag(a));
   if (slow.length) {
     const others = slow.length > 1 ? `, and ${plural(slow.length - 1, "other")} too` : "";
-    add(`The replica ${readerName(slow[0])} (server_id ${slow[0].server_id}, at ${slow[0].node}) is `
+    add(`The replica ${readerName(slow[0])} (server_id ${slow[0].server_id}, on ${slow[0].node}) is `
       + `${time(lag(slow[0]))} behind${others}`,
-      "It receives transactions more slowly than they come. Check its load, its disk and the network.");
+      "It receives transactions more slowly than the primary writes them. Check its load, its disk and the network.");
   }
   return found;
 }
@@ -77,7 +77,7 @@ function serverSection({ alerts }) {
   const rows = shown.map(server => {
     const { name, address, version, zone, priority, choice } = server, [level, state] = serverState(server);
     const isPrimary = name === primary.server, node = readerOf(server)?.node;
-    const role = isPrimary ? "primary" : server.role !== "replica" ? "" : joined(node ? `replica at ${node}` : "replica", name === next && "next");
+    const role = isPrimary ? "primary" : server.role !== "replica" ? "" : joined(node ? `replica via ${node}` : "replica", name === next && "next");
     const news = newsOf(server).flatMap(([problem, key]) => {
       const [first, ...others] = sharers.get(key);
       return first === name ? [problem + (others.length ? ` (also ${others.join(", ")})` : "")] : [];
@@ -105,12 +105,12 @@ function historySection() {
     const { kind, message, by, seconds, hook_failure: failure } = event, date = new Date(event.time);
     const isRecent = seen.now - timeOf(event) < 86400;
     const day = isRecent ? ago(event.time) : date.toLocaleDateString("en", { day: "numeric", month: "short", year: "numeric" });
-    const details = joined(kind === "promoted" && seconds != null && `${time(seconds)} after the change began`, by && `by ${by}`);
+    const details = joined(kind === "promoted" && seconds != null && `${time(seconds)} after the primary change started`, by && `by ${by}`);
     return h("li", {}, h("time", { datetime: event.time, title: event.time }, clock(timeOf(event), true), h("small", {}, day)),
       h("div", {}, h("p", { class: levels[kind] }, brief(message)), details ? h("small", {}, details) : null,
         failure ? h("small", { class: "bad" }, `The hook failed: ${brief(failure)}`) : null));
   });
-  return [h("h2", {}, "History"), items.length ? [h("ol", {}, items), more] : h("p", { class: "empty" }, "Nothing has happened yet.")];
+  return [h("h2", {}, "History"), items.length ? [h("ol", {}, items), more] : h("p", { class: "empty" }, "No events yet.")];
 }
 
 function renderReaders() {
@@ -130,7 +130,7 @@ function renderReaders() {
       h("td", { class: level }, sentence(state)), h("td", { class: "spare" }, reader.node),
       h("td", { class: "number spare" }, reader.since ? age(reader.since) : "–"), lagCell(lag(reader), reader.lag_transactions));
   });
-  fill("readers-title", title, " ", h("small", {}, joined(`${count(all.length - gone)} connected`, gone && `${count(gone)} gone`)));
+  fill("readers-title", title, " ", h("small", {}, joined(`${count(all.length - gone)} connected`, gone && `${count(gone)} disconnected`)));
   fill("readers-list", rows.length ? [table(title, heads, rows), more] : h("p", { class: "empty" }, "No replica matches."));
 }
 
@@ -139,10 +139,10 @@ function consumerSection() {
   const [shown, more] = shortened("consumers", seen.consumers, MOST_ROWS);
   const rows = shown.map(({ name, state, connected, lag_transactions: unsent, behind_bytes: kept, hold_bytes: held }) => h("tr", {},
     h("th", { scope: "row" }, name, h("small", {}, connected ? "connected" : "not connected")),
-    h("td", {}, state === "purged" ? h("span", { class: "bad" }, "the log that it needs is purged")
-      : [bytes(kept), bar(kept, held, "Of its limit"), h("small", {}, `of at most ${bytes(held)}`)]),
+    h("td", {}, state === "purged" ? h("span", { class: "bad" }, "required binlogs were purged")
+      : [bytes(kept), bar(kept, held, "Limit used"), h("small", {}, `of at most ${bytes(held)}`)]),
     h("td", { class: "number" }, unsent == null ? "–" : `${count(unsent)} trx`)));
-  return [h("h2", {}, "Consumers"), table("Consumers", [["User"], ["Kept for it"], ["Not sent yet", "number"]], rows), more];
+  return [h("h2", {}, "Consumers"), table("Consumers", [["User"], ["Retained"], ["Not sent yet", "number"]], rows), more];
 }
 
 /** The silent ones come first. */
@@ -151,7 +151,7 @@ function proxySection({ proxies }) {
   const [shown, more] = shortened("proxies", [...proxies].sort((a, b) => a.following - b.following), MOST_ROWS);
   const rows = shown.map(({ name, epoch, following, silent_seconds: silence }) => h("tr", {},
     h("th", { scope: "row" }, name),
-    h("td", { class: following ? null : "bad" }, following ? "Follows" : `Silent for ${time(silence)}`),
+    h("td", { class: following ? null : "bad" }, following ? "Following" : `No contact for ${time(silence)}`),
     h("td", { class: "number" }, count(epoch))));
   return [h("h2", {}, "Proxies"), table("Proxies", [["Name"], ["State"], ["Epoch", "number"]], rows), more];
 }
@@ -167,14 +167,14 @@ function logSection({ members, node, executed_gtid_set: executed, purged_gtid_se
     const limits = [retention.retain_bytes && bytes(retention.retain_bytes), retention.retain_age && time(retention.retain_age)];
     rows.push(
       ["Size", [`${bytes(size)} in ${plural(segments.length, "file")}`,
-        bar(size, retention.retain_bytes || size + free, retention.retain_bytes ? "Of the limit" : "Of the disk")]],
-      ["Reaches back", start ? age(start) : "unknown"],
-      ["Is kept", limits.some(limit => limit) ? `at most ${limits.filter(limit => limit).join(" and ")}` : "without a limit"]);
+        bar(size, retention.retain_bytes || size + free, retention.retain_bytes ? "Limit used" : "Disk used")]],
+      ["Oldest data", start ? ago(start) : "unknown"],
+      ["Retention", limits.some(limit => limit) ? `at most ${limits.filter(limit => limit).join(" and ")}` : "unlimited"]);
   }
   rows.push(["Position", `entry ${count(index)}, term ${count(term)}`],
     ["Executed", briefSet(executed)], ["Purged", briefSet(purged)]);
   const list = rows.map(([name, value]) => h("div", {}, h("dt", {}, name), h("dd", {}, value)));
-  return [h("h2", {}, "Log"), h("dl", {}, list)];
+  return [h("h2", {}, "Cluster log"), h("dl", {}, list)];
 }
 
 function archiveSection({ archive }) {
@@ -185,11 +185,11 @@ function archiveSection({ archive }) {
   const level = { writing: null, comparing: null, unknown: "warn" }[state];
   const rows = [
     ["State", h("span", { class: level === undefined ? "bad" : level }, sentence(state))],
-    ["Store", [url.split("?")[0], h("small", {}, joined(keys > 0 && "encrypted", `reached by ${reaching} of ${plural(nodes.length, "node")}`))]],
+    ["Store", [url.split("?")[0], h("small", {}, joined(keys > 0 && "encrypted", `reachable from ${reaching} of ${plural(nodes.length, "node")}`))]],
     ["Size", `${bytes(archive.bytes)} in ${plural(segments, "file")}`],
-    ["Reaches back", oldest ? age(oldest) : "unknown"],
-    ["Is behind", behind == null ? "unknown" : joined(time(behind), pending && bytes(pending))],
-    ["Is kept", limits.length ? `at most ${limits.join(" and ")}` : "without a limit"]];
+    ["Oldest data", oldest ? ago(oldest) : "unknown"],
+    ["Lag", behind == null ? "unknown" : joined(time(behind), pending && bytes(pending))],
+    ["Retention", limits.length ? `at most ${limits.join(" and ")}` : "unlimited"]];
   return [h("h2", {}, "Archive"), h("dl", {}, rows.map(([name, value]) => h("div", {}, h("dt", {}, name), h("dd", {}, value))))];
 }
 
@@ -199,8 +199,8 @@ function drillSection({ drill }) {
   const level = { recoverable: null, untried: "soft", unknown: "warn" }[state];
   const rows = [["State", h("span", { class: level === undefined ? "bad" : level }, sentence(brief(summary)))]];
   for (const other of (drill.selections ?? []).slice(1, MOST_ROWS)) rows.push(["Also", brief(other.summary)]);
-  if (passed) rows.push(["Proved one", passed.backup]);
-  if (every) rows.push(["Drill", `every ${time(every)}`]);
+  if (passed) rows.push(["Verified backup", passed.backup]);
+  if (every) rows.push(["Restore drill", `every ${time(every)}`]);
   return [h("h2", {}, "Backup"), h("dl", {}, rows.map(([name, value]) => h("div", {}, h("dt", {}, name), h("dd", {}, value))))];
 }
 
@@ -208,7 +208,7 @@ function refusedSection({ refused }) {
   if (!refused?.length) return null;
   const [shown, more] = shortened("refused", refused, MOST_ROWS), title = "Refused in the last hour";
   const rows = shown.map(({ user, host, address, node, last, count, reason }) => h("tr", {},
-    h("th", { scope: "row" }, `${user || "unknown"}@${host || address}`, h("small", {}, `at ${node}`)),
+    h("th", { scope: "row" }, `${user || "unknown"}@${host || address}`, h("small", {}, `on ${node}`)),
     h("td", {}, ago(last), h("small", {}, plural(count, "time"))), h("td", {}, brief(reason))));
-  return [h("h2", {}, title), table(title, [["Reader"], ["Last time"], ["Reason", "text"]], rows), more];
+  return [h("h2", {}, title), table(title, [["Client"], ["Last attempt"], ["Reason", "text"]], rows), more];
 }

@@ -38,7 +38,7 @@ function readerCard(reader, key) {
 function crowdCard(items, key, title) {
   const troubled = items.filter(({ level }) => level === "warn" || level === "bad").length;
   return h("li", { class: key ? "card crowd" : "card crowd apart", "data-key": key },
-    h("p", {}, h("b", {}, title), troubled ? h("span", { class: "lag warn" }, `${count(troubled)} to look at`) : null),
+    h("p", {}, h("b", {}, title), troubled ? h("span", { class: "lag warn" }, `${count(troubled)} to check`) : null),
     h("div", { class: "dots", "aria-hidden": true },
       items.slice(0, MOST_DOTS).map(({ name, level }) => h("i", { class: levelClass(level), title: name }))));
 }
@@ -58,7 +58,7 @@ function nodeCard(member, { members, leader }) {
   const [level, state] = memberState(member);
   return card({ key: `node ${name}`, name: joined(name, member.peer), link: page(member), mark: name === leader ? badge("leader") : null,
     about: joined(version && (reachable ? version : `was ${version}`), reachable && free != null && `${bytes(free)} free`),
-    state: missing < MANY_ENTRIES ? [level, state] : [level || "warn", joined(state, `lacks ${count(missing)} entries`)] });
+    state: missing < MANY_ENTRIES ? [level, state] : [level || "warn", joined(state, `${count(missing)} entries behind`)] });
 }
 
 /** Whether a server was the primary, and is not a replica yet. A replica that is held stays among the replicas. */
@@ -78,7 +78,7 @@ function sourceCards({ upstream, leader }) {
       about: upstream.host && upstream.server_id != null ? `server_id ${upstream.server_id}` : "",
       state: isRunning ? ["", ""] : [upstream.state === "blocked" ? "bad" : "warn", upstream.host ? upstream.state : upstream.reason] });
   }
-  const step = waitsFor ? `waiting for ${brief(waitsFor)}` : primary.step === "chosen" ? "the next one is being opened" : "the next one is being chosen";
+  const step = waitsFor ? `waiting for ${brief(waitsFor)}` : primary.step === "chosen" ? "promoting the new primary" : "choosing the new primary";
   return [server ? serverCard(server, "source") : card({ name: "No primary", state: ["warn", step], isApart: true }),
     servers.filter(other => other !== server && isFormer(other)).map(former => serverCard(former))];
 }
@@ -106,7 +106,7 @@ function replicaCards({ members }) {
       wires.push({ from: `node ${node}`, to: `replica ${wires.length}`, level: "" });
       return wires.at(-1).to;
     };
-    const title = node ? `${count(rest.length)} ${rest.length < own.length ? "more" : "replicas"} at ${node}` : `${count(rest.length)} not connected`;
+    const title = node ? `${count(rest.length)} ${rest.length < own.length ? "more" : "replicas"} on ${node}` : `${count(rest.length)} not connected`;
     return [...own.filter(item => shown.has(item) || rest.length === 1).map(item => item.card(wired())),
       ...rest.length > 1 ? [crowdCard(rest, wired(), title)] : []];
   });
@@ -140,29 +140,29 @@ function renderWires() {
   }));
 }
 
-const CAUSES = { request: "on request", silence: "it did not answer", loss: "it had lost transactions", stuck: "it could not commit",
-  adoption: "promoted by hand" };
+const CAUSES = { request: "on request", silence: "it was unreachable", loss: "it had lost transactions", stuck: "it could not commit",
+  adoption: "promoted manually" };
 
 function failoverFacts({ leader }) {
   const { servers, automatic, paused, next, settings, primary, maintenance = [] } = seen.failover;
   if (!servers.length) return null;
   const fact = (title, value, level, ...details) => h("div", {}, h("dt", {}, title),
     h("dd", {}, h("b", { class: level || null }, value), details.flat().filter(detail => detail).map(detail => h("small", {}, brief(detail)))));
-  const trigger = settings && `after ${time(settings.detect_after)} without an answer`
+  const trigger = settings && `after ${time(settings.detect_after)} without a response`
     + (settings.refused_after && settings.refused_after < settings.detect_after ? `, or ${time(settings.refused_after)} after a crash` : "")
     + (settings.stuck_after ? `, or ${time(settings.stuck_after)} without a commit` : "");
   const { failover_seconds: wait, commit_delay_seconds: delay } = seen.failover;
   const change = primaryChanges().at(-1), whole = maintenanceOf(null);
   const scope = whole ? "Whole cluster" : maintenance.length > 2 ? plural(maintenance.length, "server") : maintenance.map(({ server }) => server).join(", ");
   return [
-    !leader ? fact("Failover", "Not possible", "warn", "it needs a leader")
+    !leader ? fact("Failover", "Not possible", "warn", "requires a leader")
       : automatic ? fact("Automatic failover", paused ? "Paused" : "On", paused && "warn", paused || trigger)
-      : fact("Automatic failover", "Off", "", "a person replaces the primary"),
+      : fact("Automatic failover", "Off", "", "an operator must start a failover"),
     next ? fact("Next primary", next, "", servers.find(({ name }) => name === next)?.choice,
-      leader && wait && `writers would wait about ${time(wait)} after a crash`, delay && `flow control delays commits by ${time(delay)}`)
+      leader && wait && `about ${time(wait)} of write downtime after a crash`, delay && `flow control delays commits by ${time(delay)}`)
       : fact("Next primary", primary.server ? "None" : "–", primary.server && "warn", primary.server && "no server can take over now"),
-    change ? fact("Last change", `${change.from} → ${change.to}`, "", joined(ago(change.time), CAUSES[change.cause]?.replace(/^it/, () => change.from) || change.cause))
-      : fact("Last change", "None", "", "as far as the history reaches"),
+    change ? fact("Last primary change", `${change.from} → ${change.to}`, "", joined(ago(change.time), CAUSES[change.cause]?.replace(/^it/, () => change.from) || change.cause))
+      : fact("Last primary change", "None", "", "in the recorded history"),
     fact("Maintenance", scope || "None", scope && "warn", maintenance.slice(0, 2).map(({ server, seconds_left: left, reason }) =>
       joined(maintenance.length > 1 && (server ?? "cluster"), `${time(left)} left`, reason)))];
 }
