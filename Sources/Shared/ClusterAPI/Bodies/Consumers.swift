@@ -21,9 +21,9 @@ package struct ConsumerStatus: APIObject {
         package static let allCases = [held, purged]
     }
 
-    @Field("The user's name.")
+    @Field("The consumer's name, which is the user name that it logs in with.")
     package var name: String
-    @Field("What it is doing.")
+    @Field("Whether all binlogs that the consumer needs are still available (held), or some are purged.")
     package var state: State
     @Field("Whether the consumer is reading, at any node.")
     package var connected: Bool
@@ -61,7 +61,7 @@ package struct ConsumerStatus: APIObject {
 
 /// The body of `POST /v1/consumers`. For a consumer that exists already, nil leaves a value as it is.
 package struct ConsumerAddition: RequestParameters {
-    @Field("The user's name.")
+    @Field("The consumer's name, which is the user name that it logs in with.")
     package var name: String
     @Field("The most that is kept for the consumer, in addition to what is kept anyway: bytes, or a text like 50GiB.")
     package var holdBytes: ByteAmount?
@@ -79,7 +79,7 @@ package struct ConsumerAddition: RequestParameters {
 
 /// The body of `DELETE /v1/consumers`.
 package struct ConsumerRemoval: RequestParameters {
-    @Field("The user's name.")
+    @Field("The name of the consumer to remove.")
     package var name: String
 
     package init() {}

@@ -20,7 +20,7 @@ package struct PrimaryAnswer: APIObject {
 
     @Field("The server's name. Null while no server is the primary.")
     package var server: String?
-    @Field("The reader's address.")
+    @Field("The primary's address, as host:port. Null while there is no primary.")
     package var address: String?
     @Field("Increases each time that the primary is replaced.")
     package var epoch: UInt64
@@ -60,7 +60,7 @@ package struct FailoverRequest: RequestParameters {
 /// The answer to `POST /v1/failover`. The change has begun, and can still be given up.
 package struct FailoverAnswer: APIObject {
     /// It is that of the primary that is being replaced. `GET /v1/primary?after=EPOCH` waits for the next one.
-    @Field("Increases each time that the primary is replaced.")
+    @Field("The epoch of the primary being replaced. GET /v1/primary?after=EPOCH waits for the next primary.")
     package var epoch: UInt64
     @Field("Only after a dry run: what the request would do.", .occasional)
     package var plan: FailoverPlan?

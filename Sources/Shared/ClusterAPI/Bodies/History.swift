@@ -50,7 +50,7 @@ package struct HistoryEventAnswer: APIObject {
     @Field("In a change of the primary: why it is replaced. Otherwise null.")
     package var cause: Cause?
     /// It is the one after the event; 0 if no server was registered.
-    @Field("Increases each time that the primary is replaced.")
+    @Field("The primary's epoch after the event; 0 if no server was registered.")
     package var epoch: UInt64
     @Field("The person and address that asked for it. Null if the cluster has acted by itself.")
     package var by: String?

@@ -112,7 +112,7 @@ package struct LeaderTransfer: RequestParameters {
 
 /// The answer to `POST /v1/leader/transfer`.
 package struct LeaderAnswer: APIObject {
-    @Field("The name of the leader. Null if none is known.")
+    @Field("The name of the leader after the transfer.")
     package var leader: String
     @Field("The Raft term.")
     package var term: UInt64

@@ -25,13 +25,13 @@ package struct ReplicaStatus: APIObject {
 
     @Field("The connection's number at its node.")
     package var id: UInt64
-    @Field("The name of the node that serves or has refused the reader.")
+    @Field("The name of the node that serves the client.")
     package var node: String
     @Field("The user that the reader logs in as.")
     package var user: String
     @Field("The reader's address.")
     package var address: String
-    @Field("The reader's server_id. Null if it was refused before it sent one.")
+    @Field("The client's server_id.")
     package var serverID: UInt32
     @Field("The replica's server_uuid. Null for tools without one.")
     package var serverUUID: String?
@@ -83,15 +83,15 @@ package struct ReplicaStatus: APIObject {
 
 /// A replica or another reader that was connected in the last hour, and is not now.
 package struct GoneReplica: APIObject {
-    @Field("The replica's report_host, or else user@address.")
+    @Field("The registered name of the replica, or else its report_host, or else user@host.")
     package var name: String
-    @Field("The name of the node that serves or has refused the reader.")
+    @Field("The name of the node that served the client.")
     package var node: String
     @Field("The user that the reader logs in as.")
     package var user: String
-    @Field("The reader's address.")
+    @Field("The client's host, without the port.")
     package var address: String
-    @Field("The reader's server_id. Null if it was refused before it sent one.")
+    @Field("The client's server_id.")
     package var serverID: UInt32
     @Field("The replica's server_uuid. Null for tools without one.")
     package var serverUUID: String?
@@ -113,7 +113,7 @@ package struct GoneReplica: APIObject {
 
 /// A replica or another reader that a node has refused recently and not served since.
 package struct RefusedReader: APIObject {
-    @Field("The name of the node that serves or has refused the reader.")
+    @Field("The name of the node that refused the client.")
     package var node: String
     @Field("The user that the reader tried to log in as. Empty if it was refused earlier.")
     package var user: String

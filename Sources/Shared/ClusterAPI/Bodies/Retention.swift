@@ -65,7 +65,7 @@ package struct PurgeRequest: RequestParameters {
 
 /// The answer to `POST /v1/purge`: what was purged, or what would be.
 package struct PurgeAnswer: APIObject {
-    @Field("Whether nothing is purged, and the answer says what would be.")
+    @Field("Whether this was a dry run, which purges nothing.")
     package var dryRun: Bool
     @Field("The number of purged files.")
     package var segments: UInt64
@@ -75,9 +75,9 @@ package struct PurgeAnswer: APIObject {
     package var firstIndex: UInt64?
     @Field("The transactions that replicas cannot get any more.")
     package var purgedGTIDSet: String
-    @Field("Readers that still need files which could be purged otherwise.")
+    @Field("The binlog clients, consumers and other holders that need segments which could otherwise be purged.")
     package var heldBy: [PurgeHold]
-    @Field("Readers that lose what they need, because they are behind by more than is kept for them.")
+    @Field("The holders that lose segments they need, because they lag by more than is retained for them.")
     package var exceeded: [PurgeHold]
     @Field("True if the time for checking the archive was over. The same request then purges more.", .occasional)
     package var unfinished: Bool?
@@ -121,7 +121,7 @@ package struct PurgeHold: APIObject {
 
     @Field("What needs the files.")
     package var kind: Kind
-    @Field("The name of the consumer, member or backup, or of the node that serves the reader.")
+    @Field("The name of the consumer, member, backup or recovery, or of the node that serves the binlog client.")
     package var name: String
     @Field("The size of the files that it needs.")
     package var bytes: UInt64

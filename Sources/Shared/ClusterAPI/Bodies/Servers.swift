@@ -2,7 +2,7 @@
 package struct ServersAnswer: APIObject {
     @Field("The registered MySQL servers, ordered by name.")
     package var servers: [ServerStatus]
-    @Field("The MySQL server that clients write to, and how far its last change has come. Null if no server is registered.")
+    @Field("The primary, and the progress of the last primary change. Its step is none if no server is registered.")
     package var primary: PrimaryAnswer
     @Field("Whether a primary that no longer answers is replaced without being asked to.")
     package var automatic: Bool
@@ -69,25 +69,25 @@ package struct ServerStatus: APIObject {
         package static let allCases = [member, left, fenced, undoing, undone, held]
     }
 
-    @Field("The user's name.")
+    @Field("The server's name.")
     package var name: String
-    @Field("The reader's address.")
+    @Field("The server's address, as host:port.")
     package var address: String
-    @Field("The replica's server_uuid. Null for tools without one.")
+    @Field("The server's server_uuid.")
     package var serverUUID: String
-    @Field("What the member does. A learner copies the log and does not vote yet.")
+    @Field("The server's role: left is a former primary that is not a replica again yet, and gone is a server that no node can reach.")
     package var role: Role
     @Field("What has to be done before the server can replicate again; member if nothing.")
     package var standing: Standing
     @Field("Among servers that can become the primary, the one with the highest priority is chosen; 0 for never.")
     package var priority: UInt64
-    @Field("The release that the member runs. Null if it is not known.")
+    @Field("The server's MySQL version. Null if the server does not respond.")
     package var version: String?
     @Field("Whether ordinary clients cannot write there. Null if the server does not answer.")
     package var readOnly: Bool?
-    @Field("The age of the last event that was sent, if there are more to send, otherwise 0. Null if it is not known.")
+    @Field("The server's replication lag; 0 if it has applied all transactions in the cluster log. Null if unknown.")
     package var lagSeconds: UInt64?
-    @Field("Transactions that the upstream has purged and the cluster lacks.")
+    @Field("Transactions in the cluster log that the server has not executed. Null if the server does not respond.")
     package var missingGTIDSet: String?
     @Field("Transactions that only the server has. Null if it does not answer.")
     package var surplusGTIDSet: String?
@@ -138,12 +138,12 @@ package struct ServerStatus: APIObject {
 
 /// The body of `POST /v1/servers`: adds a server, or changes the address, password or priority of one.
 package struct ServerAddition: RequestParameters, CustomStringConvertible {
-    @Field("The user's name.")
+    @Field("The name under which the server is registered.")
     package var name: String
-    @Field("The server to read from, as mysql://user@host:port. It replaces all others.")
+    @Field("The server, as mysql://user@host:port.")
     package var url: String
     /// Nil keeps the stored password if the URL stays the same.
-    @Field("The new password.")
+    @Field("The password of the Kingbus account. If omitted, the stored password is kept if the URL is unchanged.")
     package var password: String?
     @Field("Among servers that can become the primary, the one with the highest priority is chosen; 0 for never.")
     package var priority: WholeNumber?
@@ -165,7 +165,7 @@ package struct ServerAddition: RequestParameters, CustomStringConvertible {
 
 /// The body of `DELETE /v1/servers`.
 package struct ServerRemoval: RequestParameters {
-    @Field("The user's name.")
+    @Field("The name of the server to remove.")
     package var name: String
 
     package init() {}
@@ -176,7 +176,7 @@ package struct ServerRemoval: RequestParameters {
 /// The body of `POST /v1/servers/{name}/trim`: the transactions in the binary log of a former primary that has crashed and is not started yet.
 package struct BinlogContent: RequestParameters {
     /// Here: all transactions of the last file. They can be removed only from this file.
-    @Field("The transactions that the log will never contain, as uuid:1-50.")
+    @Field("The transactions in the server's last binlog file. Only these can be trimmed.")
     package var gtidSet: String
     @Field("The transactions in the earlier files of the server's binary log.")
     package var earlierGTIDSet: String
@@ -191,7 +191,7 @@ package struct BinlogContent: RequestParameters {
 
 /// The answer to `POST /v1/servers/{name}/trim`.
 package struct TrimAnswer: APIObject {
-    @Field("The transactions that the log will never contain, as uuid:1-50.")
+    @Field("The transactions to trim from the server's last binlog file. The cluster log will never contain them.")
     package var gtidSet: String
     @Field("The time of the server's last answer as the primary, in seconds since 1970 by its own clock; null if it is not known.")
     package var answeredAt: UInt64?

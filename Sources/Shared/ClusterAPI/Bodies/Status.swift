@@ -20,7 +20,7 @@ package struct StatusAnswer: APIObject {
     package var term: UInt64
     @Field("The last entry of the log that a majority has stored.")
     package var commitIndex: UInt64
-    @Field("The last entry that the node has applied. Null if it is not known.")
+    @Field("The last entry that this node has applied.")
     package var appliedIndex: UInt64
     @Field("The server_id that MySQL servers see. Null until the cluster exists.")
     package var serverID: UInt32?

@@ -40,7 +40,7 @@ package struct UserStatus: APIObject {
 package struct UserAddition: RequestParameters, CustomStringConvertible {
     @Field("The user's name.")
     package var name: String
-    @Field("The new password.")
+    @Field("The user's password.")
     package var password: String
     @Field("Whether nodes pass the user's questions about the definitions of tables to the upstream.")
     package var definitions: Bool?
