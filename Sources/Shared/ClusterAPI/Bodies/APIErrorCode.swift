@@ -5,11 +5,11 @@
 package enum APIErrorCode: String, CaseIterable, Sendable {
     // MARK: Any request
 
-    /// A parameter is missing, unknown or wrong.
+    /// A parameter is missing, unknown or invalid.
     case badRequest = "bad_request"
-    /// The token is missing or wrong.
+    /// The token is missing or invalid.
     case unauthorized
-    /// The token allows no changes.
+    /// The token is read-only.
     case readOnlyToken = "read_only_token"
     /// Without a token, the Host header must be a loopback address.
     case foreignHost = "foreign_host"
@@ -17,7 +17,7 @@ package enum APIErrorCode: String, CaseIterable, Sendable {
     case otherCluster = "other_cluster"
     /// The node has no such path.
     case notFound = "not_found"
-    /// The path has no such method.
+    /// The path does not support this method.
     case methodNotAllowed = "method_not_allowed"
     /// The body is not sent as JSON.
     case unsupportedMediaType = "unsupported_media_type"
@@ -27,30 +27,30 @@ package enum APIErrorCode: String, CaseIterable, Sendable {
     case headTooLarge = "head_too_large"
     /// The body exceeds its limit.
     case bodyTooLarge = "body_too_large"
-    /// Too many slow requests are waiting.
+    /// Too many slow requests are pending.
     case tooManyRequests = "too_many_requests"
     /// The node cannot serve replicas.
     case notReady = "not_ready"
-    /// The node has failed. Read its log.
+    /// An internal error occurred. Check the node's error log.
     case internalError = "internal"
 
     // MARK: Any change
 
-    /// The node is starting, or knows no leader. Ask another one.
+    /// The node is starting, or has no known leader. Try another node.
     case noLeader = "no_leader"
-    /// The leader cannot be reached. The change may have been made.
+    /// The leader is unreachable. The change may have been applied.
     case leaderUnreachable = "leader_unreachable"
-    /// The leader has not answered. The change may have been made.
+    /// The request to the leader timed out. The change may have been applied.
     case leaderTimeout = "leader_timeout"
-    /// No majority has stored the change yet. It may still be made.
+    /// A quorum has not stored the change yet. It may still be applied.
     case undecided
     /// The leader needs an upgrade.
     case leaderTooOld = "leader_too_old"
     /// Some members need an upgrade.
     case membersTooOld = "members_too_old"
-    /// Another change must end first.
+    /// Another change is in progress.
     case changeInProgress = "change_in_progress"
-    /// The request names an outdated version or epoch.
+    /// The request specifies an outdated version or epoch.
     case versionMismatch = "version_mismatch"
     /// The node cannot encrypt the password.
     case secret
@@ -59,69 +59,69 @@ package enum APIErrorCode: String, CaseIterable, Sendable {
 
     /// No member has this name.
     case unknownMember = "unknown_member"
-    /// Another member has this name.
+    /// A member with this name already exists.
     case nameTaken = "name_taken"
-    /// The new node has another name.
+    /// The new node was started with a different name.
     case otherName = "other_name"
-    /// The new node belongs to a cluster already.
+    /// The new node already belongs to a cluster.
     case notEmpty = "not_empty"
-    /// The new node does not answer.
+    /// The new node is unreachable.
     case nodeUnreachable = "node_unreachable"
-    /// The new node refuses the cluster.
+    /// The new node refuses to join the cluster.
     case nodeRefused = "node_refused"
-    /// No more members are possible.
+    /// The maximum number of members is reached.
     case tooManyMembers = "too_many_members"
-    /// The member cannot be reached.
+    /// The member is unreachable.
     case memberUnreachable = "member_unreachable"
-    /// The member's log is incomplete.
+    /// The member has not caught up with the leader.
     case notCaughtUp = "not_caught_up"
-    /// Only a voter can lead.
+    /// Only a voter can become the leader.
     case notAVoter = "not_a_voter"
     /// The last voter cannot be removed.
     case lastVoter = "last_voter"
     /// No voter would remain.
     case illegalChange = "illegal_change"
-    /// No reachable majority would remain.
+    /// The cluster would lose its quorum.
     case noMajority = "no_majority"
-    /// The member has not become the leader.
+    /// The leader transfer failed.
     case transferFailed = "transfer_failed"
 
     // MARK: The log and its readers
 
-    /// The entry is not committed here.
+    /// The entry is not committed on this node.
     case noEntry = "no_entry"
-    /// The entry is purged.
+    /// The entry has been purged.
     case purged
-    /// The log cannot be read.
+    /// The cluster log cannot be read.
     case unreadable
-    /// The transaction is not in the log.
+    /// The transaction is not in the cluster log.
     case gtidUnknown = "gtid_unknown"
-    /// The transaction is purged, or older than the log.
+    /// The transaction has been purged, or predates the cluster log.
     case gtidPurged = "gtid_purged"
-    /// The search needs more time. Repeat the request.
+    /// The search is still running. Repeat the request.
     case stillSearching = "still_searching"
-    /// The leader does not know yet what readers need.
+    /// The leader does not know yet which segments the binlog clients need.
     case needsUnknown = "needs_unknown"
-    /// No more consumers are possible.
+    /// The maximum number of consumers is reached.
     case tooManyConsumers = "too_many_consumers"
     /// No user has this name.
     case unknownUser = "unknown_user"
-    /// The user exists with another password.
+    /// The user already exists with a different password.
     case userExists = "user_exists"
-    /// The name is that of the user which the cluster makes for its registered servers.
+    /// The name is reserved for the user that Kingbus creates for its registered servers.
     case reservedUser = "reserved_user"
-    /// The only user cannot be removed.
+    /// The last user cannot be removed.
     case lastUser = "last_user"
-    /// No more users are possible.
+    /// The maximum number of users is reached.
     case tooManyUsers = "too_many_users"
 
     // MARK: The upstream
 
-    /// No upstream is set.
+    /// No upstream is configured.
     case noUpstream = "no_upstream"
-    /// This is not possible while servers are registered.
+    /// The operation is not allowed while servers are registered.
     case serversRegistered = "servers_registered"
-    /// The log has no events yet.
+    /// The cluster log has no events yet.
     case logEmpty = "log_empty"
     /// A large transaction is being received.
     case inTransaction = "in_transaction"
@@ -131,11 +131,11 @@ package enum APIErrorCode: String, CaseIterable, Sendable {
     case notPurged = "not_purged"
     /// The server has not caught up in time.
     case serverBehind = "server_behind"
-    /// The server has lost its own transactions.
+    /// The server has lost transactions that it committed itself.
     case lostTransactions = "lost_transactions"
-    /// The server has purged transactions that the log lacks.
+    /// The server has purged transactions that are missing from the cluster log.
     case purgedTransactions = "purged_transactions"
-    /// The server's transactions differ from the log's.
+    /// The server's transactions differ from those in the cluster log.
     case otherHistory = "other_history"
 
     // MARK: MySQL servers
@@ -144,92 +144,92 @@ package enum APIErrorCode: String, CaseIterable, Sendable {
     case noServers = "no_servers"
     /// No server has this name.
     case unknownServer = "unknown_server"
-    /// The name or the server is registered already.
+    /// The name or the server is already registered.
     case serverExists = "server_exists"
-    /// No more servers are possible.
+    /// The maximum number of servers is reached.
     case tooManyServers = "too_many_servers"
     /// The first server must be the upstream.
     case notUpstream = "not_upstream"
     /// MariaDB cannot be registered.
     case mariaDB = "mariadb"
-    /// The release of MySQL is too old.
+    /// The MySQL version is too old.
     case serverVersion = "server_version"
     /// The server's settings are unsuitable.
     case serverSettings = "server_settings"
-    /// The server does not answer.
+    /// The server is unreachable.
     case serverUnreachable = "server_unreachable"
     /// The password is wrong, or a privilege is missing.
     case accessDenied = "access_denied"
-    /// The server refuses a login or a statement.
+    /// The server rejected a login or a statement.
     case serverRefuses = "server_refuses"
-    /// The server accepts writes.
+    /// The server is writable.
     case serverWritable = "server_writable"
     /// The server does not replicate from the cluster.
     case otherSource = "other_source"
     /// The server has another replication channel.
     case otherChannel = "other_channel"
-    /// The server does not replicate.
+    /// The server is not replicating.
     case notReplicating = "not_replicating"
-    /// The server has transactions that the cluster lacks.
+    /// The server has errant transactions.
     case ownTransactions = "own_transactions"
-    /// The server lacks transactions that are needed.
+    /// Required transactions are missing from the server, or were purged.
     case lacksTransactions = "lacks_transactions"
-    /// The server's own transactions may change data.
+    /// The server's errant transactions may change data.
     case changesData = "changes_data"
-    /// The server's own transactions cannot be undone.
+    /// The server's errant transactions cannot be rolled back.
     case notUndoable = "not_undoable"
-    /// Nothing may be cut from the server's binary log.
+    /// The server's binlog must not be trimmed.
     case notTrimmed = "not_trimmed"
-    /// This is not possible with the primary.
+    /// The operation is not allowed on the primary.
     case isPrimary = "is_primary"
-    /// No server is the primary.
+    /// There is no primary.
     case noPrimary = "no_primary"
-    /// No suitable server can become the primary.
+    /// No server is eligible for promotion.
     case noCandidate = "no_candidate"
-    /// The server was not promoted by hand.
+    /// The server was not promoted manually.
     case notPromoted = "not_promoted"
-    /// Another maintenance is in effect.
+    /// Another maintenance is already in effect.
     case maintenanceExists = "maintenance_exists"
-    /// A bypass could let two servers report commits, or lose some.
+    /// A bypass could let two servers confirm commits, or lose commits.
     case bypassRefused = "bypass_refused"
-    /// Commits do not wait for the cluster, so the change needs force.
+    /// A bypass is active (commits do not wait for the cluster), so the change requires force.
     case bypassRunning = "bypass_running"
-    /// The leader is still changing the server. Repeat the request.
+    /// The leader is still reconfiguring the server. Repeat the request.
     case handoverWorking = "handover_working"
 
     // MARK: The archive
 
     /// The cluster has no archive.
     case archiveOff = "archive_off"
-    /// The leader is still waiting for the store. Repeat the request.
+    /// The leader is still waiting for the archive store. Repeat the request.
     case archiveWorking = "archive_working"
-    /// The settings have changed in the meantime.
+    /// The archive settings were changed concurrently.
     case archiveChanged = "archive_changed"
-    /// The store cannot be used.
+    /// The archive store cannot be used.
     case archiveUnusable = "archive_unusable"
     /// The archive cannot be searched.
     case archiveUnreadable = "archive_unreadable"
-    /// The store has another cluster's archive.
+    /// The store contains another cluster's archive.
     case archiveOfOtherCluster = "archive_of_other_cluster"
-    /// The archive lacks a part of the log.
+    /// Part of the cluster log is missing from the archive.
     case archiveIncomplete = "archive_incomplete"
     /// The archive is paused.
     case archiveIsPaused = "archive_is_paused"
     /// The archive is not paused.
     case archiveNotPaused = "archive_not_paused"
-    /// No hole begins with this entry.
+    /// No gap in the archive starts at this entry.
     case archiveNoHole = "archive_no_hole"
 
     // MARK: Only from kingbus-ctl
 
-    /// Another server has become the primary.
+    /// A different server than the requested one became the primary.
     case otherPrimary = "other_primary"
     /// The server to overwrite is still in use.
     case inUse = "in_use"
-    /// No server can give a copy.
+    /// No server can be the clone donor.
     case noDonor = "no_donor"
-    /// A copy has failed, and the server has its data.
+    /// The clone failed, and the server still has its previous data.
     case notCopied = "not_copied"
-    /// A copy would leave out tables of other engines.
+    /// A clone would omit tables that do not use InnoDB.
     case notInnodb = "not_innodb"
 }

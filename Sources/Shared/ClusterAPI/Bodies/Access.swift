@@ -13,11 +13,11 @@ package struct TokenAnswer: APIObject {
 
 /// The body of `PUT /v1/tls`. It replaces all three settings.
 package struct TLSChange: RequestParameters {
-    @Field("The options for connections from Kingbus to the MySQL servers, as in a URL: ssl-mode=verify-identity&ssl-ca=/etc/ca.pem.")
+    @Field("TLS options for connections from Kingbus to the MySQL servers, in URL syntax: ssl-mode=verify-identity&ssl-ca=/etc/ca.pem.")
     package var servers: String?
-    @Field("The same for connections from a MySQL server to a node or another server.")
+    @Field("TLS options for replication connections from a MySQL server to a node or another server.")
     package var replicas: String?
-    @Field("Whether the nodes refuse readers without TLS.")
+    @Field("Whether the nodes reject binlog clients that do not use TLS.")
     package var required: Bool?
 
     package init() {}
@@ -29,13 +29,13 @@ package struct TLSChange: RequestParameters {
 
 /// The TLS that the links of the cluster must have at least.
 package struct TLSAnswer: APIObject {
-    @Field("The options for connections from Kingbus to the MySQL servers, as in a URL. Null if there are none.")
+    @Field("TLS options for connections from Kingbus to the MySQL servers, in URL syntax. Null if none are set.")
     package var servers: String?
-    @Field("The same for connections from a MySQL server to a node or another server.")
+    @Field("TLS options for replication connections from a MySQL server to a node or another server.")
     package var replicas: String?
-    @Field("Whether the nodes refuse readers without TLS.")
+    @Field("Whether the nodes reject binlog clients that do not use TLS.")
     package var required: Bool
-    @Field("Whether the MySQL port of the node that answers has the certificate of its admin port.")
+    @Field("Whether this node uses the same certificate for its MySQL port and its admin port.")
     package var sharedCertificate: Bool
 
     package init() {}
@@ -58,7 +58,7 @@ extension StatusAnswer {
 
 /// The body of `POST /v1/passwords/compare`.
 package struct PasswordQuestion: RequestParameters, CustomStringConvertible {
-    @Field("The name of a user of the MySQL port, or with server the user of the server's URL.")
+    @Field("A user of the nodes' MySQL port or, if server is specified, the user in that server's URL.")
     package var user: String
     @Field("The name of a MySQL server. It need not be registered.")
     package var server: String?
@@ -87,7 +87,7 @@ package struct PasswordAnswer: APIObject {
         package static let allCases: [Age] = [present, former, new]
     }
 
-    @Field("Whether the cluster has this password now, has replaced or removed it, or does not know it.")
+    @Field("Whether the password is in use (present), was replaced or removed (former), or is unknown to the cluster (new).")
     package var age: Age
 
     package init() {}
@@ -97,11 +97,11 @@ package struct PasswordAnswer: APIObject {
 
 /// The body of `POST /v1/passwords/servers`: one step of a change of Kingbus's password at the MySQL servers.
 package struct ServerPasswordChange: RequestParameters, CustomStringConvertible {
-    @Field("The new password. The primary accepts it beside the old one. Without it, the one that is stored for the primary.")
+    @Field("The new password. The primary accepts it in addition to the old one. Defaults to the password stored for the primary.")
     package var password: String?
-    @Field("Whether the primary forgets the old password, if the cluster uses the new one at all servers.")
+    @Field("Whether the primary discards the old password, provided that the cluster uses the new one for all servers.")
     package var discard: Bool?
-    @Field("Whether nothing is changed.")
+    @Field("If true, nothing is changed.")
     package var dryRun: Bool?
 
     package init() {}

@@ -30,64 +30,69 @@ package struct ArchiveAnswer: APIObject {
         package static let allCases: [WhenFull] = [wait, purge]
     }
 
-    @Field("What the leader does with the archive. It is unknown if no leader has reported.")
+    @Field("The archiving state on the leader; unknown if no leader has reported it.")
     package var state: State
-    @Field("Why nothing is written. Null while objects are written, and if the archive is off.")
+    @Field("Why nothing is being archived. Null while archiving works, or if the archive is off.")
     package var reason: String?
-    @Field("The archive's address. Null if it is off.")
+    @Field("The archive's URL. Null if the archive is off.")
     package var url: String?
     @Field("New transactions are uploaded after at most this many seconds.")
     package var interval: UInt64?
-    @Field("The oldest segments are deleted while the archive is larger. Null for no limit.")
+    @Field("The oldest segments are deleted while the archive exceeds this size. Null for no limit.")
     package var retainBytes: UInt64?
     @Field("Segments are deleted this many seconds after their last event arrived. Null for no limit.")
     package var retainAge: UInt64?
-    @Field("Whether segments that are not archived stay if a disk is nearly full, or are purged.")
+    @Field("Whether unarchived segments are kept (wait) or purged when a disk is nearly full.")
     package var whenFull: WhenFull?
-    @Field("Whether the cluster has stored credentials. If not, each node uses those of its environment.")
+    @Field("Whether credentials are stored in the cluster. If not, each node takes them from its environment.")
     package var hasCredentials: Bool = false
-    @Field("The number of keys that the cluster has. With none, objects are not encrypted.")
+    @Field("The number of encryption keys. If 0, objects are not encrypted.")
     package var keys: UInt64 = 0
-    @Field("The timeline that new objects go to.")
+    @Field("The timeline to which new objects are written.")
     package var timeline: String?
-    @Field("The time of the oldest archived transaction: RFC 3339, UTC. Null if it is not known.")
+    @Field("The time of the oldest archived transaction: RFC 3339, UTC. Null if unknown.")
     package var oldestTime: String?
-    @Field("The number of archived closed segments.")
+    @Field("The number of complete segments in the archive.")
     package var segments: UInt64 = 0
-    @Field("The size of their objects.")
+    @Field("The total size of the objects that hold these segments.")
     package var bytes: UInt64 = 0
-    @Field("How long the oldest transaction that is not archived has waited. Null if it is not known.")
+    @Field("How long the oldest unarchived transaction has been waiting. Null if unknown.")
     package var lagSeconds: Double?
-    @Field("The size of the part of the log that is not archived. Null if it is not known.")
+    @Field("The size of the cluster log that is not archived yet. Null if unknown.")
     package var pendingBytes: UInt64?
-    @Field("The transactions that the archive has, together with those before it. Null if they are not known.")
+    @Field("The archived transactions, plus those that precede the archive. Null if unknown.")
     package var archivedGTIDSet: String?
     @Field("The transactions before the archive's first segment.")
     package var purgedGTIDSet: String?
     @Field("Whether each member can read the archive.")
     package var nodes: [ArchiveAccess] = []
     /// Release 0.5.0 does not send the fields from here on.
-    @Field("The transactions that the cluster never had, and those of accepted holes. Absent if they are not known.", .newer)
+    @Field("The transactions that the cluster never received, plus those in accepted gaps. Absent if unknown.", .newer)
     package var lostGTIDSet: String?
-    @Field("The public keys of the cluster's keys. The first one encrypts. Absent if they are not known.", .newer)
+    @Field("The public keys of the archive's encryption keys. The first key encrypts new objects. Absent if unknown.", .newer)
     package var publicKeys: [String]?
-    @Field("The id of the access key with which the leader last checked the store. Absent for a folder.", key: "access_key_id", .occasional)
+    @Field(
+        "The ID of the access key with which the leader last checked the store. Absent if the store is a directory.",
+        key: "access_key_id", .occasional)
     package var accessKeyID: String?
-    @Field("Only after a change, if a rule of the bucket lets new objects expire: what the store says about it.", .occasional)
+    @Field(
+        "The store's expiration notice. Present only after a change, if a lifecycle rule of the bucket expires new objects.", .occasional)
     package var expiry: String?
-    @Field("How long ago the leader has checked the names and trailers of all segments. Absent if it has not yet.", .newer)
+    @Field("The time since the leader last checked the names and trailers of all segments. Absent before the first check.", .newer)
     package var checkAgeSeconds: UInt64?
-    @Field("How many bytes a second the leader reads to check all bytes; 0 if it does not.", .newer)
+    @Field("The read rate of the leader's full content check, in bytes per second; 0 if the check is disabled.", .newer)
     package var checkRate: UInt64?
-    @Field("When the last check of all bytes ended: RFC 3339, UTC. Absent if none has.", .newer)
+    @Field("When the last full content check finished: RFC 3339, UTC. Absent if none has finished.", .newer)
     package var readTime: String?
-    @Field("Whether the store refuses to delete purged segments. Absent if it is not known.", .newer)
+    @Field("Whether the store denies the deletion of purged segments. Absent if unknown.", .newer)
     package var deletionDenied: Bool?
-    @Field("The places at which the archive cannot be read.", .newer)
+    @Field("The gaps in the archive: ranges of segments that cannot be read.", .newer)
     package var holes: [ArchiveHoleAnswer]?
-    @Field("Only after a check, if the leader has uploaded missing or damaged segments again meanwhile: their number.", .occasional)
+    @Field(
+        "The number of missing or corrupt segments that the leader uploaded again. Present only after a check that repaired any.",
+        .occasional)
     package var repairedSegments: UInt64?
-    @Field("The alerts of the status that concern the archive.", .newer)
+    @Field("The status alerts that concern the archive.", .newer)
     package var alerts: [AlertAnswer]?
 
     package init() {}
@@ -97,13 +102,13 @@ package struct ArchiveAnswer: APIObject {
 
 /// Archived segments in a row that cannot be read.
 package struct ArchiveHoleAnswer: APIObject {
-    @Field("The first entry of the first one. It names the hole.")
+    @Field("The first entry of the gap's first segment. It identifies the gap.")
     package var firstIndex: UInt64
-    @Field("Their transactions. Null if they are not known.")
+    @Field("The transactions in the gap. Null if unknown.")
     package var gtidSet: String?
-    @Field("What is wrong with the first one.")
+    @Field("Why the gap's first segment cannot be read.")
     package var reason: String
-    @Field("Whether a person has given them up.")
+    @Field("Whether an operator has accepted the loss of these segments.")
     package var accepted: Bool
 
     package init() {}
@@ -118,7 +123,7 @@ package struct ArchiveHoleAnswer: APIObject {
 
 /// The body of `POST /v1/archive/accept`.
 package struct ArchiveAcceptance: RequestParameters {
-    @Field("The first_index of the hole.")
+    @Field("The first_index of the gap.")
     package var firstIndex: WholeNumber
 
     package init() {}
@@ -130,9 +135,9 @@ package struct ArchiveAcceptance: RequestParameters {
 package struct ArchiveAccess: APIObject {
     @Field("The member's name.")
     package var name: String
-    @Field("Whether the member could read the archive when it last tried. Null if it is not known.")
+    @Field("Whether the member's last attempt to read the archive succeeded. Null if unknown.")
     package var reachesStore: Bool?
-    @Field("Why it could not, or why it is not known.")
+    @Field("Why the attempt failed, or why its result is unknown.")
     package var reason: String?
 
     package init() {}

@@ -8,37 +8,37 @@ package enum ArchiveRequest: Hashable, Sendable {
 
 /// The body of `PUT /v1/archive`. A setting that is left out stays as it is.
 package struct ArchiveChange: RequestParameters {
-    @Field("s3://BUCKET/PREFIX with parameters, or file:///FOLDER. Required if there is no archive yet.")
+    @Field("s3://BUCKET/PREFIX with parameters, or file:///DIRECTORY. Required if there is no archive yet.")
     package var url: String?
-    @Field("Replaces the stored credentials, together with secret_access_key. An empty text removes them.")
+    @Field("Replaces the stored credentials, together with secret_access_key. An empty string removes them.")
     package var accessKeyID: String?
     @Field("The secret of access_key_id. It is stored encrypted.")
     package var secretAccessKey: String?
-    @Field("The token of temporary credentials.")
+    @Field("The session token of temporary credentials.")
     package var sessionToken: String?
-    @Field("Secret keys of age. The first one encrypts from now on. Earlier keys are kept to decrypt.")
+    @Field("Secret keys in age format. The first key encrypts from now on. Previous keys are kept for decryption.")
     package var keys: [String]?
-    @Field("Secret keys of age that only decrypt.")
+    @Field("Secret keys in age format that are used only for decryption.")
     package var oldKeys: [String]?
-    @Field("The public key of an earlier key that the cluster forgets, even if objects need it.")
+    @Field("The public key of a previous key to remove from the cluster, even if objects still need it.")
     package var forgetKey: String?
-    @Field("How often new transactions are uploaded: seconds, or a text like 5s.")
+    @Field("How often new transactions are uploaded: seconds, or a string like 5s.")
     package var interval: AgeAmount?
-    @Field("The oldest segments are deleted while the archive is larger: bytes, or a text like 2TiB. Null for no limit.")
+    @Field("The oldest segments are deleted while the archive exceeds this size: bytes, or a string like 2TiB. Null for no limit.")
     package var retainBytes: Limit<ByteAmount>?
-    @Field("Segments are deleted this long after their last event arrived: seconds, or a text like 730d. Null for no limit.")
+    @Field("Segments are deleted this long after their last event arrived: seconds, or a string like 730d. Null for no limit.")
     package var retainAge: Limit<AgeAmount>?
-    @Field("Whether segments that are not archived stay if a disk is nearly full, or are purged.")
+    @Field("Whether unarchived segments are kept (wait) or purged when a disk is nearly full.")
     package var whenFull: ArchiveAnswer.WhenFull?
-    @Field("How much of the archive the leader reads each second to check all bytes: bytes, or a text like 2MiB. 0 for none.")
+    @Field("How much the leader reads per second for the full content check: bytes, or a string like 2MiB. 0 disables the check.")
     package var checkRate: ByteAmount?
     @Field(
-        "Whether to begin again from the nodes' log, if the URL does not have the cluster's archive, or has one that the log does not continue."
-    )
+        "Whether to start over from the cluster log if the URL does not hold the cluster's archive, or holds one that the log "
+            + "does not continue.")
     package var new: Bool?
-    @Field("Whether an endpoint on another machine may be used without TLS.")
+    @Field("Whether an endpoint on another host may be used without TLS.")
     package var insecure: Bool?
-    @Field("Whether nothing is changed. The error archive_incomplete then names the transactions that a new timeline would hide.")
+    @Field("If true, nothing is changed. The error archive_incomplete lists any transactions that a new timeline would hide.")
     package var dryRun: Bool?
 
     package init() {}
@@ -49,9 +49,10 @@ package struct ArchiveChange: RequestParameters {
 /// The body of `POST /v1/archive/resume`.
 package struct ArchiveResumption: RequestParameters {
     @Field(
-        "Whether to go on although the last timeline is missing, another cluster writes to it, or it has transactions that the nodes lack.")
+        "Whether to resume even if the last timeline is missing, is written by another cluster, or has transactions that the "
+            + "nodes do not have.")
     package var force: Bool?
-    @Field("Whether nothing is changed. The error archive_incomplete then names the transactions that the new timeline would hide.")
+    @Field("If true, nothing is changed. The error archive_incomplete lists any transactions that the new timeline would hide.")
     package var dryRun: Bool?
 
     package init() {}
@@ -61,19 +62,19 @@ package struct ArchiveResumption: RequestParameters {
 
 /// The body of `POST /v1/archive/purge`: one of the first three says which archived segments to delete.
 package struct ArchivePurgeRequest: RequestParameters {
-    @Field("Purge files whose transactions are all in this set.")
+    @Field("Delete segments whose transactions are all in this GTID set.")
     package var toGTIDSet: String?
-    @Field("Delete the oldest segments while the archive is larger: bytes, or a text like 2TiB.")
+    @Field("Delete the oldest segments while the archive exceeds this size: bytes, or a string like 2TiB.")
     package var keepBytes: ByteAmount?
-    @Field("Purge files whose last event arrived longer ago: seconds, or a text like 7d.")
+    @Field("Delete segments whose last event arrived more than this long ago: seconds, or a string like 7d.")
     package var keepAge: AgeAmount?
-    @Field("Whether nothing is purged, and the answer says what would be.")
+    @Field("If true, nothing is deleted, and the response shows what would be.")
     package var dryRun: Bool?
     /// Releases before 0.6.0 refuse the key.
-    @Field("Whether to delete segments that the proved backup needs, too.")
+    @Field("Whether to also delete segments that the verified backup needs.")
     package var force: Bool?
     /// Releases before 0.8.0 refuse the key.
-    @Field("Purge no file from this entry on. With the first_index of a dry run, no more is purged than that run has shown.")
+    @Field("Keep all segments from this entry on. Pass the first_index of a dry run to delete no more than the dry run showed.")
     package var belowIndex: UInt64?
 
     package init() {}

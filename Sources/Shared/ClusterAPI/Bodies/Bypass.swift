@@ -1,14 +1,14 @@
 /// The body of `POST /v1/bypass`: lets the primary commit without the cluster. The node that answers does that itself, also without a leader.
 package struct BypassRequest: RequestParameters {
-    @Field("Why, for the status and the history: at most 200 bytes.")
+    @Field("The reason, shown in the status and the history: at most 200 bytes.")
     package var reason: String?
-    @Field("It lasts at least this long: seconds, or a text like 2h. At most 7 days.")
+    @Field("The minimum duration of the bypass: seconds, or a string like 2h. At most 7 days.")
     package var duration: AgeAmount?
-    @Field("Whether to go on although a server that can become the primary cannot be reached.")
+    @Field("Whether to continue even if a server that can be promoted is unreachable.")
     package var force: Bool?
-    @Field("Only this server may be the primary, usually the one that a dry run has named.")
+    @Field("The server that must be the primary, usually the one that a dry run returned.")
     package var server: String?
-    @Field("Whether nothing is changed, and the answer says what would be.")
+    @Field("If true, nothing is changed, and the response shows what would be.")
     package var dryRun: Bool?
 
     package init() {}
@@ -18,9 +18,9 @@ package struct BypassRequest: RequestParameters {
 package struct BypassAnswer: APIObject {
     @Field("The server whose commits do not wait for the cluster. Null if there is no bypass.")
     package var server: String?
-    @Field("The changes, each as a phrase.")
+    @Field("A short description of each change.")
     package var changes: [String] = []
-    @Field("What a person should know.")
+    @Field("Warnings for the operator.")
     package var warnings: [String] = []
 
     package init() {}

@@ -2,7 +2,7 @@
 package struct ClusterAnswer: APIObject {
     @Field("The cluster's UUID.")
     package var id: String
-    @Field("What people call the cluster. Null if it has no name.")
+    @Field("The cluster's name. Null if it has none.")
     package var name: String?
 
     package init() {}

@@ -1,6 +1,6 @@
 /// `GET /v1/consumers`, and the answer to every change of them.
 package struct ConsumersAnswer: APIObject {
-    @Field("Readers for which the log is kept while they are disconnected.")
+    @Field("The binlog clients for which the cluster log is retained while they are disconnected.")
     package var consumers: [ConsumerStatus]
 
     package init() {}
@@ -25,18 +25,18 @@ package struct ConsumerStatus: APIObject {
     package var name: String
     @Field("Whether all binlogs that the consumer needs are still available (held), or some are purged.")
     package var state: State
-    @Field("Whether the consumer is reading, at any node.")
+    @Field("Whether the consumer is connected to any node.")
     package var connected: Bool
-    @Field("The most that is kept for the consumer, in addition to what is kept anyway.")
+    @Field("The maximum size retained for the consumer in addition to normal retention.")
     package var holdBytes: UInt64
-    @Field("The first entry of the first file that the consumer needs.")
+    @Field("The first entry of the oldest segment that the consumer needs.")
     package var neededIndex: UInt64
-    @Field("The size of the log from that file on. It is kept for the consumer, which may have read all of it.")
+    @Field("The size of the cluster log from that segment on. It is retained for the consumer, which may already have read all of it.")
     package var behindBytes: UInt64
     /// Release 0.4.0 does not send it.
-    @Field("Transactions that the consumer lacks. Null if it is not known, as while it is not connected.")
+    @Field("The number of transactions by which the consumer lags. Null if unknown, for example while it is disconnected.")
     package var lagTransactions: UInt64?
-    @Field("Whether the consumer gets compressed transactions as uncompressed events.")
+    @Field("Whether the consumer receives compressed transactions as uncompressed events.")
     package var expandCompressed: Bool
     /// Nil from older nodes.
     @Field("Whether the MySQL port has a user of this name. Without one, the consumer cannot log in.")
@@ -63,9 +63,9 @@ package struct ConsumerStatus: APIObject {
 package struct ConsumerAddition: RequestParameters {
     @Field("The consumer's name, which is the user name that it logs in with.")
     package var name: String
-    @Field("The most that is kept for the consumer, in addition to what is kept anyway: bytes, or a text like 50GiB.")
+    @Field("The maximum size retained for the consumer in addition to normal retention: bytes, or a string like 50GiB.")
     package var holdBytes: ByteAmount?
-    @Field("Whether the consumer gets compressed transactions as uncompressed events.")
+    @Field("Whether the consumer receives compressed transactions as uncompressed events.")
     package var expandCompressed: Bool?
 
     package init() {}

@@ -2,32 +2,34 @@
 package struct DrillReport: RequestParameters {
     @Field("Whether the backup was restored and rolled forward, and no difference was found.")
     package var passed: Bool
-    @Field("Why the drill has failed. Required if it has.")
+    @Field("Why the restore drill failed. Required if it failed.")
     package var reason: String?
     @Field("The name of the backup, such as its path.")
     package var backup: String
-    @Field("The transactions that the backup has. Required if the drill has passed.")
+    @Field("The transactions in the backup. Required if the drill passed.")
     package var backupGTIDSet: String?
-    @Field("When the backup was made: seconds since 1970. A time in the future is ignored.")
+    @Field("When the backup was taken, in seconds since 1970. A time in the future is ignored.")
     package var backupTime: WholeNumber?
-    @Field("The transactions that the restored server had in the end. Required if the drill has passed.")
+    @Field("The restored server's final GTID set. Required if the drill passed.")
     package var restoredGTIDSet: String?
-    @Field("How many seconds the restore took. Required if the drill has passed.")
+    @Field("How many seconds the restore took. Required if the drill passed.")
     package var seconds: WholeNumber?
     @Field("Whether the restored rows were compared with those of a running server.")
     package var compared: Bool?
-    @Field("The next drill is due after this time: seconds, or a text like 7d. With 0 it is never due. Without the key, the time stays.")
+    @Field("The time until the next drill is due: seconds, or a string like 7d; 0 for never. If omitted, the interval is unchanged.")
     package var everySeconds: AgeAmount?
     /// Releases before 0.7.0 refuse this key and the next three.
-    @Field("The tables of the drill, such as shop.*, or * for all. Each selection has its own record.")
+    @Field("The tables that the drill restored, such as shop.*, or * for all. Each selection has its own record.")
     package var selection: String?
-    @Field("The tables that were left out on purpose.")
+    @Field("The tables that were deliberately excluded.")
     package var excluded: String?
-    @Field("The log is kept for the proved backups that reach so far back: seconds, or a text like 7d. With 0, only for the last one.")
+    @Field(
+        "The recovery window for which the cluster log is retained for verified backups: seconds, or a string like 7d. "
+            + "If 0, it is retained only for the last backup.")
     package var windowSeconds: AgeAmount?
-    @Field("An alert is raised if the last proved backup is older: seconds, or a text like 26h. With 0, the default applies.")
+    @Field("An alert is raised if the last verified backup is older than this: seconds, or a string like 26h. If 0, the default applies.")
     package var maxAgeSeconds: AgeAmount?
-    @Field("Whether the report is only checked, and nothing is recorded.")
+    @Field("If true, the report is only validated, and nothing is recorded.")
     package var dryRun: Bool?
 
     package init() {}
@@ -80,21 +82,21 @@ package struct DrillAnswer: APIObject {
         package static let allCases: [State] = [untried, recoverable, failed, broken, unknown]
     }
 
-    @Field("Only recoverable means that the last drill has passed, and that all of the log since its backup is there.")
+    @Field("Only recoverable means that the last restore drill passed and that all binlogs since its backup are available.")
     package var state: State
-    @Field("The same for people, in one line.")
+    @Field("A one-line description of the state.")
     package var summary: String
-    @Field("Only if a drill has passed: the last one that has.", .occasional)
+    @Field("The last successful drill. Absent if there is none.", .occasional)
     package var passed: PassedDrill?
-    @Field("Only if the last drill has failed: that drill.", .occasional)
+    @Field("The last drill. Present only if it failed.", .occasional)
     package var failed: FailedDrill?
-    @Field("The seconds from one drill to the next. Null if none is expected.")
+    @Field("The interval between drills, in seconds. Null if no drill is expected.")
     package var everySeconds: UInt64?
-    @Field("Until when retention keeps the log since the proved backup although it exceeds the limits: RFC 3339, UTC. Null if it does not.")
+    @Field("Until when the cluster log since the verified backup is kept beyond the retention limits: RFC 3339, UTC. Null if it is not.")
     package var heldUntil: String?
     @Field("Why the cluster cannot record a drill yet. Null if it can.")
     package var refusal: String?
-    @Field("Only if a drill has named its selection: each selection of tables, the one in the worst state first.", .occasional)
+    @Field("Each selection of tables, worst state first. Present only if a drill has specified a selection.", .occasional)
     package var selections: [SelectionDrills]?
 
     package init() {}
@@ -109,13 +111,13 @@ package struct DrillAnswer: APIObject {
 package struct SelectionDrills: APIObject {
     @Field("The tables, or * for all.")
     package var selection: String
-    @Field("Only recoverable means that the last drill has passed, and that all of the log since its backup is there.")
+    @Field("Only recoverable means that the last restore drill passed and that all binlogs since its backup are available.")
     package var state: DrillAnswer.State
-    @Field("The same for people, in one line.")
+    @Field("A one-line description of the state.")
     package var summary: String
-    @Field("When the oldest proved backup was made that can be rolled forward to now: RFC 3339, UTC. Null if none is known.")
+    @Field("The time of the oldest verified backup that can be rolled forward to the present: RFC 3339, UTC. Null if none is known.")
     package var recoverableFrom: String?
-    @Field("How many seconds back the log is kept for proved backups. Null if it is kept only for the last one.")
+    @Field("The recovery window for verified backups, in seconds. Null if the cluster log is retained only for the last backup.")
     package var windowSeconds: UInt64?
 
     package init() {}
@@ -123,13 +125,13 @@ package struct SelectionDrills: APIObject {
 
 /// A drill that has passed.
 package struct PassedDrill: APIObject {
-    @Field("When it was reported: RFC 3339, UTC.")
+    @Field("When the drill was reported: RFC 3339, UTC.")
     package var time: String
     @Field("The name of the backup.")
     package var backup: String
-    @Field("The transactions that the backup has.")
+    @Field("The transactions in the backup.")
     package var backupGTIDSet: String
-    @Field("When the backup was made: RFC 3339, UTC. Null if it is not known.")
+    @Field("When the backup was taken: RFC 3339, UTC. Null if unknown.")
     package var backupTime: String?
     @Field("How many seconds the restore took.")
     package var seconds: UInt64
@@ -150,11 +152,11 @@ package struct PassedDrill: APIObject {
 
 /// A drill that has failed.
 package struct FailedDrill: APIObject {
-    @Field("When it was reported: RFC 3339, UTC.")
+    @Field("When the drill was reported: RFC 3339, UTC.")
     package var time: String
     @Field("The name of the backup.")
     package var backup: String
-    @Field("Why it has failed.")
+    @Field("Why the drill failed.")
     package var reason: String
 
     package init() {}
@@ -168,9 +170,9 @@ package struct FailedDrill: APIObject {
 
 /// The body of `PUT /v1/holds`: keeps the log for a recovery that runs. A second request with the same name renews the hold.
 package struct HoldRequest: RequestParameters {
-    @Field("A name that no other recovery has.")
+    @Field("A unique name for the recovery.")
     package var name: String
-    @Field("The transactions that the recovery's backup has. All later ones are kept.")
+    @Field("The transactions in the backup being restored. All later transactions are retained.")
     package var gtidSet: String
 
     package init() {}
@@ -183,7 +185,7 @@ package struct HoldRequest: RequestParameters {
 
 /// The answer to a change of a hold.
 package struct HoldAnswer: APIObject {
-    @Field("When the hold ends unless it is renewed: RFC 3339, UTC. Null if it has ended.")
+    @Field("When the hold expires unless it is renewed: RFC 3339, UTC. Null if it was released.")
     package var until: String?
 
     package init() {}

@@ -14,14 +14,14 @@ package struct EntryAnswer: APIObject {
         package static let allCases = [segment, noop, membership, settings, purge, events, abort]
     }
 
-    @Field("The entry's place in the log.")
+    @Field("The entry's index in the cluster log.")
     package var index: UInt64
     @Field("The Raft term.")
     package var term: UInt64
     @Field("What the entry contains.")
     package var kind: Kind
     /// 32 hexadecimal digits.
-    @Field("A checksum of the log up to this entry. If it is equal on two nodes, their logs are equal up to here.")
+    @Field("A checksum of the cluster log up to this entry. If it matches on two nodes, their logs are identical up to this entry.")
     package var chain: String
     @Field("A checksum of the entry's content.", key: "payload_crc32c")
     package var payloadChecksum: UInt32

@@ -1,12 +1,12 @@
 /// `GET /v1/servers/{name}/errant`: the transactions that only one server has.
 package struct ErrantAnswer: APIObject {
-    @Field("The transactions that only the server has.")
+    @Field("The server's errant transactions.")
     package var gtidSet: String
-    @Field("Those that change rows or definitions.")
+    @Field("The errant transactions that change rows or schema.")
     package var changingGTIDSet: String
-    @Field("Those that its binary log no longer has, or that were not read in time. They may change anything.")
+    @Field("The errant transactions that were purged from the server's binlog, or not read in time. Their effect is unknown.")
     package var unreadGTIDSet: String
-    @Field("The first 100 that were read.")
+    @Field("The first 100 errant transactions that were read.")
     package var transactions: [ErrantTransaction]
 
     package init() {}
@@ -22,11 +22,11 @@ package struct ErrantAnswer: APIObject {
 package struct ErrantTransaction: APIObject {
     @Field("The transaction's GTID.")
     package var gtid: String
-    @Field("When the server wrote it: RFC 3339, UTC.")
+    @Field("When the server wrote the transaction: RFC 3339, UTC.")
     package var time: String
-    @Field("Whether it changes rows or definitions.")
+    @Field("Whether the transaction changes rows or schema.")
     package var changesData: Bool
-    @Field("The kinds of its statements, and the tables whose rows it changes. It has no values.")
+    @Field("The transaction's statement types and the tables whose rows it changes, without row values.")
     package var summary: String
 
     package init() {}
@@ -41,9 +41,9 @@ package struct ErrantTransaction: APIObject {
 
 /// The body of `POST /v1/servers/{name}/errant`: commits empty transactions with the server's own GTIDs at the primary.
 package struct CoverRequest: RequestParameters {
-    @Field("Cover only these transactions. Without it, all that only the server has.")
+    @Field("Inject empty transactions only for these GTIDs. Defaults to all of the server's errant transactions.")
     package var gtidSet: String?
-    @Field("Also cover transactions that change data or cannot be read. The server's data then differs.")
+    @Field("Also inject empty transactions for GTIDs that change data or cannot be read. The server's data then differs.")
     package var force: Bool?
 
     package init() {}
@@ -56,9 +56,9 @@ package struct CoverRequest: RequestParameters {
 
 /// The answer to `POST /v1/servers/{name}/errant`.
 package struct CoverAnswer: APIObject {
-    @Field("The GTIDs that this request has given to empty transactions.")
+    @Field("The GTIDs for which this request injected empty transactions.")
     package var coveredGTIDSet: String
-    @Field("Those for which there was no time. Send the request again to continue.")
+    @Field("The GTIDs that were not processed in time. Repeat the request to continue.")
     package var remainingGTIDSet: String
 
     package init() {}

@@ -1,11 +1,11 @@
 /// The answer to every request that fails.
 package struct ErrorAnswer: APIObject {
     package struct Reason: APIObject {
-        @Field("For programs. It does not change between releases.")
+        @Field("A machine-readable code. It does not change between releases.")
         package var code: String
         @Field("What is wrong, and where.")
         package var message: String
-        @Field("What to do. Empty if the message says everything.")
+        @Field("What to do. Empty if the message is sufficient.")
         package var hint: String
 
         package init() {}

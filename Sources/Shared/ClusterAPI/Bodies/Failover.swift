@@ -18,13 +18,13 @@ package struct PrimaryAnswer: APIObject {
         package static let allCases = [open, leaving, closed, chosen, none]
     }
 
-    @Field("The server's name. Null while no server is the primary.")
+    @Field("The primary's name. Null while there is no primary.")
     package var server: String?
     @Field("The primary's address, as host:port. Null while there is no primary.")
     package var address: String?
-    @Field("Increases each time that the primary is replaced.")
+    @Field("Increases with each primary change.")
     package var epoch: UInt64
-    @Field("How far the last change of the primary has come; open if it is complete.")
+    @Field("The progress of the last primary change; open means that it is complete.")
     package var step: Step
 
     package init() {}
@@ -39,13 +39,13 @@ package struct PrimaryAnswer: APIObject {
 
 /// The body of `POST /v1/failover`: asks for another primary.
 package struct FailoverRequest: RequestParameters {
-    @Field("The next primary. Without it, the best one is chosen.")
+    @Field("The server to promote. If omitted, the best candidate is chosen.")
     package var to: String?
-    @Field("Replace a primary that still answers at once, without waiting for its last transactions.")
+    @Field("Replace the primary immediately, even if it still responds, without waiting for its last transactions.")
     package var force: Bool?
-    @Field("The epoch of the primary to replace. If there is another one already, nothing is changed.")
+    @Field("The epoch of the primary to replace. If that primary was already replaced, nothing is changed.")
     package var epoch: WholeNumber?
-    @Field("Whether nothing is changed, and the answer has a plan.")
+    @Field("If true, nothing is changed, and the response contains a plan.")
     package var dryRun: Bool?
 
     package init() {}
@@ -62,7 +62,7 @@ package struct FailoverAnswer: APIObject {
     /// It is that of the primary that is being replaced. `GET /v1/primary?after=EPOCH` waits for the next one.
     @Field("The epoch of the primary being replaced. GET /v1/primary?after=EPOCH waits for the next primary.")
     package var epoch: UInt64
-    @Field("Only after a dry run: what the request would do.", .occasional)
+    @Field("What the request would do. Present only after a dry run.", .occasional)
     package var plan: FailoverPlan?
 
     package init() {}
@@ -72,15 +72,15 @@ package struct FailoverAnswer: APIObject {
 
 /// What a request for another primary would do now.
 package struct FailoverPlan: APIObject {
-    @Field("The server that would become the next primary. Null if none would.")
+    @Field("The server that would be promoted. Null if there is none.")
     package var next: String?
-    @Field("Why the primary would stay. Otherwise null.")
+    @Field("Why the primary would not be replaced. Otherwise null.")
     package var refusal: String?
-    @Field("All servers but the primary, ordered by name.")
+    @Field("All servers except the primary, ordered by name.")
     package var servers: [ServerChoice]
-    @Field("The 20 oldest writes at the primary that have lasted a second or more. They would delay the change, or fail in it.")
+    @Field("The 20 oldest writes on the primary that have run for at least a second. They would delay the switchover, or fail during it.")
     package var writes: [LongWrite]
-    @Field("Why commits can be lost in the change, or why the list of writes may be incomplete.")
+    @Field("Why the primary change could lose commits, or why the list of writes may be incomplete.")
     package var warning: String?
 
     package init() {}
@@ -98,7 +98,7 @@ package struct FailoverPlan: APIObject {
 package struct ServerChoice: APIObject {
     @Field("The server's name.")
     package var name: String
-    @Field("Why it would become the primary, or why not.")
+    @Field("Why the server would or would not be promoted.")
     package var reason: String
 
     package init() {}
@@ -111,16 +111,16 @@ package struct ServerChoice: APIObject {
 
 /// A session of the primary with a statement, a transaction or a lock for writing.
 package struct LongWrite: APIObject {
-    @Field("The session's number at the primary.")
+    @Field("The session's connection ID on the primary.")
     package var id: UInt64
     @Field("The session's user.")
     package var user: String
-    @Field("The age of its transaction or statement.")
+    @Field("The age of the session's transaction or statement.")
     package var seconds: UInt64
-    @Field("The rows that its transaction has changed.")
+    @Field("The number of rows that the session's transaction has changed.")
     package var rows: UInt64
     /// The rest of the statement is left out, because it may contain data.
-    @Field("The first word of its statement. Null if none runs.")
+    @Field("The first keyword of the running statement. Null if no statement is running.")
     package var statement: String?
 
     package init() {}
@@ -136,7 +136,7 @@ package struct LongWrite: APIObject {
 
 /// The body of `PUT /v1/failover`.
 package struct FailoverChange: RequestParameters {
-    @Field("Whether a primary that no longer answers is replaced without being asked to.")
+    @Field("Whether automatic failover is enabled.")
     package var automatic: Bool
 
     package init() {}

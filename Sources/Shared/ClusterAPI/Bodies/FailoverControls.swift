@@ -1,10 +1,8 @@
 /// `GET /v1/maintenance`, and the answer to every change of it.
 package struct MaintenanceListAnswer: APIObject {
-    @Field("What Kingbus leaves alone for a time: first the whole cluster, then single servers.")
+    @Field("The active maintenance windows: first for the whole cluster, then for individual servers.")
     package var maintenance: [MaintenanceStatus]
-    @Field(
-        "Only if the beginning of a maintenance has changed something at the server, or has failed to: what a person should know.",
-        .occasional)
+    @Field("A note for the operator. Present only if starting the maintenance changed something on the server, or failed to.", .occasional)
     package var note: String?
 
     package init() {}
@@ -16,15 +14,15 @@ package struct MaintenanceListAnswer: APIObject {
 package struct MaintenanceStatus: APIObject {
     @Field("The server's name. Null for the whole cluster.")
     package var server: String?
-    @Field("When it was asked for: RFC 3339, UTC.")
+    @Field("When the maintenance was requested: RFC 3339, UTC.")
     package var since: String
-    @Field("When it ends: RFC 3339, UTC.")
+    @Field("When the maintenance ends: RFC 3339, UTC.")
     package var until: String
-    @Field("The time until then, by the clock of the node that answers.")
+    @Field("The remaining time, by this node's clock.")
     package var secondsLeft: UInt64
-    @Field("What the maintenance is for.")
+    @Field("The reason for the maintenance.")
     package var reason: String
-    @Field("The person and address that asked for it. Null if the cluster has acted by itself.")
+    @Field("The operator and address that requested the maintenance. Null if Kingbus started it automatically.")
     package var by: String?
 
     package init() {}
@@ -43,9 +41,9 @@ package struct MaintenanceStatus: APIObject {
 package struct MaintenanceRequest: RequestParameters {
     @Field("The server's name. Null for the whole cluster.")
     package var server: String?
-    @Field("It ends after this time: seconds, or a text like 2h. At most 7 days.")
+    @Field("The duration of the maintenance: seconds, or a string like 2h. At most 7 days.")
     package var duration: AgeAmount
-    @Field("What the maintenance is for: at most 200 bytes.")
+    @Field("The reason for the maintenance: at most 200 bytes.")
     package var reason: String
 
     package init() {}

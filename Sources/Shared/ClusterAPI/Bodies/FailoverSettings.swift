@@ -2,24 +2,24 @@ import LogFormat
 
 /// `GET /v1/failover/settings`, and the answer to their change.
 package struct FailoverSettingsAnswer: APIObject {
-    @Field("A primary is replaced after it has not answered for this many seconds: 3 to 3600.")
+    @Field("Fail over after the primary has not responded for this many seconds: 3 to 3600.")
     package var detectAfter: UInt64
-    @Field("A primary that answers is replaced after it could not commit for this many seconds: 5 to 3600. Null for never.")
+    @Field("Fail over after a responsive primary has been unable to commit for this many seconds: 5 to 3600. Null for never.")
     package var stuckAfter: UInt64?
-    @Field("After this many automatic changes within an hour, a person has to decide: 1 to 60.")
+    @Field("After this many automatic failovers within an hour, an operator must decide: 1 to 60.")
     package var maxPerHour: UInt64
-    @Field("Whether a new primary runs the scheduled events that were enabled at the old one.")
+    @Field("Whether a new primary runs the scheduled events that were enabled on the former primary.")
     package var enableEvents: Bool
     /// Release 0.5.0 does not send it.
-    @Field("Whether an automatic failover may choose a server outside the zone of the primary.", .newer)
+    @Field("Whether an automatic failover may promote a server outside the primary's zone.", .newer)
     package var crossZones: Bool?
     /// Release 0.6.0 does not send it, which means the same as null.
     @Field(
-        "A primary that has ended the dump is replaced after its machine has refused connections for this many seconds: 0.05 to 3600. Null for never."
-    )
+        "Fail over after the primary has closed the binlog dump and its host has refused connections for this many seconds: 0.05 "
+            + "to 3600. Null for never.")
     package var refusedAfter: Double?
     /// Release 0.7.0 does not send it, which means the same as null.
-    @Field("Flow control slows the writers, so that a candidate can catch up within this many seconds: 1 to 3600. Null for never.")
+    @Field("Flow control throttles writes so that a candidate can catch up within this many seconds: 1 to 3600. Null disables it.")
     package var targetLag: UInt64?
 
     package init() {}
@@ -45,23 +45,23 @@ package struct FailoverSettingsAnswer: APIObject {
 
 /// The body of `PUT /v1/failover/settings`. A setting that is left out stays as it is.
 package struct FailoverSettingsChange: RequestParameters {
-    @Field("A primary is replaced after it has not answered for this many seconds: 3 to 3600.")
+    @Field("Fail over after the primary has not responded for this many seconds: 3 to 3600.")
     package var detectAfter: AgeAmount?
-    @Field("A primary that answers is replaced after it could not commit for this many seconds: 5 to 3600. Null for never.")
+    @Field("Fail over after a responsive primary has been unable to commit for this many seconds: 5 to 3600. Null for never.")
     package var stuckAfter: Limit<AgeAmount>?
-    @Field("After this many automatic changes within an hour, a person has to decide: 1 to 60.")
+    @Field("After this many automatic failovers within an hour, an operator must decide: 1 to 60.")
     package var maxPerHour: WholeNumber?
-    @Field("Whether a new primary runs the scheduled events that were enabled at the old one.")
+    @Field("Whether a new primary runs the scheduled events that were enabled on the former primary.")
     package var enableEvents: Bool?
-    @Field("Whether an automatic failover may choose a server outside the zone of the primary.", .occasional)
+    @Field("Whether an automatic failover may promote a server outside the primary's zone.", .occasional)
     package var crossZones: Bool?
     @Field(
-        "A primary that has ended the dump is replaced after its machine has refused connections for this many seconds: 0.05 to 3600. Null for never.",
-        .occasional)
+        "Fail over after the primary has closed the binlog dump and its host has refused connections for this many seconds: 0.05 "
+            + "to 3600. Null for never.", .occasional)
     package var refusedAfter: Limit<ShortAgeAmount>?
     @Field(
-        "Flow control slows the writers, so that a candidate can catch up within this many seconds: 1 to 3600. Null for never.", .occasional
-    )
+        "Flow control throttles writes so that a candidate can catch up within this many seconds: 1 to 3600. Null disables it.",
+        .occasional)
     package var targetLag: Limit<AgeAmount>?
 
     package init() {}

@@ -2,21 +2,21 @@
 package struct ServerPreparation: RequestParameters, CustomStringConvertible {
     @Field("The server, as mysql://user@host:port.")
     package var url: String
-    @Field("The user's password. Without it, the stored one is used if the URL stays the same.")
+    @Field("The password of the Kingbus account. If omitted, the password in the URL or the one stored for this server is used.")
     package var password: String?
-    @Field("The priority with which it is to be registered. A server with 0 needs no plugin for semi-synchronous replication.")
+    @Field("The priority that the server will be registered with. A server with priority 0 needs no semi-sync plugin.")
     package var priority: WholeNumber?
-    @Field("Whether the server has just got a copy of another server's data. It then replaces the registered server with this name.")
+    @Field("Whether the server was just cloned from another server. It then replaces the registered server of this name.")
     package var copied: Bool?
-    @Field("Whether a registered server is to give a copy, and needs the plugin for that.")
+    @Field("Whether a registered server will be a clone donor, and needs the clone plugin.")
     package var donor: Bool?
-    @Field("Whether nothing is changed, and the answer says what would be.")
+    @Field("If true, nothing is changed, and the response shows what would be.")
     package var dryRun: Bool?
-    @Field("Only for a dry run: whether to plan for a replica of a primary that is not registered yet.")
+    @Field("Dry run only: whether to plan for a replica of a primary that is not registered yet.")
     package var asReplica: Bool?
-    @Field("Only with as_replica: its transactions that the primary lacks. It is refused unless they change no data.")
+    @Field("Only with as_replica: the server's errant transactions. The server is rejected unless they change no data.")
     package var errantGTIDSet: String?
-    @Field("The options for TLS that a replica gets instead of those of the cluster's rule, as in a URL. The rule does not change.")
+    @Field("TLS options for this replica's replication connection, in URL syntax. They override the cluster's setting without changing it.")
     package var replicationTLS: String?
 
     package init() {}
@@ -29,13 +29,15 @@ package struct ServerPreparation: RequestParameters, CustomStringConvertible {
 
 /// The body of `POST /v1/servers/{name}/leave`: takes back what Kingbus has changed at a server, and removes it from the list.
 package struct ServerLeaving: RequestParameters, CustomStringConvertible {
-    @Field("Whether only the saved settings are taken back. A replica then stays at the nodes, and commits still wait for the cluster.")
+    @Field(
+        "Whether to revert only the saved settings. "
+            + "A replica then keeps replicating from the nodes, and commits still wait for the cluster.")
     package var keepReplication: Bool?
-    @Field("The user that a replica logs in as at the primary. Without it, the one that it had before.")
+    @Field("The user with which a replica connects to the primary. Defaults to the replica's previous replication user.")
     package var replicaUser: String?
-    @Field("The password of that user.")
+    @Field("The password of replica_user.")
     package var replicaPassword: String?
-    @Field("Whether nothing is changed, and the answer says what would be.")
+    @Field("If true, nothing is changed, and the response shows what would be.")
     package var dryRun: Bool?
 
     package init() {}
@@ -53,29 +55,29 @@ package struct HandoverAnswer: APIObject {
         case serverSettings = "server_settings"
     }
 
-    @Field("The changes, each as a phrase. Empty if there is nothing to do.")
+    @Field("A short description of each change. Empty if there is nothing to do.")
     package var changes: [String] = []
-    @Field("What a person should know or do.")
+    @Field("Warnings and advice for the operator.")
     package var warnings: [String] = []
     /// Releases before 0.7.0 do not send it.
-    @Field("Only for a preparation: the code of each warning, in the same order, such as no_retention.", .occasional)
+    @Field("Only when preparing a server: the code of each warning, in the same order, such as no_retention.", .occasional)
     package var warningCodes: [String]?
-    @Field("Whether POST /v1/servers refuses the server unless it is prepared first.")
+    @Field("Whether POST /v1/servers rejects the server unless it is prepared first.")
     package var needsPreparation: Bool = false
-    @Field("For a server that leaves: the SQL, without passwords.")
+    @Field("When detaching a server: the SQL statements, without passwords.")
     package var statements: [String] = []
-    @Field("The server's server_uuid. Null if it does not answer.")
+    @Field("The server's server_uuid. Null if the server does not respond.")
     package var serverUUID: String?
-    @Field("The server_uuid of the server that it replicates from now. Null if it does not replicate.")
+    @Field("The server_uuid of the server's current replication source. Null if the server is not replicating.")
     package var sourceUUID: String?
-    @Field("Whether it accepts writes.")
+    @Field("Whether the server is writable.")
     package var writable: Bool = false
-    @Field("The transactions that it has.")
+    @Field("The server's gtid_executed.")
     package var executedGTIDSet: String = ""
     /// Releases before 0.7.0 do not send it.
-    @Field("Only for a preparation: who reads its binlog, apart from the nodes and the registered servers.", .occasional)
+    @Field("Only when preparing a server: its binlog clients, other than the nodes and the registered servers.", .occasional)
     package var readers: [ReaderAnswer]?
-    @Field("Only if a change has failed without which the server can still be registered: what is missing.", .occasional)
+    @Field("What is missing. Present only if a change failed that is not required to register the server.", .occasional)
     package var failure: String?
 
     package init() {}
@@ -90,9 +92,9 @@ package struct HandoverAnswer: APIObject {
 
 /// A replica or a tool that reads from a server itself, and not from the nodes.
 package struct ReaderAnswer: APIObject {
-    @Field("Its server_uuid. Null if it is not a MySQL server.")
+    @Field("The client's server_uuid. Null if it is not a MySQL server.")
     package var serverUUID: String?
-    @Field("Names it, and says how to move it to the nodes.")
+    @Field("Identifies the client, and explains how to point it to the nodes.")
     package var warning: String
 
     package init() {}

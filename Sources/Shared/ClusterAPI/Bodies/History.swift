@@ -2,7 +2,7 @@ import LogFormat
 
 /// `GET /v1/history`.
 package struct HistoryAnswer: APIObject {
-    @Field("The last 200 events at most, the oldest first.")
+    @Field("The most recent events, at most 200, oldest first.")
     package var events: [HistoryEventAnswer]
 
     package init() {}
@@ -32,31 +32,31 @@ package struct HistoryEventAnswer: APIObject {
         package static let allCases = [request, silence, loss, stuck, adoption]
     }
 
-    @Field("Counts the events from 1.")
+    @Field("The event's sequence number, starting at 1.")
     package var number: UInt64
-    @Field("When it happened, by the leader's clock: RFC 3339, UTC.")
+    @Field("When the event occurred, by the leader's clock: RFC 3339, UTC.")
     package var time: String
-    @Field("For programs. Later releases may add kinds.")
+    @Field("The machine-readable event type. Later releases may add types.")
     package var kind: Kind
     /// A sentence without its full stop.
     @Field("What happened.")
     package var message: String
-    @Field("The server or member that it is about. Otherwise null.")
+    @Field("The server or member that the event concerns. Otherwise null.")
     package var subject: String?
-    @Field("In a change of the primary: the old one. Otherwise null.")
+    @Field("For a primary change: the former primary. Otherwise null.")
     package var from: String?
-    @Field("In a change of the primary: the new one, if it is known. Otherwise null.")
+    @Field("For a primary change: the new primary, if known. Otherwise null.")
     package var to: String?
-    @Field("In a change of the primary: why it is replaced. Otherwise null.")
+    @Field("For a primary change: why the primary was replaced. Otherwise null.")
     package var cause: Cause?
     /// It is the one after the event; 0 if no server was registered.
     @Field("The primary's epoch after the event; 0 if no server was registered.")
     package var epoch: UInt64
-    @Field("The person and address that asked for it. Null if the cluster has acted by itself.")
+    @Field("The operator and address that requested the change. Null if Kingbus acted automatically.")
     package var by: String?
-    @Field("In a change of the primary: the time since its first step. Otherwise null.")
+    @Field("For a primary change: the time since its first step. Otherwise null.")
     package var seconds: Double?
-    @Field("Why the hook for this event has failed. Otherwise null.")
+    @Field("Why the hook for this event failed. Otherwise null.")
     package var hookFailure: String?
 
     package init() {}

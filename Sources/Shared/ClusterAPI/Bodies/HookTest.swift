@@ -1,6 +1,6 @@
 /// The body of `POST /v1/failover/hook`.
 package struct HookTestRequest: RequestParameters {
-    @Field("A random number for this test. A request with the same number asks for its result, and does not run the hook again.")
+    @Field("A random ID for this test. A request with the same ID polls for the result, and does not run the hook again.")
     package var id: WholeNumber
 
     package init() {}
@@ -10,17 +10,17 @@ package struct HookTestRequest: RequestParameters {
 
 /// The answer to `POST /v1/failover/hook`.
 package struct HookTestAnswer: APIObject {
-    @Field("The node that answers, and runs its hook.")
+    @Field("The node that handles the request and runs its hook.")
     package var node: String
     @Field("If true, there is no result yet. Repeat the request.")
     package var running: Bool
-    @Field("Why the hook has failed, or that the node has none. Otherwise null.")
+    @Field("Why the hook failed, or that the node has no hook. Otherwise null.")
     package var failure: String?
-    @Field("The last lines that the hook has printed.")
+    @Field("The last lines of the hook's output.")
     package var output: [String]
     @Field("The node's --failover-hook-timeout. Null if it has no hook.")
     package var timeoutSeconds: UInt64?
-    @Field("Whether the node has --failover-hook-required.")
+    @Field("Whether the node runs with --failover-hook-required.")
     package var required: Bool
 
     package init() {}

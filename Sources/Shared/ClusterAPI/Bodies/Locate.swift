@@ -2,21 +2,23 @@ import Common
 
 /// `GET /v1/locate`: a cut through the log, which is before one transaction or at the log's end.
 package struct LocateAnswer: APIObject {
-    @Field("The first transaction after the cut. Null if the cut is at the log's end.")
+    @Field("The first transaction after the recovery point. Null if the recovery point is the end of the cluster log.")
     package var transaction: LocatedTransaction?
-    @Field("The last transaction before the cut. Null if there is none, or if it is purged.")
+    @Field("The last transaction before the recovery point. Null if there is none, or if it was purged.")
     package var previous: LocatedTransaction?
-    @Field("All transactions before the cut, also the purged ones.")
+    @Field("All transactions before the recovery point, including purged ones.")
     package var gtidSetBefore: String
-    @Field("The transactions that replicas cannot get any more.")
+    @Field("The purged transactions, which replicas can no longer fetch.")
     package var purgedGTIDSet: String
-    @Field("Only with \"around\" or \"table\": the transactions before the cut that were asked for, in the order of the log.", .occasional)
+    @Field("Only with \"around\" or \"table\": the requested transactions before the recovery point, in log order.", .occasional)
     package var earlier: [LocatedTransaction]?
-    @Field("Only with \"around\": the first transactions after the cut.", .occasional)
+    @Field("Only with \"around\": the first transactions after the recovery point.", .occasional)
     package var later: [LocatedTransaction]?
-    @Field("Only if the search for a table has not reached the log's beginning: the oldest transaction that it has read.", .occasional)
+    @Field(
+        "The oldest transaction that a table search has read. Present only if the search did not reach the start of the cluster log.",
+        .occasional)
     package var searchedFrom: LocatedTransaction?
-    @Field("Only with \"searched_from\": the number of files of the log that the search has read back to their beginnings.", .occasional)
+    @Field("Only with \"searched_from\": the number of segments that the search has read back to their start.", .occasional)
     package var searchedSegments: UInt64?
 
     package init() {}
@@ -50,19 +52,19 @@ package struct LocatedTransaction: APIObject {
 
     @Field("The transaction's GTID.")
     package var gtid: String
-    @Field("Its commit time: RFC 3339, UTC, with microseconds.")
+    @Field("The commit time: RFC 3339, UTC, with microseconds.")
     package var time: String
-    @Field("The same time, in microseconds since 1970.")
+    @Field("The commit time, in microseconds since 1970.")
     package var microseconds: UInt64
-    @Field("The binlog file in which it begins, with the name that replicas see.")
+    @Field("The binlog file in which the transaction starts, under the name that replicas see.")
     package var file: String
-    @Field("Where its first event begins in that file.")
+    @Field("The position of the transaction's first event in that file.")
     package var position: UInt64
-    @Field("The server that wrote it first.")
+    @Field("The server_id of the originating server.")
     package var serverID: UInt32
-    @Field("The kinds of its first statements, and the first tables that it changes. It has no values.")
+    @Field("The transaction's first statement types and the first tables that it changes, without row values.")
     package var summary: String
-    @Field("Only for the changes that \"table\" lists: what it does to that table. A removal is DROP or TRUNCATE.", .occasional)
+    @Field("Only for changes listed by \"table\": the transaction's effect on that table. A removal is DROP or TRUNCATE.", .occasional)
     package var effect: Effect?
 
     /// The effect of a change that a search for a table has listed. The summary is the fallback for nodes before 0.7.0.

@@ -2,7 +2,9 @@
 package struct MembersAnswer: APIObject {
     @Field("The cluster's members.")
     package var members: [MemberStatus]
-    @Field("What the log may contain. It rises by itself once all members support more.", .newer)
+    @Field(
+        "The feature level, which limits what the cluster log may contain. "
+            + "It increases automatically once all members support a higher one.", .newer)
     package var featureLevel: UInt64?
 
     package init() {}
@@ -28,34 +30,34 @@ package struct MemberStatus: APIObject {
 
     @Field("The member's name.")
     package var name: String
-    @Field("What the member does. A learner copies the log and does not vote yet.")
+    @Field("The member's Raft role. A learner copies the cluster log and does not vote yet.")
     package var role: Role
-    @Field("Whether the node that answers has heard from the member in the last three seconds.")
+    @Field("Whether this node has heard from the member in the last three seconds.")
     package var reachable: Bool
-    @Field("The last entry up to which the member's log is known to equal the leader's. Null if it is not known.")
+    @Field("The last entry up to which the member's log is known to match the leader's. Null if unknown.")
     package var matchIndex: UInt64?
-    @Field("The last entry that the node has applied. Null if it is not known.")
+    @Field("The last entry that the member has applied. Null if unknown.")
     package var appliedIndex: UInt64?
-    @Field("The address of its peer port, as host:port.")
+    @Field("The address of the member's peer port, as host:port.")
     package var peer: String
-    @Field("The address of its MySQL port, as host:port. Null if it is not known.")
+    @Field("The address of the member's MySQL port, as host:port. Null if unknown.")
     package var mysql: String?
-    @Field("The address of its admin port, as host:port. Null if it is not known.")
+    @Field("The address of the member's admin port, as host:port. Null if unknown.")
     package var admin: String?
-    @Field("Free bytes on the disk of its data directory. Null if it is not known.")
+    @Field("Free bytes on the disk that holds the member's data directory. Null if unknown.")
     package var diskFreeBytes: UInt64?
     /// Release 0.1.0 does not send it.
-    @Field("The release that the member runs. Null if it is not known.")
+    @Field("The Kingbus release that the member runs. Null if unknown.")
     package var version: String?
     /// Release 0.1.0 does not send it.
-    @Field("The highest feature level that the member supports. Null if it is not known.")
+    @Field("The highest feature level that the member supports. Null if unknown.")
     package var featureLevel: UInt64?
-    @Field("How long the node that answers has heard nothing from the member. Null if it never has.")
+    @Field("The time since this node last heard from the member. Null if it never has.")
     package var silentSeconds: Double?
     /// Release 0.3.0 does not send it.
-    @Field("How long the member's disk has not finished a write; 0 if nothing waits for it. Null if it is not known.")
+    @Field("How long a disk write has been stalled on the member; 0 if no write is pending. Null if unknown.")
     package var diskStalledSeconds: Double?
-    @Field("Only if the member has the option --zone: its value.", .occasional)
+    @Field("The member's --zone. Absent if it has none.", .occasional)
     package var zone: String?
 
     package init() {}
@@ -84,9 +86,9 @@ package struct MemberStatus: APIObject {
 package struct MemberAddition: RequestParameters {
     @Field("The node's --name.")
     package var name: String
-    @Field("The address of its peer port, as host:port.")
+    @Field("The address of the node's peer port, as host:port.")
     package var peer: String
-    @Field("Whether the node replaces an unreachable member with its name and address.")
+    @Field("Whether the node replaces an unreachable member that has the same name and address.")
     package var rejoin: Bool?
 
     /// The port if `peer` has none.
@@ -102,7 +104,7 @@ package struct MemberAddition: RequestParameters {
 
 /// The body of `POST /v1/leader/transfer`.
 package struct LeaderTransfer: RequestParameters {
-    @Field("The next leader. Without it, the member with the most complete log.")
+    @Field("The new leader. Defaults to the member with the most complete log.")
     package var to: String?
 
     package init() {}

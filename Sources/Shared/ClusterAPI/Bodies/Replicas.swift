@@ -2,7 +2,7 @@ import Common
 
 /// `GET /v1/replicas`.
 package struct ReplicasAnswer: APIObject {
-    @Field("The connected replicas and other readers, at all nodes.")
+    @Field("The replicas and other binlog clients that are connected to any node.")
     package var replicas: [ReplicaStatus]
 
     package init() {}
@@ -23,35 +23,35 @@ package struct ReplicaStatus: APIObject {
         package static let allCases = [streaming, waiting]
     }
 
-    @Field("The connection's number at its node.")
+    @Field("The connection ID on the node.")
     package var id: UInt64
     @Field("The name of the node that serves the client.")
     package var node: String
-    @Field("The user that the reader logs in as.")
+    @Field("The user that the client is logged in as.")
     package var user: String
-    @Field("The reader's address.")
+    @Field("The client's address.")
     package var address: String
     @Field("The client's server_id.")
     package var serverID: UInt32
     @Field("The replica's server_uuid. Null for tools without one.")
     package var serverUUID: String?
-    @Field("What it is doing.")
+    @Field("Whether the node is sending transactions (streaming), or the client has caught up (waiting).")
     package var state: State
-    @Field("The last transaction that was sent to it. Null before the first one.")
+    @Field("The last transaction sent to the client. Null if none was sent yet.")
     package var sentGTID: String?
-    @Field("The last transaction that a semi-synchronous replica has acknowledged. Null for other readers.")
+    @Field("The last transaction that a semi-sync replica has acknowledged. Null for other clients.")
     package var acknowledgedGTID: String?
     /// A semi-synchronous replica has what it has acknowledged. Other readers are assumed to have what they were sent.
-    @Field("Transactions that the replica lacks. Null if it is not known.")
+    @Field("The number of transactions by which the client lags. Null if unknown.")
     package var lagTransactions: UInt64?
-    @Field("The age of the last event that was sent, if there are more to send, otherwise 0. Null if it is not known.")
+    @Field("The age of the last event sent if more events are pending, otherwise 0. Null if unknown.")
     package var lagSeconds: Double?
-    @Field("When it began to read: RFC 3339, UTC.")
+    @Field("When the binlog dump started: RFC 3339, UTC.")
     package var since: String?
     /// Release 0.4.0 does not send it.
-    @Field("The name with which the replica is registered, or else its report_host. Null if it has neither.")
+    @Field("The registered name of the replica, or else its report_host. Null if it has neither.")
     package var name: String?
-    @Field("True if the user name has bounds, such as repl+before=GTID. Such a reader has no lag, and no server_uuid.", .newer)
+    @Field("True if the user name specifies bounds, such as repl+before=GTID. Such a client has no lag and no server_uuid.", .newer)
     package var bounded: Bool?
 
     package init() {}
@@ -87,7 +87,7 @@ package struct GoneReplica: APIObject {
     package var name: String
     @Field("The name of the node that served the client.")
     package var node: String
-    @Field("The user that the reader logs in as.")
+    @Field("The user that the client was logged in as.")
     package var user: String
     @Field("The client's host, without the port.")
     package var address: String
@@ -95,7 +95,7 @@ package struct GoneReplica: APIObject {
     package var serverID: UInt32
     @Field("The replica's server_uuid. Null for tools without one.")
     package var serverUUID: String?
-    @Field("When it was last seen connected: RFC 3339, UTC.")
+    @Field("When the client was last seen connected: RFC 3339, UTC.")
     package var lastSeen: String
 
     package init() {}
@@ -115,25 +115,25 @@ package struct GoneReplica: APIObject {
 package struct RefusedReader: APIObject {
     @Field("The name of the node that refused the client.")
     package var node: String
-    @Field("The user that the reader tried to log in as. Empty if it was refused earlier.")
+    @Field("The user that the client tried to log in as. Empty if it was refused before the login.")
     package var user: String
-    @Field("The reader's address.")
+    @Field("The client's address.")
     package var address: String
-    @Field("The host name that the replica reports. Null if it reports none.")
+    @Field("The replica's report_host. Null if it reports none.")
     package var host: String?
-    @Field("The reader's server_id. Null if it was refused before it sent one.")
+    @Field("The client's server_id. Null if it was refused before it sent one.")
     package var serverID: UInt32?
     @Field("The replica's server_uuid. Null for tools without one.")
     package var serverUUID: String?
-    @Field("When it was refused for the first time: RFC 3339, UTC.")
+    @Field("When the client was first refused: RFC 3339, UTC.")
     package var first: String
-    @Field("When it was refused for the last time: RFC 3339, UTC.")
+    @Field("When the client was last refused: RFC 3339, UTC.")
     package var last: String
-    @Field("How often it was refused.")
+    @Field("How many times the client was refused.")
     package var count: UInt64
-    @Field("MySQL's number of the last error.")
+    @Field("The MySQL error number of the last refusal.")
     package var code: UInt16
-    @Field("Why it was refused.")
+    @Field("Why the client was refused.")
     package var reason: String
 
     package init() {}

@@ -1,11 +1,11 @@
 /// `GET /v1/retention`, and the answer to a change of it.
 package struct RetentionAnswer: APIObject {
-    @Field("The oldest files are removed while the log is larger. Null for no limit.")
+    @Field("The oldest segments are purged while the cluster log exceeds this size. Null for no limit.")
     package var retainBytes: UInt64?
-    @Field("Files are removed this many seconds after their last event arrived. Null for no limit.")
+    @Field("Segments are purged this many seconds after their last event arrived. Null for no limit.")
     package var retainAge: UInt64?
     /// Release 0.3.0 does not send it.
-    @Field("A new file begins when the last one has this many bytes.")
+    @Field("A new segment is started when the current one reaches this many bytes.")
     package var segmentSize: UInt64?
 
     package init() {}
@@ -19,12 +19,12 @@ package struct RetentionAnswer: APIObject {
 
 /// The body of `PUT /v1/retention`.
 package struct RetentionChange: RequestParameters {
-    @Field("The oldest files are removed while the log is larger: bytes, or a text like 500GiB. Null for no limit.")
+    @Field("The oldest segments are purged while the cluster log exceeds this size: bytes, or a string like 500GiB. Null for no limit.")
     package var retainBytes: Limit<ByteAmount>?
-    @Field("Files are removed this long after their last event arrived: seconds, or a text like 7d. Null for no limit.")
+    @Field("Segments are purged this long after their last event arrived: seconds, or a string like 7d. Null for no limit.")
     package var retainAge: Limit<AgeAmount>?
     /// Release 0.3.0 refuses the key.
-    @Field("A new file begins when the last one has this size: bytes, or a text like 256MiB. At least 1MiB.")
+    @Field("A new segment is started when the current one reaches this size: bytes, or a string like 256MiB. At least 1MiB.")
     package var segmentSize: ByteAmount?
 
     package init() {}
@@ -38,19 +38,19 @@ package struct RetentionChange: RequestParameters {
 
 /// The body of `POST /v1/purge`: one of the first three says which segments to purge.
 package struct PurgeRequest: RequestParameters {
-    @Field("Purge files whose transactions are all in this set.")
+    @Field("Purge segments whose transactions are all in this GTID set.")
     package var toGTIDSet: String?
-    @Field("Purge the oldest files while the log is larger: bytes, or a text like 100GiB.")
+    @Field("Purge the oldest segments while the cluster log exceeds this size: bytes, or a string like 100GiB.")
     package var keepBytes: ByteAmount?
-    @Field("Purge files whose last event arrived longer ago: seconds, or a text like 7d.")
+    @Field("Purge segments whose last event arrived more than this long ago: seconds, or a string like 7d.")
     package var keepAge: AgeAmount?
-    @Field("Whether nothing is purged, and the answer says what would be.")
+    @Field("If true, nothing is purged, and the response shows what would be.")
     package var dryRun: Bool?
     /// Releases before 0.5.0 refuse the key.
-    @Field("Whether to purge files that the proved backup needs, and files that are not archived. The archive then has a gap.")
+    @Field("Whether to also purge segments that the verified backup needs, or that are not archived. The archive then has a gap.")
     package var force: Bool?
     /// Releases before 0.8.0 refuse the key.
-    @Field("Purge no file from this entry on. With the first_index of a dry run, no more is purged than that run has shown.")
+    @Field("Keep all segments from this entry on. Pass the first_index of a dry run to purge no more than the dry run showed.")
     package var belowIndex: UInt64?
 
     package init() {}
@@ -67,19 +67,19 @@ package struct PurgeRequest: RequestParameters {
 package struct PurgeAnswer: APIObject {
     @Field("Whether this was a dry run, which purges nothing.")
     package var dryRun: Bool
-    @Field("The number of purged files.")
+    @Field("The number of purged segments.")
     package var segments: UInt64
-    @Field("Their size.")
+    @Field("The total size of the purged segments.")
     package var bytes: UInt64
-    @Field("The first entry that is left. Null if nothing is purged.")
+    @Field("The first remaining entry. Null if nothing is purged.")
     package var firstIndex: UInt64?
-    @Field("The transactions that replicas cannot get any more.")
+    @Field("The purged transactions, which replicas can no longer fetch.")
     package var purgedGTIDSet: String
     @Field("The binlog clients, consumers and other holders that need segments which could otherwise be purged.")
     package var heldBy: [PurgeHold]
     @Field("The holders that lose segments they need, because they lag by more than is retained for them.")
     package var exceeded: [PurgeHold]
-    @Field("True if the time for checking the archive was over. The same request then purges more.", .occasional)
+    @Field("True if checking the archive timed out. Repeat the request to purge more.", .occasional)
     package var unfinished: Bool?
 
     package init() {}
@@ -119,11 +119,11 @@ package struct PurgeHold: APIObject {
         package static let allCases = [reader, consumer, member, archive, backup, recovery]
     }
 
-    @Field("What needs the files.")
+    @Field("The type of holder that needs the segments.")
     package var kind: Kind
     @Field("The name of the consumer, member, backup or recovery, or of the node that serves the binlog client.")
     package var name: String
-    @Field("The size of the files that it needs.")
+    @Field("The size of the segments that the holder needs.")
     package var bytes: UInt64
 
     package init() {}
@@ -137,19 +137,18 @@ package struct PurgeHold: APIObject {
 
 /// One file in the log of the node that answers. `GET /v1/segments` answers a list of them, the oldest first.
 package struct SegmentAnswer: APIObject {
-    @Field("The first entry in the file.")
+    @Field("The first entry in the segment.")
     package var firstIndex: UInt64
-    @Field("The file.")
+    @Field("The path of the segment file.")
     package var path: String
-    @Field("The size of the file.")
+    @Field("The size of the segment file.")
     package var bytes: UInt64
-    @Field("All transactions before the file's first event. With \"brief\", only the first file has it.", .occasional)
+    @Field("All transactions before the segment's first event. With \"brief\", present only for the first segment.", .occasional)
     package var gtidSetBefore: String?
-    @Field(
-        "Only with \"brief\", and not for the first file: what its gtid_set_before has more than that of the file before it.", .occasional)
+    @Field("Only with \"brief\", except for the first segment: the GTIDs added to gtid_set_before since the previous segment.", .occasional)
     package var gtidSetAdded: String?
     /// Nil if it is not known, as for segments of release 0.1.0.
-    @Field("When the file was begun: RFC 3339, UTC. Null if it is not known.")
+    @Field("When the segment was started: RFC 3339, UTC. Null if unknown.")
     package var beganAt: String?
 
     package init() {}

@@ -5,23 +5,25 @@ package struct RoutingAnswer: APIObject {
 
     @Field("The primary, with its epoch and step.")
     package var primary: PrimaryAnswer
-    @Field("The last entry that the node has applied. Within an epoch, the answer with the higher one is newer.")
+    @Field("The last entry that the node has applied. Within an epoch, the response with the higher index is newer.")
     package var index: UInt64
-    @Field("Whether a majority has confirmed, after the request came, that the node lacks nothing. It asks only if the proxy is ahead.")
+    @Field(
+        "Whether a quorum confirmed, after the request arrived, that the node is up to date. The node checks only if the proxy is ahead.")
     package var confirmed: Bool = false
-    @Field("Whether the primary's last answer to the node shows that it accepts writes. Null if it does not answer the node.")
+    @Field("Whether the primary was writable at the node's last poll. Null if the primary does not respond to the node.")
     package var writable: Bool?
-    @Field("The age of that answer. Null if there is none.")
+    @Field("The age of that poll result. Null if there is none.")
     package var seenMilliseconds: UInt64?
-    @Field("True between two primaries if clients may go to the former one should the cluster lose its leader. Otherwise null.")
+    @Field("True during a primary change if clients may use the former primary should the cluster lose its leader. Otherwise null.")
     package var mayUseFormer: Bool?
-    @Field("The replicas that clients can read from, and whose lag is known.")
+    @Field("The replicas that can serve reads and whose lag is known.")
     package var replicas: [ReadableReplica] = []
-    @Field("The number of the drain that the leader asks for in a switchover; otherwise 0. Null from a release before 0.8.0.")
+    @Field("The number of the connection drain that the leader requests in a switchover; otherwise 0. Null from a release before 0.8.0.")
     package var drain: UInt64?
-    @Field("True if a drain is overdue. A connection whose request is held back may have a lock that delays it, and is to be cut.")
+    @Field(
+        "True if a drain is overdue. The proxy must close connections with a paused request, which may hold a lock that delays the drain.")
     package var cutsWaiting: Bool?
-    @Field("It changes with the primary, writable, the replicas and the drain. It is valid only at this node.")
+    @Field("Changes whenever the primary, writable, the replicas or the drain change. Valid only on this node.")
     package var tag: String = ""
 
     package init() {}
@@ -33,13 +35,13 @@ package struct RoutingAnswer: APIObject {
 package struct ReadableReplica: APIObject {
     @Field("The server's name.")
     package var name: String
-    @Field("Its address, as host:port.")
+    @Field("The server's address, as host:port.")
     package var address: String
-    @Field("Where it runs. Null if that is not known.")
+    @Field("The server's zone. Null if it has none.")
     package var zone: String?
-    @Field("The age of the oldest transaction that it lacks.")
+    @Field("The age of the oldest transaction that the server has not applied yet.")
     package var lagSeconds: UInt64
-    @Field("True if it has no free connection for another client. Otherwise null.")
+    @Field("True if the server has reached max_connections. Otherwise null.")
     package var full: Bool?
 
     package init() {}
@@ -93,13 +95,13 @@ package struct RoutingQuery: Hashable, Sendable {
 
 /// A `kingbus-ctl proxy` that follows the cluster.
 package struct ProxyStatus: APIObject {
-    @Field("Its machine, and its port for writers.")
+    @Field("The proxy's host and its port for write connections.")
     package var name: String
-    @Field("The epoch of the primary that it knows.")
+    @Field("The primary's epoch, as known to the proxy.")
     package var epoch: UInt64
-    @Field("The time since it last asked a node.")
+    @Field("The time since the proxy last polled a node.")
     package var silentSeconds: UInt64
-    @Field("False if it has not asked for so long that it may miss a change of the primary.")
+    @Field("False if the proxy has not polled for so long that it may miss a primary change.")
     package var following: Bool
 
     package init() {}

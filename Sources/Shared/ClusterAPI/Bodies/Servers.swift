@@ -4,24 +4,25 @@ package struct ServersAnswer: APIObject {
     package var servers: [ServerStatus]
     @Field("The primary, and the progress of the last primary change. Its step is none if no server is registered.")
     package var primary: PrimaryAnswer
-    @Field("Whether a primary that no longer answers is replaced without being asked to.")
+    @Field("Whether automatic failover is enabled.")
     package var automatic: Bool
-    @Field("What the change of the primary waits for. Null if nothing has to be done.")
+    @Field("What the primary change is waiting for. Null if nothing is pending.")
     package var waitsFor: String?
     /// Release 0.4.0 sends neither this nor the following fields.
-    @Field("The server that would become the next primary. Null if none would.")
+    @Field("The server that would be promoted next. Null if there is none.")
     package var next: String?
-    @Field("Why the primary would not be replaced now, although automatic failover is on. Otherwise null.")
+    @Field("Why no failover would happen now, although automatic failover is enabled. Otherwise null.")
     package var paused: String?
-    @Field("When a primary is replaced automatically.", .newer)
+    @Field("The automatic failover settings.", .newer)
     package var settings: FailoverSettingsAnswer?
-    @Field("What Kingbus leaves alone for a time: first the whole cluster, then single servers.", .newer)
+    @Field("The active maintenance windows: first for the whole cluster, then for individual servers.", .newer)
     package var maintenance: [MaintenanceStatus]?
     /// Releases before 0.8.0 send neither this nor the following field.
     @Field(
-        "About how long writers would wait if the primary crashed now, in seconds. Only if the next primary is not stalled.", .occasional)
+        "The estimated write downtime if the primary crashed now, in seconds. Present only if the next primary is not stalled.",
+        .occasional)
     package var failoverSeconds: Double?
-    @Field("By how much flow control delays a commit now, in seconds: 0 to 0.1.", .newer)
+    @Field("The delay that flow control currently adds to a commit, in seconds: 0 to 0.1.", .newer)
     package var commitDelaySeconds: Double?
 
     package init() {}
@@ -77,41 +78,43 @@ package struct ServerStatus: APIObject {
     package var serverUUID: String
     @Field("The server's role: left is a former primary that is not a replica again yet, and gone is a server that no node can reach.")
     package var role: Role
-    @Field("What has to be done before the server can replicate again; member if nothing.")
+    @Field("How far the server is from replicating again, for example after a failover; member if nothing remains to be done.")
     package var standing: Standing
-    @Field("Among servers that can become the primary, the one with the highest priority is chosen; 0 for never.")
+    @Field("The promotion priority. The eligible server with the highest priority is promoted; 0 means never.")
     package var priority: UInt64
     @Field("The server's MySQL version. Null if the server does not respond.")
     package var version: String?
-    @Field("Whether ordinary clients cannot write there. Null if the server does not answer.")
+    @Field("Whether the server is read-only for ordinary clients. Null if the server does not respond.")
     package var readOnly: Bool?
     @Field("The server's replication lag; 0 if it has applied all transactions in the cluster log. Null if unknown.")
     package var lagSeconds: UInt64?
     @Field("Transactions in the cluster log that the server has not executed. Null if the server does not respond.")
     package var missingGTIDSet: String?
-    @Field("Transactions that only the server has. Null if it does not answer.")
+    @Field("The server's errant or unacknowledged transactions, which are not in the cluster log. Null if the server does not respond.")
     package var surplusGTIDSet: String?
-    @Field("The nodes that get answers from the server.")
+    @Field("The nodes that can reach the server.")
     package var reachedBy: [String]
-    @Field("What a person should look at. Empty if nothing is wrong.")
+    @Field("Problems that an operator should check. Empty if there are none.")
     package var problems: [String]
     /// Release 0.4.0 sends neither this nor the following fields.
-    @Field("Where the server runs. Servers in the primary's zone are preferred. Null if it has none.")
+    @Field("The server's zone. Servers in the primary's zone are preferred for promotion. Null if it has none.")
     package var zone: String?
-    @Field("Whether the server could replace the primary now.", key: "candidate", .newer)
+    @Field("Whether the server could be promoted now.", key: "candidate", .newer)
     package var isCandidate: Bool?
-    @Field("Why the server would be the next primary, or why not. Null for the primary.")
+    @Field("Why the server would or would not be promoted next. Null for the primary.")
     package var choice: String?
-    @Field("The URL with which it is registered, without the password.", .newer)
+    @Field("The URL with which the server is registered, without the password.", .newer)
     package var url: String?
     /// Releases before 0.7.0 do not send it.
     @Field("The code of each problem, in the same order: that of its alert, or primary_read_only, task_failed or advice.", .newer)
     package var problemCodes: [String]?
-    @Field("Only for a replica that answers: the TLS of its replication, as an ssl-mode, and +cert if it shows a certificate.", .occasional)
+    @Field(
+        "The ssl-mode of the replication connection, plus +cert if it uses a client certificate. Present only for a responding replica.",
+        .occasional)
     package var replicationTLS: String?
-    @Field("Only for a server that may lack rows after a crash without syncs: true.", key: "suspect", .occasional)
+    @Field("True if the server may be missing rows after a crash with non-durable settings. Otherwise absent.", key: "suspect", .occasional)
     package var isSuspect: Bool?
-    @Field("Only for the server that a change has chosen as the primary, until it is open: true.", key: "chosen", .occasional)
+    @Field("True for the server that is being promoted, until it is writable. Otherwise absent.", key: "chosen", .occasional)
     package var isChosen: Bool?
 
     package init() {}
@@ -143,11 +146,11 @@ package struct ServerAddition: RequestParameters, CustomStringConvertible {
     @Field("The server, as mysql://user@host:port.")
     package var url: String
     /// Nil keeps the stored password if the URL stays the same.
-    @Field("The password of the Kingbus account. If omitted, the stored password is kept if the URL is unchanged.")
+    @Field("The password of the Kingbus account. If omitted, the password in the URL or the one stored for this server is used.")
     package var password: String?
-    @Field("Among servers that can become the primary, the one with the highest priority is chosen; 0 for never.")
+    @Field("The promotion priority. The eligible server with the highest priority is promoted; 0 means never.")
     package var priority: WholeNumber?
-    @Field("Where the server runs. Without it, the zone stays; an empty text removes it.")
+    @Field("The server's zone. If omitted, the zone is unchanged; an empty string removes it.")
     package var zone: String?
 
     package init() {}
@@ -178,7 +181,7 @@ package struct BinlogContent: RequestParameters {
     /// Here: all transactions of the last file. They can be removed only from this file.
     @Field("The transactions in the server's last binlog file. Only these can be trimmed.")
     package var gtidSet: String
-    @Field("The transactions in the earlier files of the server's binary log.")
+    @Field("The transactions in the server's earlier binlog files.")
     package var earlierGTIDSet: String
 
     package init() {}
@@ -193,7 +196,7 @@ package struct BinlogContent: RequestParameters {
 package struct TrimAnswer: APIObject {
     @Field("The transactions to trim from the server's last binlog file. The cluster log will never contain them.")
     package var gtidSet: String
-    @Field("The time of the server's last answer as the primary, in seconds since 1970 by its own clock; null if it is not known.")
+    @Field("When the server last responded as the primary, in seconds since 1970 by its own clock. Null if unknown.")
     package var answeredAt: UInt64?
 
     package init() {}

@@ -3,22 +3,24 @@ import LogFormat
 
 /// `GET /v1/status`: the cluster, as the node that answers sees it.
 package struct StatusAnswer: APIObject {
-    @Field("The release of the node that answers.")
+    @Field("The Kingbus release of this node.")
     package var version: String
     /// Release 0.1.0 does not send it.
-    @Field("What the log may contain. It rises by itself once all members support more.", .newer)
+    @Field(
+        "The feature level, which limits what the cluster log may contain. "
+            + "It increases automatically once all members support a higher one.", .newer)
     package var featureLevel: UInt64?
     @Field("The cluster's UUID. Null until the cluster exists.")
     package var clusterID: String?
-    @Field("Only if the cluster has a name: that name.", .occasional)
+    @Field("The cluster's name. Absent if it has none.", .occasional)
     package var clusterName: String?
-    @Field("The name of the node that answers.")
+    @Field("The name of this node, which handled the request.")
     package var node: String
     @Field("The name of the leader. Null if none is known.")
     package var leader: String?
     @Field("The Raft term.")
     package var term: UInt64
-    @Field("The last entry of the log that a majority has stored.")
+    @Field("The last entry of the cluster log that a quorum has stored.")
     package var commitIndex: UInt64
     @Field("The last entry that this node has applied.")
     package var appliedIndex: UInt64
@@ -26,39 +28,41 @@ package struct StatusAnswer: APIObject {
     package var serverID: UInt32?
     @Field("The server_uuid that MySQL servers see. Null until the cluster exists.")
     package var serverUUID: String?
-    @Field("All transactions that the log had or has.")
+    @Field("All transactions in the cluster log, including purged ones.")
     package var executedGTIDSet: String
-    @Field("The transactions that replicas cannot get any more.")
+    @Field("The purged transactions, which replicas can no longer fetch.")
     package var purgedGTIDSet: String
-    @Field("What needs attention. Empty if nothing does.")
+    @Field("The active alerts. Empty if nothing needs attention.")
     package var alerts: [AlertAnswer]
-    @Field("Only if something needs attention: the alerts sorted for people, with causes apart from their consequences.", .occasional)
+    @Field("The alerts, grouped into causes and consequences. Present only if something needs attention.", .occasional)
     package var triage: Triage?
-    @Field("Only if there are any: risks that follow from the set-up or a maintenance. They do not make it degraded.", .occasional)
+    @Field(
+        "Risks caused by the configuration or a maintenance. They do not make the cluster degraded. Absent if there are none.", .occasional)
     package var warnings: [String]?
     @Field("The cluster's members.")
     package var members: [MemberStatus]
     @Field("The connection to the primary.")
     package var upstream: UpstreamStatusAnswer
-    @Field("The connected replicas and other readers, at all nodes.")
+    @Field("The replicas and other binlog clients that are connected to any node.")
     package var replicas: [ReplicaStatus]
     /// Release 0.4.0 does not send it.
-    @Field("Readers that were connected in the last hour and are not now, the latest first. Without registered servers.", .newer)
+    @Field("Binlog clients that disconnected in the last hour and have not reconnected, newest first. Excludes registered servers.", .newer)
     package var goneReplicas: [GoneReplica]?
     /// Release 0.1.0 does not send it.
-    @Field("Readers that were refused in the last hour and not served since, the newest first.", .newer)
+    @Field("Binlog clients that were refused in the last hour and not served since, newest first.", .newer)
     package var refused: [RefusedReader]?
     /// Releases before 0.5.0 do not send it.
-    @Field("What Kingbus leaves alone for a time: first the whole cluster, then single servers.", .newer)
+    @Field("The active maintenance windows: first for the whole cluster, then for individual servers.", .newer)
     package var maintenance: [MaintenanceStatus]?
-    @Field("Only if the cluster has an archive: its state.", .occasional)
+    @Field("The state of the archive. Absent if the cluster has none.", .occasional)
     package var archive: ArchiveAnswer?
     /// Releases before 0.6.0 do not send it.
-    @Field("From when to when the data can be recovered, as drills have proved.", .newer)
+    @Field("The recoverable time range, as verified by restore drills.", .newer)
     package var drill: DrillAnswer?
-    @Field("Only if there are any: the proxies that follow the cluster or have gone silent in the last hour, by name.", .occasional)
+    @Field(
+        "The proxies that poll the cluster, or stopped polling in the last hour, ordered by name. Absent if there are none.", .occasional)
     package var proxies: [ProxyStatus]?
-    @Field("Only if one of its fields is set: the TLS that the links of the cluster must have at least.", .occasional)
+    @Field("The minimum TLS requirements for the cluster's connections. Absent if none of its fields is set.", .occasional)
     package var tls: TLSAnswer?
 
     package init() {}
@@ -98,7 +102,7 @@ package enum AlertSubject {
 
 /// Something that needs a person's attention.
 package struct AlertAnswer: APIObject {
-    @Field("For programs. It does not change between releases.")
+    @Field("A machine-readable code. It does not change between releases.")
     package var code: String
     /// Releases before 0.7.0 do not send it.
     @Field(
@@ -107,7 +111,7 @@ package struct AlertAnswer: APIObject {
     package var subject: String?
     @Field("What is wrong, and where.")
     package var message: String
-    @Field("What to do. Empty if the message says everything.")
+    @Field("What to do. Empty if the message is sufficient.")
     package var hint: String
 
     /// The command that lets commits go on without the cluster.
@@ -126,7 +130,7 @@ package struct AlertAnswer: APIObject {
 
     /// For a replica at `host:port` that refuses Kingbus's password. With an old password for the nodes, too, it cannot get the new one.
     package static func snapshotHint(for address: String) -> String {
-        "If it was restored from a snapshot from before a rotate, run \(attachCommand(for: address))."
+        "If the server was restored from a snapshot taken before a password rotation, run \(attachCommand(for: address))."
     }
 
     package init() {}

@@ -17,11 +17,11 @@ package struct Triage: APIObject {
 
     @Field("Whether the application can commit. Null if no server is registered.")
     package var commits: Commits?
-    @Field("The alert that reports how commits have stopped, if it follows from one of the causes. Otherwise null.")
+    @Field("The alert that reports blocked commits, if it results from one of the causes. Otherwise null.")
     package var symptom: AlertAnswer?
-    @Field("What a person has to correct, the most urgent first.")
+    @Field("What an operator must fix, most urgent first.")
     package var causes: [TriageCause]
-    @Field("The codes of the other alerts, which can follow from the causes.")
+    @Field("The codes of the remaining alerts, which may result from the causes.")
     package var consequences: [String]
 
     package init() {}
@@ -29,11 +29,11 @@ package struct Triage: APIObject {
 
 /// Alerts that have the same code and the same advice.
 package struct TriageCause: APIObject {
-    @Field("The code of the alerts. Empty for a state of the upstream that has no alert.")
+    @Field("The code of the alerts. Empty for an upstream state that has no alert.")
     package var code: String
-    @Field("What is wrong. A message that holds for several subjects is listed once, and names them.")
+    @Field("What is wrong. A message that applies to several subjects is listed once, with their names.")
     package var messages: [String]
-    @Field("What to do. Empty if the messages say everything.")
+    @Field("What to do. Empty if the messages are sufficient.")
     package var hint: String
 
     package init() {}

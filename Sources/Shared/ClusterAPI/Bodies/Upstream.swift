@@ -16,15 +16,15 @@ package struct UpstreamAnswer: APIObject {
     @Field("The servers to read from, as mysql://user@host:port without passwords. The first one that works is used.")
     package var urls: [String]
     /// A change may name the version that it replaces.
-    @Field("It rises with each change.")
+    @Field("The version of the upstream settings. It increases with each change.")
     package var version: UInt64
-    @Field("Whether the cluster is meant to read from the upstream.")
+    @Field("Whether reading from the upstream is enabled.")
     package var started: Bool
-    @Field("Whether a password is stored. It is never sent.")
+    @Field("Whether a password is stored. The password is never returned.")
     package var hasPassword: Bool
-    @Field("What it is doing.")
+    @Field("The state of the upstream connection.")
     package var state: UpstreamState
-    @Field("Why nothing is read. Null while events are read.")
+    @Field("Why no events are being read. Null while events are being read.")
     package var reason: String?
 
     package init() {}
@@ -41,30 +41,30 @@ package struct UpstreamAnswer: APIObject {
 
 /// The upstream in `GET /v1/status`.
 package struct UpstreamStatusAnswer: APIObject {
-    @Field("What it is doing.")
+    @Field("The state of the upstream connection.")
     package var state: UpstreamState
-    @Field("The server in use, or the first one of the list. Null if no upstream is set.")
+    @Field("The server in use, or the first server in the list. Null if no upstream is set.")
     package var host: String?
     @Field("The server's port. Null if no upstream is set.")
     package var port: UInt16?
-    @Field("Why nothing is read. Null while events are read.")
+    @Field("Why no events are being read. Null while events are being read.")
     package var reason: String?
-    @Field("Whether a commit that the primary reports to a client is stored on a majority of the nodes.")
+    @Field("Whether a commit is stored on a quorum of the nodes before the primary confirms it to the client.")
     package var semiSync: Bool
-    @Field("Transactions that the upstream has purged and the cluster lacks.")
+    @Field("Transactions that the upstream has purged and that are missing from the cluster log.")
     package var missingGTIDSet: String
-    @Field("Transactions that the cluster has and the upstream lacks.")
+    @Field("Transactions in the cluster log that are missing on the upstream.")
     package var errantGTIDSet: String
-    @Field("Bytes that were received and are not stored on a majority yet. Null if it is not known.")
+    @Field("Bytes received but not yet stored on a quorum. Null if unknown.")
     package var lagBytes: UInt64?
-    @Field("The age of the newest event while there are more to come, otherwise 0. Null if nothing is read.")
+    @Field("The age of the newest event if more events are pending, otherwise 0. Null if nothing is being read.")
     package var lagSeconds: Double?
     /// Release 0.4.0 does not send them.
-    @Field("The server_id of the server that wrote the log's last events. Absent if it is not known.", .newer)
+    @Field("The server_id of the server that wrote the last events in the cluster log. Absent if unknown.", .newer)
     package var serverID: UInt32?
-    @Field("The server_uuid of that server. Absent if it is not known.", .newer)
+    @Field("The server_uuid of the server that wrote the last events in the cluster log. Absent if unknown.", .newer)
     package var serverUUID: String?
-    @Field("Only if the cluster acknowledges no commits, because it only listens: true.", .occasional)
+    @Field("True if the cluster only listens, and sends no semi-sync ACKs. Otherwise absent.", .occasional)
     package var listens: Bool?
 
     package init() {}
@@ -89,9 +89,9 @@ package struct UpstreamStatusAnswer: APIObject {
 package struct UpstreamChange: RequestParameters, CustomStringConvertible {
     @Field("The servers to read from, as mysql://user@host:port. The first one that works is used.")
     package var urls: [String]
-    @Field("The password for the servers. Without it, the stored one stays.")
+    @Field("The password for the servers. If omitted, the stored password is kept.")
     package var password: String?
-    @Field("The version that the change replaces. Without it, any version is replaced.")
+    @Field("The version that the change replaces. If omitted, any version is replaced.")
     package var version: WholeNumber?
     /// Release 0.1.0 refuses the key.
     @Field("Whether to change the upstream even if none of the servers can be used now.")
@@ -112,7 +112,7 @@ package struct UpstreamChange: RequestParameters, CustomStringConvertible {
 
 /// The body of `PUT /v1/upstream/acknowledge`.
 package struct AcknowledgeChange: RequestParameters {
-    @Field("Whether the cluster acknowledges the commits of a semi-synchronous upstream. If not, it only listens.")
+    @Field("Whether the cluster sends semi-sync ACKs to the upstream. If not, it only listens.")
     package var enabled: Bool
 
     package init() {}
@@ -122,7 +122,7 @@ package struct AcknowledgeChange: RequestParameters {
 
 /// The body of `POST /v1/upstream/skip`.
 package struct UpstreamSkip: RequestParameters {
-    @Field("The transactions that the log will never contain, as uuid:1-50.")
+    @Field("The transactions to skip, as uuid:1-50. The cluster log will never contain them.")
     package var gtidSet: String
     @Field("Whether to accept the gap even if no server reports that it has purged the transactions.")
     package var force: Bool?

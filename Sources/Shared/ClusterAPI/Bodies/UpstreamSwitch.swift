@@ -1,12 +1,12 @@
 /// The body of `POST /v1/upstream/switch`.
 package struct UpstreamSwitch: RequestParameters, CustomStringConvertible {
-    @Field("The server to read from, as mysql://user@host:port. It replaces all others.")
+    @Field("The server to read from, as mysql://user@host:port. It replaces all other upstream servers.")
     package var url: String
-    @Field("The password for the server. Without it, the stored one is used if it was for this server.")
+    @Field("The password for the server. If omitted, the stored password is used if it belongs to this server.")
     package var password: String?
-    @Field("The version that the change replaces. Without it, any version is replaced.")
+    @Field("The version that the change replaces. If omitted, any version is replaced.")
     package var version: WholeNumber?
-    @Field("Whether to accept that the server has other transactions than the log.")
+    @Field("Whether to switch even if the server's transactions differ from those in the cluster log.")
     package var force: Bool?
 
     package init() {}

@@ -2,12 +2,14 @@
 package struct UsersAnswer: APIObject {
     @Field("The users of the MySQL port.")
     package var users: [UserStatus]
-    @Field("Only after a user got definitions: why the upstream may not answer its questions, and what to do.", .newer)
+    @Field("Only after enabling definitions for a user: why the upstream may fail the user's queries, and what to do.", .newer)
     package var warning: String?
-    @Field("Only if there is one: the user that the cluster has made for its registered MySQL servers.", .occasional)
+    @Field("The user that Kingbus created for its registered MySQL servers. Absent if there is none.", .occasional)
     package var serverUser: UserStatus?
     /// Releases before 0.8.0 do not send it.
-    @Field("Only if there are no users: whether this node refuses all readers. Otherwise it accepts any name and password.", .occasional)
+    @Field(
+        "Present only if there are no users: whether this node rejects all binlog clients. If not, it accepts any name and password.",
+        .occasional)
     package var refusesReaders: Bool?
 
     package init() {}
@@ -19,12 +21,12 @@ package struct UsersAnswer: APIObject {
 package struct UserStatus: APIObject {
     @Field("The user's name.")
     package var name: String
-    @Field("The end of the time in which the password before the last change works: RFC 3339, UTC. Null if it does not work.")
+    @Field("Until when the previous password is still accepted: RFC 3339, UTC. Null if it is not accepted.")
     package var oldPasswordUntil: String?
-    @Field("The number of readers that are connected as this user, at all nodes.")
+    @Field("The number of binlog clients that are connected as this user, on all nodes.")
     package var replicas: UInt64
     /// Releases before 0.5.0 do not send it.
-    @Field("Whether nodes pass the user's questions about the definitions of tables to the upstream.", .newer)
+    @Field("Whether the nodes forward the user's queries for table definitions to the upstream.", .newer)
     package var definitions: Bool?
 
     package init() {}
@@ -42,7 +44,7 @@ package struct UserAddition: RequestParameters, CustomStringConvertible {
     package var name: String
     @Field("The user's password.")
     package var password: String
-    @Field("Whether nodes pass the user's questions about the definitions of tables to the upstream.")
+    @Field("Whether the nodes forward the user's queries for table definitions to the upstream.")
     package var definitions: Bool?
 
     package init() {}
@@ -62,9 +64,9 @@ package struct PasswordChange: RequestParameters, CustomStringConvertible {
     package var name: String
     @Field("The new password.")
     package var password: String
-    @Field("How long the old password still works: seconds, or a text like 1d. Without it, it stops working at once.")
+    @Field("How long the old password remains valid: seconds, or a string like 1d. If omitted, it expires immediately.")
     package var keepOld: AgeAmount?
-    @Field("Whether all connections of the user are ended, at all nodes.")
+    @Field("Whether to close all of the user's connections, on all nodes.")
     package var disconnect: Bool?
 
     package init() {}
@@ -81,7 +83,7 @@ package struct PasswordChange: RequestParameters, CustomStringConvertible {
 
 /// The body of `PUT /v1/users/{name}/definitions`.
 package struct DefinitionsChange: RequestParameters {
-    @Field("Whether the user gets the definitions of tables.")
+    @Field("Whether the user may query table definitions.")
     package var enabled: Bool
 
     package init() {}

@@ -88,7 +88,7 @@ package struct ByteAmount: Codable, Hashable, Sendable {
     /// - Parameter option: the option that gives the limit, with its dashes.
     package func warning(asLimit option: String) -> String? {
         guard count < Self.smallestLikely else { return nil }
-        return "\(option) is only \(count) bytes, so it keeps nothing but the newest segment; write a size with a unit, as in 100GiB"
+        return "\(option) is only \(count) bytes, so only the newest segment is kept; specify a size with a unit, such as 100GiB"
     }
 }
 
