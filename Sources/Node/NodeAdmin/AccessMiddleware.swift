@@ -40,7 +40,7 @@ struct AccessMiddleware: RouterMiddleware {
             guard !needsLoopbackHost || Self.isLoopback(host: request.head.authority) else {
                 throw AdminError(
                     .forbidden, code: .foreignHost, message: "the Host header is not a loopback address",
-                    hint: "use http://127.0.0.1 or http://localhost, or give the node an --admin-token-file")
+                    hint: "use http://127.0.0.1 or http://localhost, or start the node with --admin-token-file")
             }
             let isChange = request.method != .get && request.method != .head
             do throws(AdminError) {

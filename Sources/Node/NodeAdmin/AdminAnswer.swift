@@ -21,7 +21,7 @@ package struct AdminAnswer: Hashable, Sendable {
             body = ByteBuffer(bytes: try encoder.encode(value))
         } catch {
             throw AdminError(
-                .internalServerError, code: .internalError, message: "the answer cannot be written as JSON: \(error)",
+                .internalServerError, code: .internalError, message: "failed to encode the response as JSON: \(error)",
                 hint: "please report this as a bug")
         }
         body.writeStaticString("\n")

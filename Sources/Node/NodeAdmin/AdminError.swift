@@ -38,10 +38,10 @@ package struct AdminError: Error, Hashable, Sendable {
     package func has(_ code: APIErrorCode) -> Bool { self.code == code.rawValue }
 
     package static let notFound = AdminError(
-        .notFound, code: .notFound, message: "there is nothing at this path", hint: "GET /v1/openapi.json lists every path")
+        .notFound, code: .notFound, message: "no such path", hint: "GET /v1/openapi.json lists every path")
 
     package static let internalError = AdminError(
-        .internalServerError, code: .internalError, message: "the request failed inside the node", hint: "the node's log says why")
+        .internalServerError, code: .internalError, message: "the request failed: internal error", hint: "check the node's error log")
 
     /// ``internalError``, after its cause was logged.
     package static func unexpected(_ cause: any Error, _ logger: Logger) -> AdminError {
@@ -53,7 +53,7 @@ package struct AdminError: Error, Hashable, Sendable {
     static func methodNotAllowed(_ allowed: [HTTPRequest.Method]) -> AdminError {
         let list = allowed.map(\.rawValue).joined(separator: ", ")
         return AdminError(
-            .methodNotAllowed, code: .methodNotAllowed, message: "this path answers \(list) only", headers: [.allow: list])
+            .methodNotAllowed, code: .methodNotAllowed, message: "this path supports only \(list)", headers: [.allow: list])
     }
 
     package static func badRequest(_ message: String, hint: String = "") -> AdminError {
@@ -91,6 +91,6 @@ extension AdminError {
     /// A password that a client has sent cannot be stored.
     package static func notEncrypted(_ error: NodeError) -> AdminError {
         AdminError(
-            .internalServerError, code: .secret, message: error.description, hint: "The alerts of kingbus-ctl status say what to do.")
+            .internalServerError, code: .secret, message: error.description, hint: "Run kingbus-ctl status, and follow the alerts.")
     }
 }

@@ -160,7 +160,7 @@ struct AdminRoute: Sendable {
             guard query.contains(where: { $0.name == name }) else {
                 throw .badRequest(
                     "the query parameter \"\(name.prefix(64))\" is unknown",
-                    hint: "it may have \(query.map { "\"\($0.name)\"" }.joined(separator: ", "))")
+                    hint: "valid parameters: \(query.map { "\"\($0.name)\"" }.joined(separator: ", "))")
             }
             found[String(name)] = String(value)
         }

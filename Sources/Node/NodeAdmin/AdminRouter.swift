@@ -61,7 +61,7 @@ package enum AdminRouter {
             answer = await perform(try ForwardedChange(decoding: request), by: routes)
         } catch {
             answer = .error(
-                .badRequest("a node's request cannot be read: \(error.reason)", hint: "run the same release of kingbus-node on all members")
+                .badRequest("invalid request from a node: \(error.reason)", hint: "run the same release of kingbus-node on all members")
             )
         }
         return ForwardedAnswer.encode(answer)

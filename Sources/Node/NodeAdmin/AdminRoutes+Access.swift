@@ -14,13 +14,13 @@ extension AdminRoutes {
             .json(API.token, "What the token of this request allows.") { (request) async throws(AdminError) in
                 TokenAnswer(mayChange: request.mayChange)
             },
-            .change(API.setTLS, "Sets the TLS that the links of the cluster must have at least.", body: node.setTLS),
-            .change(API.comparePassword, "Compares a password with the present and the former ones.", body: node.comparePassword),
+            .change(API.setTLS, "Sets the minimum TLS requirements for the cluster's connections.", body: node.setTLS),
+            .change(API.comparePassword, "Compares a password with the current and former passwords.", body: node.comparePassword),
             .change(
-                API.changeServerPassword, "Takes one step of a change of Kingbus's password at the MySQL servers.",
+                API.changeServerPassword, "Performs one step of rotating the Kingbus account's password on the MySQL servers.",
                 body: node.changeServerPassword),
             .change(
-                API.changeReplicaPassword, "Gives the registered servers a new password for their login at the nodes.",
+                API.changeReplicaPassword, "Rotates the password with which the registered servers log in to the nodes.",
                 node.changeReplicaPassword),
         ]
     }

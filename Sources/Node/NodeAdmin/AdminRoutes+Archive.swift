@@ -14,18 +14,18 @@ package protocol ArchiveBackend: Sendable {
 extension AdminRoutes {
     static func archive(_ node: any ArchiveBackend) -> [AdminRoute] {
         [
-            .read(API.archive, "The archive's settings, what it has, and which nodes reach the store.", node.archiveAnswer),
-            .change(API.setArchive, "Begins an archive, or changes the settings that are named.", body: node.setArchive),
+            .read(API.archive, "The archive's settings and contents, and which nodes can reach the store.", node.archiveAnswer),
+            .change(API.setArchive, "Sets up an archive, or changes the specified settings.", body: node.setArchive),
             .change(API.turnArchiveOff, "Stops writing and reading the archive. No object is deleted.", node.turnArchiveOff),
             .change(
                 API.resumeArchive,
-                "Continues a paused archive in a new timeline.",
+                "Resumes a paused archive in a new timeline.",
                 body: node.resumeArchive),
             .change(
-                API.purgeArchive, "Deletes the oldest archived segments, or answers which it would delete.",
+                API.purgeArchive, "Deletes the oldest archived segments, or reports which would be deleted.",
                 body: node.purgeArchive),
             .change(API.verifyArchive, "Checks the names and trailers of all archived segments now.", node.verifyArchive),
-            .change(API.acceptArchiveHole, "Gives up the segments of one hole, and ends its alert.", body: node.acceptArchiveHole),
+            .change(API.acceptArchiveHole, "Accepts the loss of one gap's segments, and clears its alert.", body: node.acceptArchiveHole),
         ]
     }
 }

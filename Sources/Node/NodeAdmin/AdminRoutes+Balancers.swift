@@ -16,15 +16,15 @@ extension AdminRoutes {
     static func balancers(_ node: any BalancersBackend) -> [AdminRoute] {
         [
             AdminRoute.text(
-                API.primaryCheck.template, "Answers 200 if clients should write to this server, otherwise 503 with the reason."
+                API.primaryCheck.template, "Returns 200 if clients should write to this server, otherwise 503 with the reason."
             ) { (request) async throws(AdminError) in probe(node.reasonNotToWrite(to: request["name"])) },
             AdminRoute.text(
-                API.replicaCheck.template, "Answers 200 if clients can read from this replica, otherwise 503 with the reason.",
-                query: [.init(name: "max_lag", summary: "How far the replica may be behind: seconds, or a text like 1m.")]
+                API.replicaCheck.template, "Returns 200 if clients can read from this replica, otherwise 503 with the reason.",
+                query: [.init(name: "max_lag", summary: "The maximum replication lag: seconds, or a string like 1m.")]
             ) { (request) async throws(AdminError) in
                 let text = request.query["max_lag"]
                 let maxLag = text.flatMap { UInt64($0) ?? QuantityText.seconds($0) }
-                guard maxLag != nil || text == nil else { throw .badRequest("\"max_lag\" is not a time: seconds, or a text like 1m") }
+                guard maxLag != nil || text == nil else { throw .badRequest("\"max_lag\" must be seconds, or a duration like 1m") }
                 return probe(node.reasonNotToRead(from: request["name"], maxLag: maxLag))
             },
         ]

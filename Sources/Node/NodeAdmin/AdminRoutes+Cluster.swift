@@ -12,7 +12,7 @@ extension AdminRoutes {
     static func cluster(_ node: any ClusterBackend) -> [AdminRoute] {
         [
             .read(API.cluster, "The cluster's UUID and name.", node.clusterAnswer),
-            .change(API.nameCluster, "Gives the cluster a name, or another one.", body: node.nameCluster),
+            .change(API.nameCluster, "Sets or changes the cluster's name.", body: node.nameCluster),
         ]
     }
 }
@@ -24,7 +24,7 @@ extension ClusterAnswer {
         guard wanted != name, wanted != id else { return }
         throw AdminError(
             .conflict, code: .otherCluster,
-            message: "this node belongs to the cluster \(shownName), and not to \(wanted.prefix(64))",
-            hint: "Correct the addresses." + (name == nil ? " If this is the right cluster, give it its name with kingbus-ctl apply." : ""))
+            message: "this node belongs to the cluster \(shownName), not to \(wanted.prefix(64))",
+            hint: "Correct the addresses." + (name == nil ? " If this is the right cluster, set its name with kingbus-ctl apply." : ""))
     }
 }

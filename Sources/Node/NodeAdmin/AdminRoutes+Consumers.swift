@@ -10,12 +10,12 @@ package protocol ConsumersBackend: Sendable {
 extension AdminRoutes {
     static func consumers(_ node: any ConsumersBackend) -> [AdminRoute] {
         [
-            .read(API.consumers, "The readers for which the log is kept while they are disconnected.", node.consumersAnswer),
-            .change(API.addConsumer, "Keeps the log for a reader, or changes how much of it.", body: node.addConsumer),
+            .read(API.consumers, "The binlog clients for which the log is retained while they are disconnected.", node.consumersAnswer),
+            .change(API.addConsumer, "Retains the log for a binlog client, or changes how much is retained.", body: node.addConsumer),
             .change(
-                API.removeConsumerByBody, "Stops keeping the log for a reader.",
+                API.removeConsumerByBody, "Stops retaining the cluster log for a binlog client.",
                 body: { (removal: ConsumerRemoval) async throws(AdminError) in try await node.removeConsumer(removal.name) }),
-            .change(API.removeConsumer, "Stops keeping the log for a reader.", name: node.removeConsumer),
+            .change(API.removeConsumer, "Stops retaining the cluster log for a binlog client.", name: node.removeConsumer),
         ]
     }
 }

@@ -16,23 +16,23 @@ package protocol ControlsBackend: Sendable {
 extension AdminRoutes {
     static func controls(_ node: any ControlsBackend) -> [AdminRoute] {
         [
-            .read(API.failoverSettings, "When a primary is replaced automatically.", node.failoverSettingsAnswer),
-            .change(API.setFailoverSettings, "Changes the settings of failover that are named.", body: node.setFailoverSettings),
-            .change(API.testHook, "Runs the hook of the node that answers, with the event test.", body: node.testHook).local,
-            .read(API.maintenance, "The servers that Kingbus leaves alone for a time.", node.maintenanceAnswer),
+            .read(API.failoverSettings, "The automatic failover settings.", node.failoverSettingsAnswer),
+            .change(API.setFailoverSettings, "Changes the specified failover settings.", body: node.setFailoverSettings),
+            .change(API.testHook, "Runs this node's failover hook with the event test.", body: node.testHook).local,
+            .read(API.maintenance, "The active maintenance windows.", node.maintenanceAnswer),
             .change(
-                API.beginMaintenance, "Begins the maintenance of a server or of the cluster, or gives it another end.",
+                API.beginMaintenance, "Starts maintenance for a server or the cluster, or changes its end time.",
                 body: node.beginMaintenance),
-            .change(API.endMaintenance, "Ends the maintenance of a server or of the cluster.", body: node.endMaintenance),
-            .change(API.beginBypass, "Lets the primary commit without the cluster. It needs no leader.", body: node.beginBypass).local,
-            .change(API.endBypass, "Lets a bypass end as soon as the cluster has caught up.", node.endBypass),
+            .change(API.endMaintenance, "Ends maintenance for a server or the cluster.", body: node.endMaintenance),
+            .change(API.beginBypass, "Lets the primary commit without the cluster. Requires no leader.", body: node.beginBypass).local,
+            .change(API.endBypass, "Ends a bypass as soon as the cluster has caught up.", node.endBypass),
             AdminRoute.json(
-                API.history, "The last changes of the primary, the servers, the members and the upstream.",
-                query: [.init(name: "limit", summary: "Only this many of the newest events.", type: "integer")]
+                API.history, "Recent changes to the primary, the servers, the members and the upstream.",
+                query: [.init(name: "limit", summary: "Return only this many of the newest events.", type: "integer")]
             ) { (request) async throws(AdminError) in
                 let text = request.query["limit"]
                 let limit = text.flatMap { UInt64($0) }
-                guard limit != nil || text == nil else { throw .badRequest("\"limit\" is not a whole number, or is negative") }
+                guard limit != nil || text == nil else { throw .badRequest("\"limit\" must be a non-negative integer") }
                 return HistoryAnswer(events: await node.historyAnswer().events.suffix(Int(clamping: limit ?? .max)))
             },
         ]

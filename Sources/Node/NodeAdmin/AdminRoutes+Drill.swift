@@ -13,12 +13,12 @@ package protocol DrillBackend: Sendable {
 extension AdminRoutes {
     static func drill(_ node: any DrillBackend) -> [AdminRoute] {
         [
-            .read(API.drill, "From when to when the data can be recovered, as drills have proved.", node.drillAnswer),
-            .change(API.recordDrill, "Records the result of a drill.", body: node.recordDrill),
-            .change(API.forgetDrills, "Forgets all drills and their interval. The log is no longer kept for a backup.", node.forgetDrills),
-            .change(API.forgetSelection, "Forgets the drills of one selection of tables.", name: node.forgetSelection),
-            .change(API.holdLog, "Keeps the log after a backup for ten minutes, for a recovery that runs.", body: node.holdLog),
-            .change(API.endHold, "Ends the hold of a recovery.", name: node.endHold),
+            .read(API.drill, "The recoverable time range, as verified by restore drills.", node.drillAnswer),
+            .change(API.recordDrill, "Records the result of a restore drill.", body: node.recordDrill),
+            .change(API.forgetDrills, "Clears all drills and their interval. The log is no longer kept for a backup.", node.forgetDrills),
+            .change(API.forgetSelection, "Clears the drills of one selection of tables.", name: node.forgetSelection),
+            .change(API.holdLog, "Retains the cluster log since a backup for ten minutes, for a running recovery.", body: node.holdLog),
+            .change(API.endHold, "Releases the hold of a recovery.", name: node.endHold),
         ]
     }
 }

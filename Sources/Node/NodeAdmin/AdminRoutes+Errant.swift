@@ -13,16 +13,16 @@ extension AdminRoutes {
     static func errant(_ node: any ErrantBackend) -> [AdminRoute] {
         [
             AdminRoute.json(
-                API.errant.template, "The transactions that only this server has."
+                API.errant.template, "The errant transactions of this server."
             ) { (request) async throws(AdminError) in try await node.errantAnswer(of: request["name"]) },
             AdminRoute.json(
-                API.coverErrant.template, "Commits empty transactions at the primary, with the GTIDs that only this server has."
+                API.coverErrant.template, "Injects empty transactions on the primary for this server's errant GTIDs."
             ) { (request) async throws(AdminError) in
                 let cover = request.body.readableBytes == 0 ? CoverRequest() : try JSONBody.decode(CoverRequest.self, from: request.body)
                 return try await node.coverErrant(of: request["name"], cover)
             },
             AdminRoute.json(
-                API.adoptServer.template, "Closes the primary, and begins to go on with this server, which a person has promoted by hand.",
+                API.adoptServer.template, "Stops acknowledging the current primary, and starts adopting this manually promoted server.",
                 success: .accepted
             ) { (request) async throws(AdminError) in
                 try JSONBody.requireNoParameters(request.body)

@@ -17,18 +17,18 @@ extension AdminRoutes {
                 API.primary, "The server that clients write to.",
                 query: [
                     .init(
-                        name: "after", summary: "Waits up to 30 seconds for a primary with a higher epoch than this one, or a new address.",
+                        name: "after", summary: "Waits up to 30 seconds for a primary with a higher epoch than this, or a new address.",
                         type: "integer")
                 ]
             ) { (request) async throws(AdminError) in
                 let text = request.query["after"]
                 let epoch = text.flatMap { UInt64($0) }
-                guard epoch != nil || text == nil else { throw .badRequest("\"after\" is not an epoch: a whole number, not negative") }
+                guard epoch != nil || text == nil else { throw .badRequest("\"after\" must be an epoch (a non-negative integer)") }
                 return await node.primaryAnswer(after: epoch)
             },
             AdminRoute.json(
                 API.changePrimary,
-                "Begins to make another server the primary: the one that is named, or the best one. With dry_run, nothing is changed.",
+                "Starts a switchover or failover to the specified server, or to the best candidate. With dry_run, nothing is changed.",
                 success: .accepted
             ) { (request) async throws(AdminError) in
                 let body = request.body
@@ -36,7 +36,7 @@ extension AdminRoutes {
                 return try await node.changePrimary(change)
             },
             .change(
-                API.setFailover, "Sets whether a primary that no longer answers is replaced without being asked to.",
+                API.setFailover, "Enables or disables automatic failover.",
                 body: node.setFailover),
         ]
     }

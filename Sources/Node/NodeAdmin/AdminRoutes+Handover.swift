@@ -11,10 +11,10 @@ extension AdminRoutes {
         [
             .change(
                 API.prepareServer,
-                "Installs the plugins at a MySQL server, and lets a replica read from the nodes, so that it can be registered.",
+                "Prepares a MySQL server for registration: installs the plugins, and points a replica to the nodes.",
                 nameAndBody: node.prepareServer),
             .change(
-                API.leaveServer, "Takes back what Kingbus has changed at a MySQL server, and removes it from the list.",
+                API.leaveServer, "Reverts Kingbus's changes on a MySQL server, and unregisters the server.",
                 nameAndBody: node.giveBack),
         ]
     }

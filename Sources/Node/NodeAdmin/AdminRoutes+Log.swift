@@ -18,7 +18,7 @@ extension AdminRoutes {
             AdminRoute.json(
                 API.entry.template, "A committed entry of this node's log, without its events."
             ) { (request) async throws(AdminError) in
-                guard let index = UInt64(request["index"]) else { throw .badRequest("an entry's index is a whole number, not negative") }
+                guard let index = UInt64(request["index"]) else { throw .badRequest("the entry index must be a non-negative integer") }
                 return try await node.entryAnswer(index)
             },
         ]
@@ -26,31 +26,31 @@ extension AdminRoutes {
 
     private static func segments(_ node: any LogBackend) -> AdminRoute {
         AdminRoute.json(
-            API.segments, "The files of this node's log, the oldest first.",
-            query: [.init(name: "brief", summary: "With true, a file has only the difference to the GTID set before it.", type: "boolean")]
+            API.segments, "The segments of this node's log, oldest first.",
+            query: [.init(name: "brief", summary: "If true, list only the GTIDs added since the previous segment.", type: "boolean")]
         ) { (request) async throws(AdminError) in
-            guard let isBrief = Bool(request.query["brief"] ?? "false") else { throw .badRequest("\"brief\" is not true or false") }
+            guard let isBrief = Bool(request.query["brief"] ?? "false") else { throw .badRequest("\"brief\" must be true or false") }
             return await node.segmentsAnswer(isBrief: isBrief)
         }
     }
 
     private static func locate(_ node: any LogBackend) -> AdminRoute {
         AdminRoute.json(
-            API.locate, "The transactions on both sides of a cut through the log: at a time, before a GTID, or else at the log's end.",
+            API.locate, "The transactions around a recovery point: at a time, before a GTID, or by default at the end of the cluster log.",
             query: [
-                .init(name: "time", summary: "The cut is before the log's first transaction with this time or a later one: RFC 3339."),
+                .init(name: "time", summary: "Stop before the first transaction committed at or after this time: RFC 3339."),
                 .init(name: "microseconds", summary: "The same time, in microseconds since 1970.", type: "integer"),
-                .init(name: "gtid", summary: "The cut is before this transaction."),
-                .init(name: "after", summary: "The search for a time begins in the segment in which a dump for this GTID set would begin."),
-                .init(name: "around", summary: "Also list so many transactions on each side of the cut.", type: "integer"),
-                .init(name: "table", summary: "Also list the last transactions before the cut that change this table: DATABASE.TABLE."),
+                .init(name: "gtid", summary: "Stop before this transaction."),
+                .init(name: "after", summary: "Start the search by time in the segment where a binlog dump for this GTID set would start."),
+                .init(name: "around", summary: "Also list this many transactions on each side of the recovery point.", type: "integer"),
+                .init(name: "table", summary: "Also list the last changes to this table before the recovery point: DATABASE.TABLE."),
             ]
         ) { (request) async throws(AdminError) in
             let target = try LocateTarget(query: request.query)
             var held: GTIDSet?
             if let text = request.query["after"] {
-                guard case .time = target else { throw .badRequest("\"after\" needs a time") }
-                do { held = try GTIDSet(parsing: text) } catch { throw .badRequest("\"after\" is not a GTID set: \(error)") }
+                guard case .time = target else { throw .badRequest("\"after\" requires a time") }
+                do { held = try GTIDSet(parsing: text) } catch { throw .badRequest("\"after\" is not a valid GTID set: \(error)") }
             }
             return try await node.locate(target, after: held, listing: try LocateListing(query: request.query))
         }
@@ -63,13 +63,13 @@ extension LocateListing {
         case (nil, nil): return nil
         case (let text?, nil):
             guard let count = Int(text), Self.aroundCounts.contains(count) else {
-                throw .badRequest("\"around\" is not a number from 1 to \(Self.aroundCounts.upperBound)")
+                throw .badRequest("\"around\" must be a number from 1 to \(Self.aroundCounts.upperBound)")
             }
             self = .around(count)
         case (nil, let text?):
-            guard let table = Self(table: text) else { throw .badRequest("\"table\" is not a name like shop.coupons") }
+            guard let table = Self(table: text) else { throw .badRequest("\"table\" must be a name like shop.coupons") }
             self = table
-        default: throw .badRequest("only one of \"around\" and \"table\" can be given")
+        default: throw .badRequest("specify only one of \"around\" and \"table\"")
         }
     }
 }
@@ -77,18 +77,18 @@ extension LocateListing {
 extension LocateTarget {
     fileprivate init(query: [String: String]) throws(AdminError) {
         guard ["time", "microseconds", "gtid"].count(where: { query[$0] != nil }) <= 1 else {
-            throw .badRequest("only one of \"time\", \"microseconds\" and \"gtid\" can be given")
+            throw .badRequest("specify only one of \"time\", \"microseconds\" and \"gtid\"")
         }
         if let text = query["time"] {
             guard let time = Self.microseconds(text) else {
-                throw .badRequest("\"time\" is not a time like 2026-11-21T08:00:00.25Z", hint: "write a plus sign as %2B")
+                throw .badRequest("\"time\" must be a timestamp like 2026-11-21T08:00:00.25Z", hint: "write a plus sign as %2B")
             }
             self = .time(time)
         } else if let text = query["microseconds"] {
-            guard let time = UInt64(text) else { throw .badRequest("\"microseconds\" is not a whole number, or is negative") }
+            guard let time = UInt64(text) else { throw .badRequest("\"microseconds\" must be a non-negative integer") }
             self = .time(time)
         } else if let text = query["gtid"] {
-            do { self = .gtid(try GTID(parsing: text)) } catch { throw .badRequest("\"gtid\" is not one GTID: \(error)") }
+            do { self = .gtid(try GTID(parsing: text)) } catch { throw .badRequest("\"gtid\" must be a single GTID: \(error)") }
         } else {
             self = .end
         }

@@ -14,13 +14,13 @@ extension AdminRoutes {
         [
             .read(API.members, "The cluster's members.", node.membersAnswer),
             .change(
-                API.addMember, "Adds a node that has an empty data directory. It votes once its log is complete.",
+                API.addMember, "Adds a node that has an empty data directory. It becomes a voter once it has caught up.",
                 body: node.addMember),
             .change(API.removeMember, "Removes a member from the cluster.", name: node.removeMember),
-            .change(API.promoteMember, "Makes a learner whose log is complete a voter.", name: node.promoteMember),
+            .change(API.promoteMember, "Promotes a learner that has caught up to a voter.", name: node.promoteMember),
             .change(
                 API.transferLeadership,
-                "Makes another member the leader: the one that is named, or the one with the most complete log.",
+                "Transfers leadership to the specified member, or to the member with the most complete log.",
                 body: node.transferLeadership),
         ]
     }

@@ -8,7 +8,7 @@ package protocol MetricsBackend: Sendable {
 
 extension AdminRoutes {
     static func metrics(_ node: any MetricsBackend) -> AdminRoute {
-        AdminRoute.text(API.metrics, "Measurements in Prometheus's text format.") {
+        AdminRoute.text(API.metrics, "Metrics in the Prometheus text format.") {
             (_) async throws(AdminError) in
             var metrics = MetricsWriter()
             node.writeMetrics(&metrics)

@@ -10,14 +10,14 @@ package protocol ProbesBackend: Sendable {
 extension AdminRoutes {
     static func probes(_ node: any ProbesBackend) -> [AdminRoute] {
         [
-            AdminRoute.text(API.health, "Answers 200 while the process serves requests.") {
+            AdminRoute.text(API.health, "Returns 200 while the process serves requests.") {
                 (_) async throws(AdminError) in .text("ok\n")
             },
             AdminRoute.text(
-                API.readiness, "Answers 200 if the node can serve replicas, otherwise 503 with the reason."
+                API.readiness, "Returns 200 if the node can serve replicas, otherwise 503 with the reason."
             ) { (_) async throws(AdminError) in
                 if let reason = node.reasonNotReady() {
-                    throw AdminError(.serviceUnavailable, code: .notReady, message: reason, hint: "GET /v1/status says more")
+                    throw AdminError(.serviceUnavailable, code: .notReady, message: reason, hint: "see GET /v1/status for details")
                 }
                 return .text("ok\n")
             },

@@ -10,9 +10,9 @@ package protocol RetentionBackend: Sendable {
 extension AdminRoutes {
     static func retention(_ node: any RetentionBackend) -> [AdminRoute] {
         [
-            .read(API.retention, "How much of the log is kept, for how long, and the size of its files.", node.retentionAnswer),
-            .change(API.setRetention, "Sets how much of the log is kept, for how long, or the size of its files.", body: node.setRetention),
-            .change(API.purge, "Purges the oldest segments on all nodes, or answers which it would purge.", body: node.purge),
+            .read(API.retention, "The retention limits and the segment size of the cluster log.", node.retentionAnswer),
+            .change(API.setRetention, "Sets the retention limits or the segment size of the cluster log.", body: node.setRetention),
+            .change(API.purge, "Purges the oldest segments on all nodes, or reports which would be purged.", body: node.purge),
         ]
     }
 }

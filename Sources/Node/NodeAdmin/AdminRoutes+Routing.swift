@@ -9,13 +9,13 @@ package protocol RoutingBackend: Sendable {
 extension AdminRoutes {
     static func routing(_ node: any RoutingBackend) -> AdminRoute {
         AdminRoute.json(
-            API.routing, "Where a proxy sends writers and readers, as this node knows it.",
+            API.routing, "Where a proxy routes write and read connections, as this node sees it.",
             query: [
-                .init(name: "after", summary: "Waits up to 2 seconds for an answer with another tag than this one."),
+                .init(name: "after", summary: "Waits up to 2 seconds for a response whose tag differs from this one."),
                 .init(name: "epoch", summary: "The highest epoch that the client knows.", type: "integer"),
-                .init(name: "index", summary: "The index of the answer from which the client knows its primary.", type: "integer"),
-                .init(name: "proxy", summary: "The name under which the status lists the client. It needs run and sequence."),
-                .init(name: "run", summary: "A random number of the proxy's process, below 2^32.", type: "integer"),
+                .init(name: "index", summary: "The index of the response from which the client learned its primary.", type: "integer"),
+                .init(name: "proxy", summary: "The name under which the status lists the client. Requires run and sequence."),
+                .init(name: "run", summary: "A random ID of the proxy process, below 2^32.", type: "integer"),
                 .init(name: "sequence", summary: "Increases with each request of that process.", type: "integer"),
                 .init(name: "stopping", summary: "Whether this is the last request of that process.", type: "boolean"),
                 .init(name: "drained", summary: "The last drain that the proxy has completed, or 0.", type: "integer"),
@@ -28,18 +28,18 @@ extension AdminRoutes {
 
 extension RoutingQuery {
     fileprivate init(_ query: [String: String]) throws(AdminError) {
-        func value<Value: LosslessStringConvertible>(_ name: String, is kind: String = "a whole number") throws(AdminError) -> Value? {
+        func value<Value: LosslessStringConvertible>(_ name: String, is kind: String = "an integer >= 0") throws(AdminError) -> Value? {
             guard let text = query[name] else { return nil }
-            guard let value = Value(text) else { throw .badRequest("\"\(name)\" is not \(kind)") }
+            guard let value = Value(text) else { throw .badRequest("\"\(name)\" must be \(kind)") }
             return value
         }
         self.init(after: query["after"], epoch: try value("epoch") ?? 0, index: try value("index") ?? 0)
         guard let name = query["proxy"] else { return }
         guard Self.isName(name) else {
-            throw .badRequest("\"proxy\" is not a name of at most \(Sender.maxNameBytes) visible ASCII characters")
+            throw .badRequest("\"proxy\" must be a name of at most \(Sender.maxNameBytes) visible ASCII characters")
         }
         guard let run: UInt32 = try value("run"), let sequence: UInt64 = try value("sequence") else {
-            throw .badRequest("\"proxy\" needs \"run\" and \"sequence\"")
+            throw .badRequest("\"proxy\" requires \"run\" and \"sequence\"")
         }
         sender = Sender(name: name, run: run, sequence: sequence, isStopping: try value("stopping", is: "true or false") ?? false)
         drained = try value("drained")
@@ -47,7 +47,7 @@ extension RoutingQuery {
         var refusals: [String: UInt16] = [:]
         for parts in list.map({ $0.split(separator: ":").map(String.init) }) {
             guard parts.count == 2, Self.isName(parts[0]), let code = UInt16(parts[1]) else {
-                throw .badRequest("\"refusals\" is not a list like db2:1129,db3:1040")
+                throw .badRequest("\"refusals\" must be a list like db2:1129,db3:1040")
             }
             refusals[parts[0]] = code
         }

@@ -12,19 +12,19 @@ package protocol ServersBackend: Sendable {
 extension AdminRoutes {
     static func servers(_ node: any ServersBackend) -> [AdminRoute] {
         [
-            .read(API.servers, "The MySQL servers among which the cluster chooses the primary.", node.serversAnswer),
+            .read(API.servers, "The registered MySQL servers, from which the cluster chooses the primary.", node.serversAnswer),
             .change(
-                API.addServer, "Registers a MySQL server, or changes the address, password, priority or zone of one.",
+                API.addServer, "Registers a MySQL server, or changes its address, password, priority or zone.",
                 body: node.addServer),
             .change(
-                API.removeServerByBody, "Removes a MySQL server from the list.",
+                API.removeServerByBody, "Unregisters a MySQL server.",
                 body: { (removal: ServerRemoval) async throws(AdminError) in try await node.removeServer(removal.name) }),
-            .change(API.removeServer, "Removes a MySQL server from the list.", name: node.removeServer),
+            .change(API.removeServer, "Unregisters a MySQL server.", name: node.removeServer),
             .change(
-                API.rejoinServer, "Lets a held server replicate again, or accepts a suspect one.",
+                API.rejoinServer, "Lets a held server replicate again, or accepts a suspect server, which may be missing rows.",
                 name: node.rejoinServer),
             .change(
-                API.trimServer, "Answers what can be cut from the binary log of a former primary that has crashed and is not started yet.",
+                API.trimServer, "Reports what can be trimmed from the binlog of a crashed former primary before it is restarted.",
                 nameAndBody: node.trimServer),
         ]
     }

@@ -14,11 +14,11 @@ extension AdminRoutes {
             .read(API.status, "The state of the cluster, as this node sees it.", node.statusAnswer),
             .read(API.replicas, "The connected replicas.", node.replicasAnswer),
             AdminRoute.json(
-                API.samples, "The load and the lags that this node has measured in the last hour.",
+                API.samples, "The load and lag that this node has measured in the last hour.",
                 query: [.init(name: "after", summary: "Only samples after this time, in seconds since 1970.", type: "integer")]
             ) { (request) async throws(AdminError) in
                 guard let time = UInt64(request.query["after"] ?? "0") else {
-                    throw .badRequest("\"after\" is not a time: whole seconds since 1970")
+                    throw .badRequest("\"after\" must be a time in whole seconds since 1970")
                 }
                 return await node.samplesAnswer(after: time)
             },

@@ -17,17 +17,17 @@ extension AdminRoutes {
             .read(API.upstream, "The servers that the binlog is read from.", node.upstreamAnswer),
             .change(
                 API.setUpstream,
-                "Sets the servers that the binlog is read from. If one is in use and no new one can be, this needs force.",
+                "Sets the servers that the binlog is read from. Requires force if a server is in use and none of the new ones is usable.",
                 body: node.setUpstream),
             .change(
                 API.switchUpstream,
-                "Reads from another server. If its transactions differ from the log's, this needs force.", body: node.switchUpstream),
+                "Switches to another upstream. Requires force if its transactions differ from the log's.", body: node.switchUpstream),
             .change(API.startUpstream, "Starts reading from the upstream.", node.startUpstream),
             .change(API.stopUpstream, "Stops reading from the upstream.", node.stopUpstream),
             .change(
-                API.setAcknowledging, "Decides whether the cluster acknowledges commits, or only listens.",
+                API.setAcknowledging, "Sets whether the cluster sends semi-sync ACKs, or only listens.",
                 body: node.setAcknowledging),
-            .change(API.skipTransactions, "Continues without transactions that the upstream has purged.", body: node.skipTransactions),
+            .change(API.skipTransactions, "Skips transactions that the upstream has purged.", body: node.skipTransactions),
         ]
     }
 }

@@ -18,11 +18,11 @@ extension AdminRoutes {
                 API.changePassword, "Changes a user's password. The old one can be kept for some time.",
                 body: node.changePassword),
             .change(
-                API.removeUserByBody, "Removes a user, and ends its connections.",
+                API.removeUserByBody, "Removes a user, and closes its connections.",
                 body: { (removal: UserRemoval) async throws(AdminError) in try await node.removeUser(removal.name) }),
-            .change(API.removeUser, "Removes a user, and ends its connections.", name: node.removeUser),
+            .change(API.removeUser, "Removes a user, and closes its connections.", name: node.removeUser),
             .change(
-                API.setDefinitions, "Decides whether nodes pass a user's questions about the definitions of tables to the upstream.",
+                API.setDefinitions, "Sets whether the nodes forward a user's queries for table definitions to the upstream.",
                 nameAndBody: node.setDefinitions),
         ]
     }

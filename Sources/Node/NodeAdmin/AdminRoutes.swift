@@ -31,12 +31,12 @@ package struct AdminRoutes: Sendable {
     }
 
     private static let page = AdminRoute(
-        API.page, "A page that shows the cluster live. It needs no token.", answer: .page
+        API.page, "A live status page for the cluster. The page itself requires no token.", answer: .page
     ) { (_) async throws(AdminError) in LivePage.answer }
 
     /// The routes, followed by the one that describes them and itself.
     private static func described(_ routes: [AdminRoute]) -> [AdminRoute] {
-        let description = AdminRoute(API.openAPI, "This description.", answer: .object) {
+        let description = AdminRoute(API.openAPI, "This OpenAPI document.", answer: .object) {
             (_) async throws(AdminError) in try .json(OpenAPIDocument.make(described(routes)))
         }
         return routes + [description]

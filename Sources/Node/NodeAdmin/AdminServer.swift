@@ -139,20 +139,20 @@ extension NodeError {
         let hint: String
         switch error {
         case let error as IOError where error.errnoCode == EADDRINUSE:
-            reason = "the address is in use"
+            reason = "the address is already in use"
             hint = "stop the program that uses it, or choose another address with --admin-listen"
         case let error as IOError where error.errnoCode == EADDRNOTAVAIL:
-            reason = "this machine does not have the address"
-            hint = "choose an address of this machine with --admin-listen"
+            reason = "the address does not belong to this host"
+            hint = "specify an address of this host with --admin-listen"
         case let error as IOError where error.errnoCode == EACCES:
-            reason = "not permitted"
+            reason = "permission denied"
             hint = "choose a port above 1023 with --admin-listen"
         case is SocketAddressError, is SocketAddressError.UnknownHost, is LookupError:
             reason =
-                "the host name has no address" + (error as? LookupError == .unknownName ? "" : " (\(ConnectionReason.describe(error)))")
-            hint = "correct it in --admin-listen"
+                "the host name cannot be resolved" + (error as? LookupError == .unknownName ? "" : " (\(ConnectionReason.describe(error)))")
+            hint = "correct the host name in --admin-listen"
         case is NIOSSLError, is NIOSSLExtraError, is BoringSSLError:
-            reason = "TLS: the key does not belong to the certificate"
+            reason = "TLS: the key does not match the certificate"
             hint = "check --admin-tls-cert and --admin-tls-key"
         default:
             reason = ConnectionReason.describe(error)

@@ -50,20 +50,20 @@ package struct AdminTokens: Sendable {
     func authorize(_ authorization: String?, isChange: Bool) throws(AdminError) -> ChangeOrigin.Token {
         guard !isEmpty else { return .none }
         guard let token = Self.bearerToken(authorization) else {
-            throw Self.unauthorized("this node's API needs a token", "send it as Authorization: Bearer TOKEN (kingbus-ctl: --token-file)")
+            throw Self.unauthorized("this node requires an API token", "send it as Authorization: Bearer TOKEN (kingbus-ctl: --token-file)")
         }
         // Compare with both in any case, so that the time does not reveal which one was similar.
         let isFull = full?.matches(token.utf8) ?? false
         let isRead = read?.matches(token.utf8) ?? false
         guard isFull || isRead else {
             throw Self.unauthorized(
-                "this is not the node's token",
-                "if it was replaced, get the new one, or install the new bundle; "
-                    + "the node reads it from the file of --admin-token-file or --admin-read-token-file")
+                "the token is not valid for this node",
+                "if the token was rotated, get the new token or install the new bundle; "
+                    + "the node reads its tokens from --admin-token-file and --admin-read-token-file")
         }
         guard isFull || !isChange else {
             throw AdminError(
-                .forbidden, code: .readOnlyToken, message: "this token may only read", hint: "use the token of --admin-token-file")
+                .forbidden, code: .readOnlyToken, message: "this token is read-only", hint: "use the token from --admin-token-file")
         }
         return isFull ? .full : .read
     }

@@ -33,7 +33,7 @@ package struct ForwardedChange: Hashable, Sendable {
         guard words.count == 3 || words.count == 4, words[0] == Self.verb, let method = HTTPRequest.Method(String(words[1])),
             words[2].first == "/"
         else {
-            throw CodecError(.invalid, at: 0, "not a change")
+            throw CodecError(.invalid, at: 0, "not a valid forwarded request")
         }
         let origin = words.count == 4 ? Data(base64Encoded: String(words[3])) : nil
         self.init(
@@ -56,7 +56,7 @@ package enum ForwardedAnswer {
     /// - Throws: if the bytes are not an answer.
     package static func decode(_ bytes: [UInt8]) throws(CodecError) -> AdminAnswer {
         let (line, body) = try FramedText.split(bytes, maxLineBytes: maxLineBytes)
-        guard let code = Int(line), (200...599).contains(code) else { throw CodecError(.invalid, at: 0, "not a status") }
+        guard let code = Int(line), (200...599).contains(code) else { throw CodecError(.invalid, at: 0, "not a valid HTTP status") }
         return AdminAnswer(status: HTTPResponse.Status(code: code), contentType: AdminAnswer.jsonType, body: body)
     }
 }

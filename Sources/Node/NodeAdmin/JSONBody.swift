@@ -43,7 +43,7 @@ enum JSONBody {
         do {
             return try JSONDecoder().decode(StrictBody<Body>.self, from: Data(bytes.readableBytesView)).body
         } catch let error as UnknownKey {
-            let hint = keys.isEmpty ? "this change has no parameters: send {}" : "it may have \(list(keys))"
+            let hint = keys.isEmpty ? "this request has no parameters: send {}" : "valid keys: \(list(keys))"
             throw .badRequest("the body has the unknown key \"\(error.name.prefix(64))\"", hint: hint)
         } catch let error as DecodingError {
             throw .badRequest(error.problem, hint: keys.isEmpty ? "" : "GET /v1/openapi.json describes the body")
@@ -87,7 +87,7 @@ extension DecodingError {
     fileprivate var problem: String {
         switch self {
         case .keyNotFound(let key, let context):
-            "the body lacks \"\(Self.path(context.codingPath + [key]))\""
+            "the body is missing \"\(Self.path(context.codingPath + [key]))\""
         case .typeMismatch(let type, let context), .valueNotFound(let type, let context):
             context.codingPath.isEmpty
                 ? "the body must be a JSON object" : "\"\(Self.path(context.codingPath))\" must be \(Self.name(of: type))"
@@ -111,7 +111,7 @@ extension DecodingError {
 
     private static func name(of type: any Any.Type) -> String {
         if type is String.Type { return "a string" }
-        if type is any BinaryInteger.Type { return "a whole number, not negative" }
+        if type is any BinaryInteger.Type { return "a non-negative integer" }
         if type is Bool.Type { return "true or false" }
         if type is any Sequence.Type { return "a list" }
         return "another type"

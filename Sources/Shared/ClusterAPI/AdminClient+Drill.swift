@@ -9,7 +9,7 @@ extension AdminClient {
         var refusal: String?
         do throws(ToolError) { refusal = try await call(API.drill).refusal } catch {
             guard error.has(.notFound) else { throw error }
-            refusal = "the release of the node that answers is too old to record a drill"
+            refusal = "the node runs a release that is too old to record a restore drill"
         }
         if let refusal {
             throw ToolError(.failure, refusal, hint: "upgrade the members one at a time, and try again", apiCode: .membersTooOld)

@@ -33,7 +33,7 @@ extension AdminClient {
             do { return try await request(route) } catch {
                 // Fallback for older nodes, which refuse the parameter with the code of any wrong request.
                 if listing != nil, error.message.hasSuffix("is unknown") {
-                    throw ToolError(.failure, error.message, hint: "the node runs an older release; upgrade it, or ask another one")
+                    throw ToolError(.failure, error.message, hint: "the node runs an older release; upgrade it, or use another node")
                 }
                 guard error.has(.stillSearching), !Task.isCancelled else { throw error }
             }

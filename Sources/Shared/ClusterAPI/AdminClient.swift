@@ -56,8 +56,8 @@ package struct AdminClient: Sendable {
         func decoded<Value: Decodable>(_ type: Value.Type = Value.self) throws(ToolError) -> Value {
             do { return try JSON.decode(type, from: body) } catch {
                 throw ToolError(
-                    .failure, "\(endpoint): this version does not understand the answer (\(error))",
-                    hint: "use the version that the node runs"
+                    .failure, "\(endpoint): this version cannot parse the response (\(error))",
+                    hint: "use the same version as the node"
                 )
             }
         }
@@ -80,16 +80,16 @@ package struct AdminClient: Sendable {
         for item in text.split(separator: ",") {
             guard !item.contains("@") else {
                 throw ToolError(
-                    .usage, "an admin address has no user and no password", hint: "write the token to a file, and name the file")
+                    .usage, "an admin address must not contain a user or password", hint: "put the token in a file, and specify that file")
             }
             var url = item.drop { $0 == " " }
             while url.last == "/" || url.last == " " { url.removeLast() }
             guard let scheme = ["http://", "https://"].first(where: { url.hasPrefix($0) }), url.count > scheme.count,
                 !url.dropFirst(scheme.count).contains(where: { "/?# ".contains($0) })
-            else { throw ToolError(.usage, "'\(item)' is not an admin address like \(defaultEndpoint)") }
+            else { throw ToolError(.usage, "'\(item)' is not a valid admin address; expected a URL like \(defaultEndpoint)") }
             endpoints.append(String(url))
         }
-        guard !endpoints.isEmpty else { throw ToolError(.usage, "no admin address is given; one looks like \(defaultEndpoint)") }
+        guard !endpoints.isEmpty else { throw ToolError(.usage, "no admin address is specified; expected a URL like \(defaultEndpoint)") }
         return endpoints
     }
 
@@ -126,7 +126,7 @@ package struct AdminClient: Sendable {
         do {
             configuration.tlsConfiguration = .makeClientConfiguration()
             configuration.tlsConfiguration?.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(authority))
-        } catch { throw ToolError(.usage, "the certificates in \(authority) cannot be read: \(ConnectionReason.describe(error))") }
+        } catch { throw ToolError(.usage, "cannot read the CA certificates in \(authority): \(ConnectionReason.describe(error))") }
         return configuration
     }
 
@@ -259,8 +259,8 @@ package struct AdminClient: Sendable {
         if let first = found.first, let other = found.first(where: { $0.cluster.id != first.cluster.id }) {
             throw ToolError(
                 .failure,
-                "the addresses lead to two clusters: \(first.endpoint) belongs to \(first.cluster.shownName), and \(other.endpoint) to "
-                    + other.cluster.shownName, hint: "correct the addresses of \(option), or those in the file that names them",
+                "the addresses belong to two clusters: \(first.endpoint) to \(first.cluster.shownName), and \(other.endpoint) to "
+                    + other.cluster.shownName, hint: "correct the addresses in \(option), or in the file that lists them",
                 apiCode: .otherCluster)
         }
         let first = found.first?.cluster
@@ -320,8 +320,8 @@ package struct AdminClient: Sendable {
         // If a node answered with an error, that error helps more than a list of the silent nodes.
         if let answered = failures.last(where: { $0.hint != nil }) { return answered }
         return ToolError(
-            .unreachable, "no node answers: \(failures.map(\.message).joined(separator: ", "))",
-            hint: "check that kingbus-node runs, and name its --admin-listen address with \(option)")
+            .unreachable, "no node responds: \(failures.map(\.message).joined(separator: ", "))",
+            hint: "check that kingbus-node is running, and specify its --admin-listen address with \(option)")
     }
 
     /// - Parameter isNoted: whether the outcome counts for the order in which later requests try the addresses.
@@ -358,7 +358,7 @@ package struct AdminClient: Sendable {
                     try await send()
                 }
         } catch let error as NIOTooManyBytesError {
-            throw ToolError(.failure, "\(endpoint): the answer is larger than \(error.maxBytes ?? Self.maxAnswerBytes) bytes")
+            throw ToolError(.failure, "\(endpoint): the response exceeds \(error.maxBytes ?? Self.maxAnswerBytes) bytes")
         } catch {
             var failure = ToolError(
                 .unreachable, "\(endpoint) (\(Self.reason(error, within: time))\(Self.schemeAdvice(error, endpoint)))")
@@ -398,7 +398,7 @@ package struct AdminClient: Sendable {
         let hint = known.flatMap { $0.hint.isEmpty ? nil : $0.hint }
         switch status {
         case .unauthorized, .forbidden:
-            return ToolError(.notPermitted, message, hint: hint ?? "give the admin token with --token-file", apiCode: known?.code)
+            return ToolError(.notPermitted, message, hint: hint ?? "specify the admin token with --token-file", apiCode: known?.code)
         case .gatewayTimeout: return ToolError(.timedOut, message, hint: hint, apiCode: known?.code)
         // A node that has just started or is cut off. Others may know a leader.
         case .serviceUnavailable where known?.code == APIErrorCode.noLeader.rawValue:
@@ -406,8 +406,8 @@ package struct AdminClient: Sendable {
         // The tools only use paths that nodes of their own release have. Other nodes may run that already.
         case .notFound where known?.code == APIErrorCode.notFound.rawValue:
             return ToolError(
-                .unreachable, "\(endpoint): the node runs an older release, which cannot do this",
-                hint: "upgrade it, or name the address of an upgraded node", apiCode: known?.code)
+                .unreachable, "\(endpoint): the node runs an older release, which does not support this request",
+                hint: "upgrade the node, or specify the address of an upgraded node", apiCode: known?.code)
         default: return ToolError(.failure, message, hint: hint, apiCode: known?.code)
         }
     }
@@ -415,24 +415,24 @@ package struct AdminClient: Sendable {
     /// Names the other scheme, if the error is one that the wrong scheme causes; otherwise empty.
     private static func schemeAdvice(_ error: any Error, _ endpoint: String) -> String {
         guard endpoint.hasPrefix("http://") else {
-            return ConnectionReason.tlsName(of: error) == "WRONG_VERSION_NUMBER" ? "; write http:// instead" : ""
+            return ConnectionReason.tlsName(of: error) == "WRONG_VERSION_NUMBER" ? "; use http:// instead" : ""
         }
         let isClosed = error as? HTTPClientError == .remoteConnectionClosed || (error as? IOError)?.errnoCode == ECONNRESET
-        return isClosed ? "; if the port uses TLS, write https:// instead" : ""
+        return isClosed ? "; if the port uses TLS, use https:// instead" : ""
     }
 
     /// Short: in full, the HTTP client's own errors would show the token.
     private static func reason(_ error: any Error, within time: TimeAmount) -> String {
         if let error = error as? HTTPClientError {
             switch error {
-            case .connectTimeout: return "no connection within \(connectTimeout.nanoseconds / 1_000_000_000) s"
-            case .deadlineExceeded, .readTimeout: return "no answer within \(Duration(time))"
+            case .connectTimeout: return "connection timed out after \(connectTimeout.nanoseconds / 1_000_000_000) s"
+            case .deadlineExceeded, .readTimeout: return "no response within \(Duration(time))"
             case .remoteConnectionClosed: return "the connection was closed"
             default: return error.shortDescription
             }
         }
         let reason = ConnectionReason.describe(error)
         guard ConnectionReason.tlsName(of: error) == "CERTIFICATE_VERIFY_FAILED" else { return reason }
-        return "\(reason); if the system does not trust the CA of the nodes, name the CA's file"
+        return "\(reason); if the system does not trust the nodes' CA, specify the CA file"
     }
 }

@@ -39,8 +39,8 @@ package struct CommittedSet: Sendable {
         let first = try await answers(endpoints, get)
         guard let known = first.max(by: { $0.status.term < $1.status.term }) else {
             throw ToolError(
-                .unreachable, "no node answers: \(endpoints.joined(separator: ", "))",
-                hint: "check that kingbus-node runs, and name its --admin-listen address")
+                .unreachable, "no node responds: \(endpoints.joined(separator: ", "))",
+                hint: "check that kingbus-node is running, and specify its --admin-listen address")
         }
         // Nodes of two clusters may have the same name.
         guard first.allSatisfy({ $0.status.clusterID == known.status.clusterID }) else {
@@ -55,7 +55,8 @@ package struct CommittedSet: Sendable {
         let found = byName(first + (try await answers(all, get)), of: known.status.clusterID).values
         let term = found.map(\.status.term).max() ?? 0
         guard let (status, endpoint) = found.first(where: { $0.status.leader == $0.status.node && $0.status.term == term }) else {
-            throw ToolError(.unreachable, "no node that answers leads in term \(term)", hint: "name all nodes, or wait for an election")
+            throw ToolError(
+                .unreachable, "no reachable node is the leader in term \(term)", hint: "specify all nodes, or wait for an election")
         }
         let entry = try await API.entry(String(status.commitIndex)).read(from: endpoint, with: get)
         guard entry.term == term else {
@@ -73,15 +74,15 @@ package struct CommittedSet: Sendable {
         let agreeing = voters.filter { name in last[name].map { $0.status.term <= term } ?? false }
         guard 2 * agreeing.count > voters.count else {
             throw ToolError(
-                .unreachable, "only \(agreeing.count) of \(voters.count) voters confirm that \(leader.node) leads, which is not a majority",
-                hint: "name all nodes' --admin-listen addresses")
+                .unreachable, "no quorum: only \(agreeing.count) of \(voters.count) voters confirm that \(leader.node) is the leader",
+                hint: "specify the --admin-listen addresses of all nodes")
         }
         let upstream = leader.upstream.host.map { HostPort(host: $0, port: leader.upstream.port ?? MySQLURL.defaultPort).description }
         do throws(CodecError) {
             return CommittedSet(
                 gtidSet: try GTIDSet(parsing: leader.executedGTIDSet), leader: leader.node, term: term, index: leader.commitIndex,
                 upstream: leader.upstream.state == .stopped ? nil : upstream)
-        } catch { throw ToolError(.failure, "\(endpoint): its executed GTID set cannot be read: \(error)") }
+        } catch { throw ToolError(.failure, "\(endpoint): cannot parse the node's executed GTID set: \(error)") }
     }
 
     private typealias Answer = (status: StatusAnswer, endpoint: String)

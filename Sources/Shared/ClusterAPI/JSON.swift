@@ -11,6 +11,6 @@ package enum JSON {
     package static func encode(_ value: some Encodable, escapesSlashes: Bool = true) throws(ToolError) -> [UInt8] {
         let encoder = JSONEncoder()
         encoder.outputFormatting = escapesSlashes ? .sortedKeys : [.sortedKeys, .withoutEscapingSlashes]
-        do { return Array(try encoder.encode(value)) } catch { throw ToolError(.failure, "the JSON cannot be written: \(error)") }
+        do { return Array(try encoder.encode(value)) } catch { throw ToolError(.failure, "failed to encode JSON: \(error)") }
     }
 }

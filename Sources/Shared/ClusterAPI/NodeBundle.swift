@@ -50,7 +50,7 @@ package struct NodeBundle: Codable, Hashable, Sendable {
     /// The end of a hint for a login of `repl` that a node has refused. A bundle does not bring that password to its host.
     package static func passwordHint(cluster: String) -> String {
         let name = File.replicaPassword.rawValue
-        return "on a node's host, copy \(cluster)/\(name) from the folder of kingbus-ctl init to \(folder)/\(cluster)/\(name)"
+        return "on a node's host, copy \(cluster)/\(name) from the directory created by kingbus-ctl init to \(folder)/\(cluster)/\(name)"
     }
 
     // MARK: - Former contents

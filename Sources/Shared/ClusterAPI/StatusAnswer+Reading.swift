@@ -20,7 +20,7 @@ extension StatusAnswer {
     /// Reads a GTID set that the cluster has sent.
     package func set(_ text: String) throws(ToolError) -> GTIDSet {
         do throws(CodecError) { return try GTIDSet(parsing: text) } catch {
-            throw ToolError(.failure, "\(node): a GTID set of the cluster cannot be read: \(error)")
+            throw ToolError(.failure, "\(node): cannot parse a GTID set reported by the cluster: \(error)")
         }
     }
 }
