@@ -87,7 +87,7 @@ package final class Archiver: @unchecked Sendable {  // The monitor protects the
             var report = ArchiveReport(reachesStore: found.reachesStore, accessFailure: found.accessFailure, publicKeys: found.publicKeys)
             report.accessKeyID = found.accessKeyID
             if let current, found.reachesStore == nil, now >= current.beganAt + Self.firstAnswerMilliseconds {
-                let silence = ArchiveError(.temporary, settings.url, "the store has not answered yet")
+                let silence = ArchiveError(.temporary, settings.url, "the store has not responded yet")
                 (report.reachesStore, report.accessFailure) = (false, ArchiveFailure(silence, after: nil, at: host.time))
             }
             let suspect = opener.damage.suspects(in: settings).last
@@ -124,7 +124,7 @@ package final class Archiver: @unchecked Sendable {  // The monitor protects the
         guard let session = presentSession(), let settings = session.settings else { return ArchiveProof(neededIndex: 0) }
         guard let floor else { return ArchiveProof(neededIndex: session.neededIndex(settings)) }
         do { return try session.proof(below: floor, settings) } catch {
-            logger.debug("the archive cannot show that it has the segments that are to be purged: \(error)")
+            logger.debug("cannot confirm that the segments to be purged are archived: \(error)")
             return ArchiveProof(neededIndex: trustsRecord && !error.isDamage ? session.neededIndex(settings) : 0)
         }
     }
@@ -146,7 +146,7 @@ package final class Archiver: @unchecked Sendable {  // The monitor protects the
             }
             if let failure {
                 throw ArchiveRefusal(
-                    .store, "the archive cannot be checked: \(failure.message)", hint: "Look at kingbus-ctl archive status.")
+                    .store, "the archive cannot be checked: \(failure.message)", hint: "Check kingbus-ctl archive status.")
             }
         }
         return session.repairedSegments - repairedBefore

@@ -107,7 +107,7 @@ package final class ArchiveOpener: Sendable {
         do { return try sealer.open(sealed, label: label) } catch {
             throw ArchiveError(
                 .refused, settings.url,
-                "\(what) cannot be decrypted: the secret file does not have the secret that they were encrypted with")
+                "\(what) cannot be decrypted: the secret file does not contain the secret that they were encrypted with")
         }
     }
 }

@@ -37,10 +37,10 @@ package struct ArchiveRefusal: Error, Hashable, Sendable, CustomStringConvertibl
 
     static let notLeader = ArchiveRefusal(.notLeader, "this node is not the leader", hint: "Try again in a moment.")
     static let undecided = ArchiveRefusal(
-        .undecided, "no majority has stored the change in time; it may still be made, or be lost",
-        hint: "Check with kingbus-ctl archive status whether the change was made before you try again.")
-    static let changed = ArchiveRefusal(.changed, "the archive was changed in the meantime", hint: "Try again.")
-    static let off = ArchiveRefusal(.off, "the cluster has no archive", hint: "Set one with kingbus-ctl archive set URL.")
+        .undecided, "a quorum did not store the change in time; the change may still be applied, or be lost",
+        hint: "Before you try again, check with kingbus-ctl archive status whether the change was applied.")
+    static let changed = ArchiveRefusal(.changed, "the archive was changed concurrently", hint: "Try again.")
+    static let off = ArchiveRefusal(.off, "the cluster has no archive", hint: "Set one up with kingbus-ctl archive set URL.")
     static let paused = ArchiveRefusal(
         .paused, "the archive is paused, so nothing is deleted", hint: "kingbus-ctl archive status shows the reason.")
 }

@@ -149,14 +149,14 @@ final class ArchiveSession: Sendable {
         state.withLock { $0.conflict = conflict }
         try change(seen) { $0.pause = .conflict }
         logger.error(
-            "the archive is paused, because another cluster with this cluster's id has written to it: \(conflict)",
+            "the archive is paused because another cluster with the same cluster ID has written to it: \(conflict)",
             metadata: ["hint": "Stop the other cluster, or turn its archive off. Then run kingbus-ctl archive resume on the right one."])
     }
 
     /// Logs the first failure of some work, and each change of its cause.
     func failure(_ error: any Error, after last: ArchiveFailure?) -> ArchiveFailure {
         let failure = ArchiveFailure(error, after: last, at: host.time)
-        if failure.message != last?.message, !isCancelled { logger.warning("work on the archive has failed, and is tried again: \(error)") }
+        if failure.message != last?.message, !isCancelled { logger.warning("an archive operation failed and will be retried: \(error)") }
         return failure
     }
 }

@@ -36,12 +36,12 @@ struct StoreProbe {
         }
         guard try store.listAll(ListQuery(prefix: prefix, startAfter: names[0])).objects.map(\.name) == Array(names[1...]) else {
             throw ArchiveRefusal(
-                .store, "\(store.url) does not list new objects at once, in the order of their names, and from a given name on",
-                hint: "Use another store. Directory buckets of S3 cannot be used."
+                .store, "\(store.url) does not list new objects immediately, sorted by name and starting after a given name",
+                hint: "Use another store. S3 directory buckets are not supported."
             )
         }
         guard try store.read(names[0], .suffix(4)).bytes == text.suffix(4) else {
-            throw ArchiveRefusal(.store, "\(store.url) returns other bytes than were written", hint: "Use another store.")
+            throw ArchiveRefusal(.store, "\(store.url) returned different data than was written", hint: "Use another store.")
         }
         while let name = written.popLast() { try delete(name) }
     }
@@ -65,7 +65,7 @@ struct StoreProbe {
             guard error.code == .denied else { throw error }
             throw ArchiveRefusal(
                 .store, "the archive cannot be used: \(error)",
-                hint: "The leader deletes the pieces of each closed segment. Allow s3:DeleteObject at least for PREFIX/*/tail/*.")
+                hint: "The leader deletes partial segments once a segment is complete. Allow s3:DeleteObject at least for PREFIX/*/tail/*.")
         }
     }
 }

@@ -96,7 +96,7 @@ struct ArchiveRepair {
             // Tools take a timeline for a rival if it was written after the newest one's description.
             if timeline != catalog.timeline { try session.host.renewTimeline(of: catalog) }
             try archive.check(name, against: contents, shouldStop: isCancelled)
-            session.logger.notice("a segment of the archive is uploaded again", metadata: ["object": "\(archive.location(of: name.key))"])
+            session.logger.notice("a segment was uploaded to the archive again", metadata: ["object": "\(archive.location(of: name.key))"])
             session.noteRepairedSegment()
             sound = name
         }
@@ -125,7 +125,7 @@ struct ArchiveRepair {
         // If holes were joined to fit into the log, the result is not among those that were found.
         for hole in session.settings?.holes ?? [] where hole.indexes.overlaps(old.indexes) { dueAt[hole.indexes] = now + pause }
         guard rest.isEmpty else { return }
-        session.logger.notice("a hole of the archive is closed", metadata: ["first_entry": "\(old.indexes.lowerBound)"])
+        session.logger.notice("a gap in the archive was repaired", metadata: ["first_entry": "\(old.indexes.lowerBound)"])
         // It corrects the recorded size.
         if work.hasUploaded, session.settings?.holes.allSatisfy(\.isAccepted) == true { request = session.requestSurvey() }
     }

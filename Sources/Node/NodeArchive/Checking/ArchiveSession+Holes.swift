@@ -49,7 +49,7 @@ extension ArchiveSession {
         try changeFindings { findings in for hole in new { findings.add(hole) } }
         for hole in new {
             logger.error(
-                "the archive has a hole: \(hole.reason)",
+                "the archive has a gap: \(hole.reason)",
                 metadata: ["first_entry": "\(hole.indexes.lowerBound)", "gtids": "\(hole.gtids.map { "\($0)" } ?? "unknown")"])
         }
     }
@@ -84,7 +84,7 @@ extension ArchiveSession {
                 // Otherwise the catalog chooses as it does for a reader, or names what is missing.
                 let name = names.count == 1 ? names[0] : try catalog.segment(beginningWith: index).name
                 guard contents.ends(with: try catalog.archive.trailer(of: name).contents.end) else {
-                    throw ArchiveError(.damaged, catalog.archive.location(of: name.key), "the object is of another history of the log")
+                    throw ArchiveError(.damaged, catalog.archive.location(of: name.key), "the object is from a different log history")
                 }
             } catch {
                 guard error.isDamage else { throw error }

@@ -57,7 +57,7 @@ struct ArchiveSurvey {
             archive.byteCount = archive.byteCount &- seen.byteCount &+ byteCount
         }
         session.logger.notice(
-            "the recorded size of the archive is corrected, after all its segments were checked",
+            "the recorded size of the archive was corrected after a check of all segments",
             metadata: ["segments": "\(seen.segmentCount) to \(segmentCount)", "bytes": "\(seen.byteCount) to \(byteCount)"])
     }
 }

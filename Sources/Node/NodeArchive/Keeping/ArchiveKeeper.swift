@@ -164,7 +164,7 @@ struct ArchiveKeeper {
             session.host.snapshot.state.segment.firstIndex == index
         else { return Self.day }
         guard try session.host.propose({ $0.rollSegment(at: index, completion: $1) }) == .committed else { throw damage }
-        session.logger.warning("a piece in the archive is damaged, so its segment is uploaded as a whole: \(damage)")
+        session.logger.warning("a partial segment in the archive is corrupt, so the whole segment will be uploaded: \(damage)")
         return Self.day
     }
 
@@ -196,7 +196,7 @@ struct ArchiveKeeper {
                 try purge.apply(to: &archive, from: settings.floor)
             }
             session.logger.notice(
-                "the oldest segments of the archive are purged",
+                "the oldest segments of the archive were purged",
                 metadata: ["archive_begins_at": "\(purge.floor)", "segments": "\(purge.count)", "bytes": "\(purge.byteCount)"])
         }
         if purge.isPartial { return 0 }
@@ -217,7 +217,7 @@ struct ArchiveKeeper {
             // The floor was committed before this comparison. So a cluster that resumes later needs only segments that were purged already.
             _ = try comparison.run(settings)
             for object in objects where try !catalog.archive.deleteIfAllowed(object.name) {
-                if !isDeletionDenied { session.logger.notice("the store does not allow to delete purged segments, so they stay there") }
+                if !isDeletionDenied { session.logger.notice("the store denies deletion, so purged segments remain in it") }
                 isDeletionDenied = true
                 return true
             }

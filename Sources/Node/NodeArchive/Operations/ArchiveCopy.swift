@@ -18,7 +18,7 @@ struct ArchiveCopy {
                 let writtenAt = settings.pause == nil ? nil : try catalog.archive.lastWrittenAt(catalog.timeline.id)
                 if writtenAt == nil { try catalog.checkTimeline() }
             } else if try catalog.archive.owner() == nil {
-                return ArchiveError(.missing, catalog.archive.location(of: ""), "it has no timeline")
+                return ArchiveError(.missing, catalog.archive.location(of: ""), "the store contains no timeline")
             }
             if settings.hasSegments, let next = catalog.following { _ = try catalog.name(of: ClosedSegment(before: next)) }
             return nil
@@ -35,12 +35,12 @@ struct ArchiveCopy {
     func flaw(comparedWith original: ArchiveCatalog?) throws(ArchiveError) -> String? {
         if let lack = try lack() { return "\(lack)" }
         guard original?.archive.store.url.isSamePlace(as: catalog.archive.store.url) != true else { return nil }
-        if let piece = try cutPiece(original) { return "\(catalog.archive.location(of: piece.key)) has another size than the original" }
+        if let piece = try cutPiece(original) { return "\(catalog.archive.location(of: piece.key)) differs in size from the original" }
         guard try catalog.tally() != (settings.segmentCount, settings.byteCount) else { return nil }
         let holes = try catalog.walk(from: (settings.floor, settings.purged)).holes.filter { !settings.findings.covers($0.indexes) }
         let known = holes.isEmpty ? [] : (try? self.holes(of: original)) ?? []
         return holes.first { hole in !known.contains { $0.indexes.clamped(to: hole.indexes) == hole.indexes } }.map { hole in
-            "\(hole.cause)" + (hole.gtids.map { $0.isEmpty ? "" : ", so it lacks \($0)" } ?? "")
+            "\(hole.cause)" + (hole.gtids.map { $0.isEmpty ? "" : ", so these transactions are missing: \($0)" } ?? "")
         }
     }
 

@@ -97,26 +97,26 @@ package final class ArchiveOperations: Sendable {
             let copy = ArchiveCopy(catalog: try ArchiveCatalog(archive, next, in: host.catalog), settings: next)
             guard let flaw = try copy.flaw(comparedWith: original) else { return nil }
             throw ArchiveRefusal(
-                .incomplete, "the new URL does not have the cluster's archive: \(flaw)",
-                hint: "Copy all objects there first. Or add --new to begin again with the log that the nodes have.")
+                .incomplete, "the new URL does not contain the cluster's archive: \(flaw)",
+                hint: "Copy all objects there first, or add --new to start over from the log on the nodes.")
         }
         var timeline = try NewTimeline(in: archive, after: next.timelines, host: host)
         if !order.isNew {
             do { try timeline.continueStore() } catch let error as ArchiveError where error.code == .noKey {
                 throw ArchiveRefusal(
-                    .incomplete, "the store's archive cannot be continued: \(error)",
-                    hint: "Give the archive's keys with --key-file. Or add --new to begin again with the log that the nodes have.")
+                    .incomplete, "the archive in the store cannot be continued: \(error)",
+                    hint: "Specify the archive's keys with --key-file, or add --new to start over from the log on the nodes.")
             }
         }
         // The person has not seen what these limits would delete.
         if timeline.hasAncestors, (order.retainAge ?? nil) != nil || (order.retainBytes ?? nil) != nil {
             throw ArchiveRefusal(
-                .invalid, "the store has this cluster's archive, and a limit could delete old segments of it at once",
+                .invalid, "the store already has this cluster's archive, and a retention limit could delete old segments immediately",
                 hint: "Set the URL first, and then the limits.")
         }
         if !order.isNew || order.isDryRun {
             try timeline.checkHidesNothing(
-                leaving: seen, hint: "Add --new to begin again with the log that the nodes have. Tools can still read the former timelines."
+                leaving: seen, hint: "Add --new to start over from the log on the nodes. The tools can still read the former timelines."
             )
         }
         if !order.isDryRun { try timeline.markEmptyStore() }
@@ -161,8 +161,8 @@ package final class ArchiveOperations: Sendable {
         let clusterID = host.snapshot.state.clusterID
         guard let owner, owner.clusterID != clusterID else { return }
         throw ArchiveRefusal(
-            .otherCluster, "\(archive.location(of: "\(owner.id)")) belongs to the cluster \(owner.clusterID), and this is \(clusterID)",
-            hint: "Give each cluster a prefix or a folder of its own.")
+            .otherCluster, "\(archive.location(of: "\(owner.id)")) belongs to cluster \(owner.clusterID), not to cluster \(clusterID)",
+            hint: "Use a separate prefix or directory for each cluster.")
     }
 
     // MARK: - Resume
@@ -187,8 +187,8 @@ package final class ArchiveOperations: Sendable {
             if !force || isDryRun {
                 try timeline.checkHidesNothing(
                     hint:
-                        "Try again after the cluster has read them from the upstream. If that no longer has them, restore the cluster with "
-                        + "kingbus-ctl recover --from-archive. Or add --force to give them up.")
+                        "Try again after the cluster has read these transactions from the upstream. If the upstream no longer has them, "
+                        + "restore the cluster with kingbus-ctl recover --from-archive, or add --force to accept their loss.")
             }
             guard !isDryRun else { return }
             // The credentials of a paused cluster were only tried for reading.
@@ -209,8 +209,8 @@ package final class ArchiveOperations: Sendable {
     private func checkMayResume(_ catalog: ArchiveCatalog, _ settings: ArchiveSettings) throws {
         if let lack = try ArchiveCopy(catalog: catalog, settings: settings).lack() {
             throw ArchiveRefusal(
-                .incomplete, "the store does not have the cluster's archive: \(lack)",
-                hint: "Mount or restore it. Or add --force to begin again with what is left.")
+                .incomplete, "the store does not contain the cluster's archive: \(lack)",
+                hint: "Mount or restore the store, or add --force to start over with what is left.")
         }
         guard settings.pause != nil else {
             throw ArchiveRefusal(.notPaused, "the archive is not paused", hint: "Nothing needs to be done.")
@@ -233,16 +233,18 @@ package final class ArchiveOperations: Sendable {
         if let id = lastWritten.keys.sorted().first(where: { lastWritten[$0] != began.lastWritten[$0] }) {
             watch.withLock { $0 = nil }
             throw ArchiveRefusal(
-                .otherCluster, "another cluster still writes the timeline \(id)",
+                .otherCluster, "another cluster is still writing to the timeline \(id)",
                 hint:
-                    "If this cluster is a copy, run kingbus-ctl archive off. Otherwise stop the other one, or add --force to pause its archive."
+                    "If this cluster is a copy, run kingbus-ctl archive off. Otherwise stop the other cluster, "
+                        + "or add --force to pause its archive."
             )
         }
         guard now >= began.beganAt + duration else {
             throw ArchiveRefusal(
                 .watching,
-                "the leader watches for \((began.beganAt + duration - now + 999) / 1000) more seconds whether another cluster writes",
-                hint: "Ask again then.")
+                "the leader is checking for \((began.beganAt + duration - now + 999) / 1000) more seconds "
+                    + "whether another cluster writes to the archive",
+                hint: "Try again after that time.")
         }
     }
 
@@ -284,6 +286,6 @@ package final class ArchiveOperations: Sendable {
 
 extension ArchiveRefusal {
     fileprivate static let detached = ArchiveRefusal(
-        .paused, "this cluster is a detached copy, which only reads its archive",
+        .paused, "this cluster is a detached copy, so its archive is read-only",
         hint: "To replace the real cluster, restore it without --detached. If you no longer need the copy, stop it and delete its data.")
 }

@@ -38,18 +38,18 @@ package struct ArchiveOrder: Sendable {
 
     func check() throws(ArchiveRefusal) {
         if let interval = intervalMilliseconds, !Self.intervalMilliseconds.contains(interval) {
-            throw ArchiveRefusal(.invalid, "the interval cannot be \(interval) ms", hint: "Use a time from 1s to 1h.")
+            throw ArchiveRefusal(.invalid, "the interval of \(interval) ms is out of range", hint: "Specify 1s to 1h.")
         }
         if url?.timeline != nil {
-            throw ArchiveRefusal(.invalid, "a cluster chooses its timeline itself", hint: "Remove timeline= from the URL.")
+            throw ArchiveRefusal(.invalid, "the timeline of a cluster cannot be specified", hint: "Remove timeline= from the URL.")
         }
         if url?.isInsecure == true, !allowsPlainHTTP {
             throw ArchiveRefusal(
-                .invalid, "the endpoint uses http, so others in the network could read and change the archive",
+                .invalid, "the endpoint uses http, so others on the network could read and modify the archive",
                 hint: "Use https, or add --insecure.")
         }
         if url?.usesInstanceRole == true, case .some(.some) = credentials {
-            throw ArchiveRefusal(.invalid, "the URL has auth=instance, so no access key would be used", hint: "Give only one of them.")
+            throw ArchiveRefusal(.invalid, "the URL has auth=instance, so no access key would be used", hint: "Specify only one of them.")
         }
     }
 
@@ -63,7 +63,7 @@ package struct ArchiveOrder: Sendable {
         guard case .folder(let folder) = url?.place, resolved(folder).hasPrefix(resolved(dataDirectory)) else { return }
         throw ArchiveRefusal(
             .invalid, "\(folder) is inside the data directory \(dataDirectory), and would be lost with it",
-            hint: "Use a folder on another disk, which all nodes share.")
+            hint: "Use a directory on another disk that all nodes share.")
     }
 
     /// Sets the URL and the secrets.
@@ -91,8 +91,8 @@ package struct ArchiveOrder: Sendable {
         guard all.count <= ArchiveKeys.maxCount else {
             throw ArchiveRefusal(
                 .invalid, "an archive can have at most \(ArchiveKeys.maxCount) keys, and its objects would need \(all.count)",
-                hint: "Purge the oldest segments. Or add --forget-key \(stored.last?.recipients.first ?? "KEY"), after which only the "
-                    + "tools can read the objects of this oldest key.")
+                hint: "Purge the oldest segments, or add --forget-key \(stored.last?.recipients.first ?? "KEY"), after which only the "
+                    + "tools can read the objects encrypted with that oldest key.")
         }
         settings.sealedKeys = try all.map { key in
             try sealer.seal(key.keyFile.withBytes { Array($0.dropLast()) }, label: Sealer.archiveKeyLabel)
@@ -118,15 +118,15 @@ package struct ArchiveOrder: Sendable {
     private func allKeys(keeping stored: [ArchiveKeys]) throws(ArchiveRefusal) -> [ArchiveKeys] {
         let encrypting = (keys?.separated ?? []) + stored
         guard !encrypting.isEmpty else {
-            throw ArchiveRefusal(.invalid, "the archive has no key that encrypts", hint: "Give one with --key-file.")
+            throw ArchiveRefusal(.invalid, "the archive has no encryption key", hint: "Specify one with --key-file.")
         }
         var all: [ArchiveKeys] = (encrypting + (oldKeys?.separated ?? [])).reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
         guard let forgottenKey else { return all }
         guard let place = all.firstIndex(where: { $0.recipients == [forgottenKey] }), place > 0 else {
             let earlier = all.dropFirst().flatMap(\.recipients).joined(separator: ", ")
             throw ArchiveRefusal(
-                .invalid, "the key to forget is not an earlier key of the archive",
-                hint: earlier.isEmpty ? "It has only the key that encrypts." : "Name one of these: \(earlier).")
+                .invalid, "the key to forget is not a previous key of the archive",
+                hint: earlier.isEmpty ? "The archive has only its current encryption key." : "Specify one of these: \(earlier).")
         }
         all.remove(at: place)
         return all

@@ -126,8 +126,8 @@ struct NewTimeline {
         next.timelines.append(.init(id: id.description, firstIndex: settings.archivedBelow))
         guard next.timelines.count <= ArchiveSettings.maxTimelines else {
             throw ArchiveRefusal(
-                .invalid, "the archive consists of \(ArchiveSettings.maxTimelines) timelines, and cannot have more",
-                hint: "Begin again with kingbus-ctl archive set --new. Tools can still read the former timelines.")
+                .invalid, "the archive has reached the maximum of \(ArchiveSettings.maxTimelines) timelines",
+                hint: "Start over with kingbus-ctl archive set --new. The tools can still read the former timelines.")
         }
         continued = next
     }
@@ -139,8 +139,8 @@ struct NewTimeline {
     func checkHidesNothing(leaving left: ArchiveSettings? = nil, hint: String) throws {
         guard givenUp.isEmpty else {
             throw ArchiveRefusal(
-                .incomplete, "the archive's first segments are gone, so a new timeline gives up \(givenUp)",
-                hint: "Put the objects back from a copy. Or add --force to give them up.")
+                .incomplete, "the archive's first segments are missing, so a new timeline would lose \(givenUp)",
+                hint: "Restore the objects from a copy, or add --force to accept their loss.")
         }
         let state = host.snapshot.state
         let earlier = continued == nil ? host.catalog.segment(beginningWith: host.firstLocalIndex)?.startState.executed : nil
@@ -152,7 +152,7 @@ struct NewTimeline {
         }
         guard !hidden.isEmpty else { return }
         let list = hidden.map(\.description).joined(separator: ", and ")
-        throw ArchiveRefusal(.incomplete, "a new timeline hides what the nodes do not have: \(list)", hint: hint)
+        throw ArchiveRefusal(.incomplete, "a new timeline would hide transactions that the nodes do not have: \(list)", hint: hint)
     }
 
     /// Writes a first description into a store that has none. The writer begins no timeline in an empty store, so without this the command

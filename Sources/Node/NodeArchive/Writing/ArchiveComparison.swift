@@ -58,7 +58,7 @@ struct ArchiveComparison {
         if !isDescribed {
             try session.host.describeTimeline(of: catalog)
             session.logger.warning(
-                "\(archive.location(of: timeline.fileKey)) was lost, and is written again",
+                "\(archive.location(of: timeline.fileKey)) was missing and has been written again",
                 metadata: ["hint": "A lifecycle rule of the bucket may delete objects. Use the archive's own retention instead."])
         }
         knownPieces = Set(pieces)
@@ -99,7 +99,7 @@ extension ArchiveCatalog {
             }
             guard error.code == .missing else { throw error }
             throw ArchiveError(
-                .missing, error.object, "it is missing, so this is not the cluster's archive: the store was emptied, or is not mounted")
+                .missing, error.object, "not found, so this is not the cluster's archive: the store was emptied, or is not mounted")
         }
         return true
     }

@@ -113,7 +113,7 @@ struct ArchiveWriter {
             archive?.lastGapAt = time
         }
         session.logger.error(
-            "segments were purged before they were archived, so the archive has a gap and begins a new timeline",
+            "segments were purged before they were archived, so the archive has a gap and starts a new timeline",
             metadata: ["timeline": "\(id)", "former_timeline": "\(seen.timeline.id)"])
     }
 
@@ -124,7 +124,7 @@ struct ArchiveWriter {
         let catalog = try session.catalog(settings)
         guard try catalog.archive.owner()?.clusterID == host.snapshot.state.clusterID else {
             throw ArchiveError(
-                .missing, catalog.archive.location(of: ""), "it has no timeline of this cluster: the store was emptied, or is not mounted")
+                .missing, catalog.archive.location(of: ""), "found no timeline of this cluster: the store was emptied, or is not mounted")
         }
         try host.storeTimeline(of: catalog, settings, in: term)
     }

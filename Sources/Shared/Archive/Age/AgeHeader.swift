@@ -55,7 +55,7 @@ struct AgeHeader {
     init(opening file: some Collection<UInt8>, with keys: ArchiveKeys) throws(Failure) {
         let head = Array(file.prefix(Self.maxBytes))
         var rest = head[...]
-        guard try Self.line(&rest).elementsEqual(Self.firstLine) else { throw .invalid("the object does not begin like a file of age") }
+        guard try Self.line(&rest).elementsEqual(Self.firstLine) else { throw .invalid("the object is not an age-encrypted file") }
         var stanzas: [(share: [UInt8], body: [UInt8])] = []
         repeat { if let stanza = try Self.stanza(&rest) { stanzas.append(stanza) } } while rest.starts(with: Self.stanzaStart)
         let covered = head.prefix(rest.startIndex + Self.macStart.count)
@@ -66,7 +66,7 @@ struct AgeHeader {
         for stanza in stanzas {
             for key in keys.keys {
                 guard let fileKey = try Self.fileKey(share: stanza.share, body: stanza.body, key) else { continue }
-                guard Self.mac(of: covered, fileKey) == SecretBytes(mac) else { throw .invalid("the age header was changed") }
+                guard Self.mac(of: covered, fileKey) == SecretBytes(mac) else { throw .invalid("the age header was modified") }
                 bytes = Array(head[..<(rest.startIndex + Self.nonceBytes)])
                 cipher = AgeCipher(fileKey: fileKey, nonce: Array(rest.prefix(Self.nonceBytes)))
                 return

@@ -29,7 +29,7 @@ package struct ArchiveKeys: Equatable, Sendable {
     private init(distinct keys: [Key]) throws(Problem) {
         self.keys = keys.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
         guard self.keys.count <= Self.maxCount else {
-            throw Problem(description: "an archive can have at most \(Self.maxCount) keys, and these are \(self.keys.count)")
+            throw Problem(description: "an archive can have at most \(Self.maxCount) keys, but there are \(self.keys.count)")
         }
     }
 
@@ -38,9 +38,9 @@ package struct ArchiveKeys: Equatable, Sendable {
     /// - Throws: ``Problem`` if there is no key, a line is not a key, there are more than ``maxCount``, or libcrypto cannot use keys.
     package init(keyFile bytes: some RandomAccessCollection<UInt8>) throws(Problem) {
         guard hasAgeAlgorithms else {
-            throw Problem(description: "age needs X25519 and ChaCha20-Poly1305, and this machine's OpenSSL lacks them, as in FIPS mode")
+            throw Problem(description: "age requires X25519 and ChaCha20-Poly1305, which this host's OpenSSL lacks (as in FIPS mode)")
         }
-        guard bytes.count <= Self.maxFileBytes else { throw Problem(description: "the file is too long for a key file of age-keygen") }
+        guard bytes.count <= Self.maxFileBytes else { throw Problem(description: "the file is too large to be an age-keygen key file") }
         let text = SavedText.utf8(bytes)
         let lineEnd = text.contains(UInt8(ascii: "\n")) ? UInt8(ascii: "\n") : UInt8(ascii: "\r")
         var keys: [Key] = []
@@ -55,7 +55,7 @@ package struct ArchiveKeys: Equatable, Sendable {
             }
             keys.append(Key(secret: secret, publicKey: X25519.publicKey(of: secret)))
         }
-        guard !keys.isEmpty else { throw Problem(description: "the file has no key; make one with age-keygen") }
+        guard !keys.isEmpty else { throw Problem(description: "the file contains no key; create one with age-keygen") }
         try self.init(distinct: keys)
     }
 
@@ -75,12 +75,12 @@ package struct ArchiveKeys: Equatable, Sendable {
     private static func misfit(_ word: some Sequence<UInt8>) -> String {
         func begins(_ prefixes: String...) -> Bool { prefixes.contains { word.starts(with: $0.utf8) } }
         if begins("age1") {
-            return "is a public key; the archive also needs to decrypt, so give the file that age-keygen wrote"
+            return "is a public key; the archive must also be decrypted, so specify the file that age-keygen wrote"
         }
-        if begins("age-encryption.org", "-----BEGINAGE") { return "begins an encrypted file; decrypt the key file with age -d first" }
-        if begins("AGE-SECRET-KEY-1") { return "is a key with a wrong checksum: a character is missing or was changed" }
-        if begins("AGE-", "-----BEGIN", "ssh-") { return "is a kind of key that is not supported; only AGE-SECRET-KEY-1… is" }
-        return "is not a key of age-keygen, which begins with AGE-SECRET-KEY-1"
+        if begins("age-encryption.org", "-----BEGINAGE") { return "starts an encrypted file; decrypt the key file with age -d first" }
+        if begins("AGE-SECRET-KEY-1") { return "is a key with an invalid checksum: a character is missing or was changed" }
+        if begins("AGE-", "-----BEGIN", "ssh-") { return "is an unsupported type of key; only AGE-SECRET-KEY-1… is supported" }
+        return "is not an age-keygen key, which starts with AGE-SECRET-KEY-1"
     }
 
     package var isEmpty: Bool { keys.isEmpty }

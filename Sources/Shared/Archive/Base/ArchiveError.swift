@@ -71,7 +71,7 @@ package struct ArchiveError: Error, Hashable, Sendable, CustomStringConvertible 
     }
 
     static func newerFormat(_ object: String, _ what: String) -> ArchiveError {
-        ArchiveError(.newerFormat, object, "\(what); it needs a newer version of Kingbus")
+        ArchiveError(.newerFormat, object, "\(what); a newer version of Kingbus is required")
     }
 
     /// Whether the store works, and this object cannot be used.

@@ -132,7 +132,7 @@ package struct ArchiveWalk: Sendable {
     }
 
     private func foreign(_ index: UInt64) -> ArchiveError {
-        ArchiveError(.damaged, catalog.missing(index).object, "the object of this segment is of another history of the log")
+        ArchiveError(.damaged, catalog.missing(index).object, "this segment's object is from a different log history")
     }
 
     /// Goes on after a state, and ends the open hole there.

@@ -150,7 +150,8 @@ extension ArchiveCatalog {
         let index = tail?.segment.firstIndex ?? next
         return ArchiveError(
             .missing, archive.location(of: PieceName.key(before: index, in: timeline.id)),
-            "the archive has later pieces, but not what follows byte \(tail?.file.size() ?? 0) of the segment that begins with entry \(index)"
+            "the data after byte \(tail?.file.size() ?? 0) of the segment starting at entry \(index) is missing, "
+                + "but later partial segments exist"
         )
     }
 }

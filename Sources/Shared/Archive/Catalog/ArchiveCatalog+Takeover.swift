@@ -78,6 +78,6 @@ extension OpenEnd {
         let error = catalog.missing(settings.floor)
         let start = try catalog.firstSegment()?.segment.startState ?? tails.first?.segment.startState
         let gtids = start.map { $0.executed.subtracting($0.lost).subtracting(settings.purged) } ?? GTIDSet()
-        return ArchiveError(.missing, error.object, error.reason + (gtids.isEmpty ? "" : ", so it lacks \(gtids)"))
+        return ArchiveError(.missing, error.object, error.reason + (gtids.isEmpty ? "" : ", so these transactions are missing: \(gtids)"))
     }
 }

@@ -43,7 +43,7 @@ package struct ArchiveCatalog: Sendable {
     package init(_ archive: ArchiveStore, settings: ArchiveSettings) throws(ArchiveError) {
         let lineage = try settings.timelines.map { timeline throws(ArchiveError) in
             guard let id = TimelineID(timeline.id) else {
-                throw .newerFormat(settings.url, "the timeline \(timeline.id) has an unknown form")
+                throw .newerFormat(settings.url, "the timeline \(timeline.id) has an unknown format")
             }
             return Timeline.Start(id: id, firstIndex: timeline.firstIndex)
         }
@@ -128,7 +128,7 @@ package struct ArchiveCatalog: Sendable {
     func missing(_ index: UInt64) -> ArchiveError {
         let timeline = lineage.last { $0.firstIndex <= index } ?? lineage[0]
         let key = SegmentName.key(before: index, in: timeline.id)
-        return ArchiveError(.missing, archive.location(of: key), "the archive does not have the segment that begins with entry \(index)")
+        return ArchiveError(.missing, archive.location(of: key), "the segment starting at entry \(index) is missing from the archive")
     }
 
     // MARK: - Objects with the same first index
@@ -156,7 +156,7 @@ package struct ArchiveCatalog: Sendable {
         if longest == 0, let error = names.lazy.compactMap({ unreadable[$0.chain] }).first { throw error }
         let best = zip(segments, lengths).filter { $1 == longest }.map(\.0)
         guard best.count == 1 else {
-            let reason = "another cluster has stored this segment as \(best[1].name.key); delete the object of the wrong one"
+            let reason = "another cluster has stored this segment as \(best[1].name.key); delete the wrong cluster's object"
             throw ArchiveError(.ambiguous, best[0].file.path, reason)
         }
         return best[0]

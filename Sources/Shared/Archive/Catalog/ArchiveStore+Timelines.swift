@@ -20,7 +20,7 @@ extension ArchiveStore {
             }
             return timeline
         }
-        guard let timeline = try newestTimeline() else { throw ArchiveError(.missing, location(of: ""), "there is no archive here") }
+        guard let timeline = try newestTimeline() else { throw ArchiveError(.missing, location(of: ""), "no archive was found here") }
         guard ids.count > 1 else { return timeline }
         // The times are from the store's clock. The description is written again and again, so it may be younger than the first objects.
         let first = try list(SegmentName.self, in: timeline.id, limit: 1).map(\.modifiedAt)
@@ -30,7 +30,7 @@ extension ArchiveStore {
             // This timeline's cluster repairs the segments that it has from an ancestor.
             let end = zip(lineage, lineage.dropFirst()).first { $0.0.id == id }?.1.firstIndex ?? 0
             guard try lastObjectTimes(id, from: end).allSatisfy({ $0 <= began ?? .max }) else {
-                throw question("the timeline \(id) was still written after \(timeline.id) began")
+                throw question("the timeline \(id) was still being written after \(timeline.id) started")
             }
         }
         return timeline

@@ -78,7 +78,7 @@ struct SeekTable: Hashable, Sendable {
         var reader = ByteReader(end.extracting(last: footerBytes))
         let count = end.byteCount >= footerBytes ? Int(try reader.uint32()) : 0
         guard (1...maxFrames).contains(count), try reader.uint8() == hasChecksums, try reader.uint32() == footerMagic else {
-            throw CodecError(.invalid, at: 0, "the object does not end with a seek table; it may have been cut")
+            throw CodecError(.invalid, at: 0, "the object does not end with a seek table; it may be truncated")
         }
         return SkippableFrame.headerBytes + count * entryBytes + footerBytes
     }
@@ -87,7 +87,7 @@ struct SeekTable: Hashable, Sendable {
     ///   - bytes: exactly the table.
     ///   - offset: where it begins in its object. The frames must fill everything before.
     init(decoding bytes: RawSpan, at offset: UInt64) throws(CodecError) {
-        let invalid = CodecError(.invalid, at: 0, "the seek table does not fit the object")
+        let invalid = CodecError(.invalid, at: 0, "the seek table does not match the object")
         guard try Self.byteCount(endingWith: bytes) == bytes.byteCount else { throw invalid }
         var reader = ByteReader(bytes)
         try SkippableFrame.enter(magic: Self.frameMagic, &reader, name: "seek table")

@@ -43,7 +43,7 @@ package struct SegmentTrailer: Sendable {
         var reader = ByteReader(bytes)
         try SkippableFrame.enter(magic: Self.frameMagic, &reader, name: "trailer")
         guard try reader.bytes(Self.magic.count).begins(with: Self.magic) else {
-            throw CodecError(.invalid, at: 0, "the trailer is not ours")
+            throw CodecError(.invalid, at: 0, "the trailer is not a Kingbus trailer")
         }
         let frame = reader.rest()
         guard let count = FrameDecompressor.contentBytes(of: frame, limit: Self.maxBytes) else {
@@ -63,7 +63,7 @@ package struct SegmentTrailer: Sendable {
         }
         // Readers compute the index of the next entry.
         guard let state, state.index >= state.segment.firstIndex, state.index < .max - 1 else {
-            throw CodecError(.invalid, at: 0, "the trailer does not have the segment's end")
+            throw CodecError(.invalid, at: 0, "the trailer does not record the end of the segment")
         }
         self.init(contents: ClosedSegment(before: state), index: index?.belongs(toSegmentBefore: state) == true ? index : nil)
     }

@@ -55,7 +55,7 @@ package struct Timeline: Hashable, Sendable {
     package init(id: TimelineID, json: [UInt8]) throws(ArchiveError) {
         let decoder = JSONDecoder()
         decoder.keyDecodingStrategy = .convertFromSnakeCase
-        let invalid = ArchiveError(.damaged, id.fileKey, "the file is not the description of a timeline")
+        let invalid = ArchiveError(.damaged, id.fileKey, "not a valid timeline file")
         guard json.count <= Self.maxFileBytes, let format = try? decoder.decode(Format.self, from: Data(json)).format else { throw invalid }
         guard format <= Self.format else { throw ArchiveError.newerFormat(id.fileKey, "the timeline has format \(format)") }
         guard format == Self.format, let fields = try? decoder.decode(Fields.self, from: Data(json)),

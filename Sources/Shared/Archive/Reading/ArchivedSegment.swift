@@ -35,7 +35,7 @@ extension ArchiveStore {
         let file = try ArchivedFile(ObjectBytes(name, opening: opening, in: self))
         guard let trailer = file.trailer, trailer.contents.firstIndex == name.firstIndex, trailer.contents.byteCount == file.size(),
             ShortChain(trailer.contents.end.chain) == name.chain
-        else { throw ArchiveError(.damaged, file.path, "the object is not the segment that its name says") }
+        else { throw ArchiveError(.damaged, file.path, "the object's content does not match the segment in its name") }
         return (file, trailer)
     }
 
@@ -65,7 +65,7 @@ extension ArchiveStore {
     ) throws(ArchiveError) -> UInt64 {
         let (file, trailer) = try openFile(name)
         guard contents.ends(with: trailer.contents.end) else {
-            throw ArchiveError(.damaged, file.path, "the object's entries are not those that the log continues from")
+            throw ArchiveError(.damaged, file.path, "the object's entries do not match the log that follows them")
         }
         do throws(LogError) {
             let scan = try SegmentScan(file, as: contents)
@@ -84,7 +84,7 @@ extension ArchiveStore {
     func openFile(_ name: PieceName, opening: Pending<ObjectPart>) throws(ArchiveError) -> ArchivedFile {
         let file = try ArchivedFile(ObjectBytes(name, opening: opening, in: self))
         guard file.size() == name.bytes.upperBound - name.bytes.lowerBound else {
-            throw ArchiveError(.damaged, file.path, "the piece has \(file.size()) bytes, which is not what its name says")
+            throw ArchiveError(.damaged, file.path, "the partial segment has \(file.size()) bytes, which does not match its name")
         }
         return file
     }

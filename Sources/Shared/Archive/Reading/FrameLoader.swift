@@ -69,7 +69,7 @@ final class FrameLoader: Sendable {
         content.append(contentsOf: repeatElement(0, count: frame.content.count - content.count))
         do throws(CodecError) {
             guard stored.withUnsafeBytes(SeekTable.checksum(of:)) == frame.checksum else {
-                throw CodecError(.checksumMismatch, at: 0, "a compressed frame is not the one in the seek table")
+                throw CodecError(.checksumMismatch, at: 0, "a compressed frame does not match its checksum in the seek table")
             }
             try state.decompressor.decompress(stored.span.bytes, into: &content)
         } catch { throw ArchiveError(.damaged, object.location, "\(error.reason) (at byte \(frame.stored.lowerBound))") }

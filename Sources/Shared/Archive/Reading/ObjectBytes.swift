@@ -33,7 +33,7 @@ struct ObjectBytes: Sendable {
         key = name.key
         location = archive.location(of: key)
         first = try archive.request(key, opening.wait)
-        guard first.objectBytes <= Int64.max else { throw ArchiveError(.damaged, location, "the store reports an impossible size") }
+        guard first.objectBytes <= Int64.max else { throw ArchiveError(.damaged, location, "the store reports an invalid object size") }
         guard name.isEncrypted else {
             (byteCount, encryption) = (first.objectBytes, nil)
             return
@@ -43,12 +43,12 @@ struct ObjectBytes: Sendable {
             header = try AgeHeader(opening: first.bytes, with: archive.keys)
         } catch {
             if case .invalid(let reason) = error { throw ArchiveError(.damaged, location, reason) }
-            let why = archive.keys.isEmpty ? "no key was given" : "not for \(archive.keys.recipients.joined(separator: " or "))"
-            throw ArchiveError(.noKey, location, "the object is encrypted, but \(why); give its key with --key-file")
+            let why = archive.keys.isEmpty ? "no key was specified" : "not for \(archive.keys.recipients.joined(separator: " or "))"
+            throw ArchiveError(.noKey, location, "the object is encrypted, but \(why); specify its key with --key-file")
         }
         let headerBytes = UInt64(header.bytes.count)
         guard first.objectBytes >= headerBytes, let count = AgeCipher.textByteCount(ofSealed: first.objectBytes - headerBytes) else {
-            throw ArchiveError(.damaged, location, "the object ends inside an encrypted chunk; it may have been cut")
+            throw ArchiveError(.damaged, location, "the object ends inside an encrypted chunk; it may be truncated")
         }
         (byteCount, encryption) = (count, (header.cipher, headerBytes))
     }
@@ -74,7 +74,7 @@ struct ObjectBytes: Sendable {
         guard let cipher = encryption?.cipher else { return bytes[...] }
         let first = chunks(of: request.range).lowerBound
         guard cipher.open(&bytes, first: first, last: chunks(of: 0..<byteCount).upperBound) else {
-            throw ArchiveError(.damaged, location, "the encrypted bytes after byte \(request.stored.lowerBound) were changed or cut")
+            throw ArchiveError(.damaged, location, "the encrypted data after byte \(request.stored.lowerBound) was modified or truncated")
         }
         return bytes.dropFirst(Int(request.range.lowerBound - first * UInt64(AgeCipher.chunkBytes))).prefix(request.range.count)
     }
@@ -93,7 +93,7 @@ struct ObjectBytes: Sendable {
         let part = try archive.request(key, pending.wait)
         // Copies of different nodes have other durable marks, and so other frames.
         guard part.version == first.version, part.objectBytes == first.objectBytes, part.bytes.count == request.stored.count else {
-            throw ArchiveError(.changed, location, "the object was written again while it was read")
+            throw ArchiveError(.changed, location, "the object was overwritten while it was being read")
         }
         return part.bytes
     }

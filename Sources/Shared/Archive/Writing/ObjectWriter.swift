@@ -50,7 +50,7 @@ package struct ObjectWriter {
                 return SegmentTrailer(contents: contents, index: built)
             }
             let index = try index(segment, contents, addFrame)
-            guard index.times == times else { throw damage(of: segment, "the file's commit times are not those of its index") }
+            guard index.times == times else { throw damage(of: segment, "the file's commit times do not match its index") }
             return SegmentTrailer(contents: contents, index: index)
         }
         return name
@@ -118,7 +118,7 @@ package struct ObjectWriter {
         var builder = SegmentIndexBuilder()
         try readFrames(of: segment, 0..<contents.byteCount, &builder, addFrame)
         guard let state = builder.verifier.state, contents.ends(with: state), let index = builder.index else {
-            throw damage(of: segment, "the file's entries are not those that the log continues from")
+            throw damage(of: segment, "the file's entries do not match the log that follows them")
         }
         return index
     }
