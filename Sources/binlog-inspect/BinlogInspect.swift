@@ -11,17 +11,17 @@ import ToolArguments
 struct BinlogInspect: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "binlog-inspect",
-        abstract: "Prints, searches and verifies binlogs of MySQL, MariaDB and Kingbus.",
+        abstract: "Print, search and verify MySQL, MariaDB and Kingbus binlogs.",
         discussion: """
-            text prints one line for each event: its offset, time (UTC), server id, type, size and content. Below a row event, each row \
-            has its old values (-) and its new values (+). Lines that begin with # are about the file or about the next transaction.
+            text prints one line for each event: offset, time (UTC), server id, type, size and content. Below a row event, each row is \
+            shown with its old values (-) and new values (+). Lines that start with # describe the file or the next transaction.
 
             json prints one object per line for each row change, statement and commit, and for each incident and each unfinished \
             transaction.
 
-            sql prints a script that makes the same changes again. Pipe it to mysql or mariadb. The tables must exist; the settings of the \
-            session do not matter. If a change cannot be written (a file that LOAD DATA read, or columns whose names are not in the \
-            binlog), the script ends there, with exit code 1.
+            sql prints a script that replays the changes. Pipe it to mysql or mariadb. The tables must exist; session settings do not \
+            matter. If a change cannot be expressed as SQL (a LOAD DATA file, or columns whose names are not in the binlog), the script \
+            stops at that change and binlog-inspect exits with code 1.
 
             transactions prints one line for each transaction: its time, GTID, thread, rows, tables, changed columns and statement.
 
@@ -29,7 +29,7 @@ struct BinlogInspect: ParsableCommand {
 
             summary counts rows by table, and shows the largest and the longest transactions.
 
-            Only the committed transactions of a data directory are printed, unless you add --uncommitted.
+            From a node's data directory, only committed transactions are printed, unless you add --uncommitted.
 
             EXAMPLES
               binlog-inspect binlog.000012
@@ -51,8 +51,8 @@ struct BinlogInspect: ParsableCommand {
               binlog-inspect --follow ./kingbus-data
 
             EXIT CODES
-              0 success, 1 failure, 64 wrong usage, 65 damaged input (everything before the damage is printed), 69 server not \
-            reachable, 75 no answer in time, 77 login or dump not permitted
+              0 success, 1 failure, 64 usage error, 65 corrupt input (everything before the corruption is printed), 69 server \
+            unreachable, 75 timeout, 77 login or binlog dump denied
             """,
         version: kingbusVersion
     )
@@ -76,47 +76,49 @@ struct BinlogInspect: ParsableCommand {
 
     @Argument(
         help: ArgumentHelp(
-            "Binlog or relay-log files (also .gz, .zst), - for stdin, data directories of a node, archives "
-                + "(s3://bucket/prefix, file:///folder), or servers: mysql://user@host:port[/file].",
+            "Binlog or relay log files (also .gz, .zst), - for stdin, node data directories, archives "
+                + "(s3://bucket/prefix, file:///directory), or servers: mysql://user@host:port[/file].",
             valueName: "input"))
     var inputs: [String] = []
 
     @Option(
         name: [.long, .customShort("c")],
-        help: ArgumentHelp("Read the log and the archive of this cluster, as kingbus-ctl knows it, instead of inputs.", valueName: "name"))
+        help: ArgumentHelp(
+            "Read the log and the archive of this cluster instead of inputs. Use the same name as with kingbus-ctl.", valueName: "name"))
     var cluster: String?
 
-    @Option(help: "How events are printed.")
+    @Option(help: "Output format.")
     var format = Format.text
 
     @Option(
         name: [.long, .customShort("r")],
         help: ArgumentHelp(
-            "Write to this file instead of stdout. It is created or replaced only after everything was written without an error.",
+            "Write to this file instead of stdout. The file is created or replaced only after all output was written without an error.",
             valueName: "file"))
     var resultFile: String?
 
-    @OptionGroup(title: "What is printed")
+    @OptionGroup(title: "Filters")
     var filter: FilterOptions
 
     @Option(
         help: ArgumentHelp(
-            "Print the history of the rows of this table that --where selects: time, thread, statement and columns of each change, and how "
-                + "to undo it. It follows new keys and names, and shows statements that may have changed the rows. Also as json or csv.",
+            "Print the history of the rows that --where selects in this table: time, thread, statement and columns of each change, and "
+                + "how to undo it. Follows key changes and renames, and shows statements that may have changed the rows. Also "
+                + "supports --format json and csv.",
             valueName: "db.table"))
     var history: String?
 
     @Option(
         help: ArgumentHelp(
-            "Hide the values of the columns with these names, separated by commas, all values in statements that change rows, and the "
-                + "hashes of the passwords of database accounts. With the word passwords, no further column is hidden. May be repeated.",
+            "Mask the values of these columns (comma-separated), all values in statements that change rows, and the password hashes of "
+                + "database accounts. Specify passwords to mask only the last two. May be repeated.",
             valueName: "columns"))
     var redact: [String] = []
 
-    @Flag(help: "Print whole statements in text, transactions, csv and --history, each on one line, with line ends as \\n.")
+    @Flag(help: "Do not truncate statements in text, transactions, csv and --history. Each is printed on one line, with newlines as \\n.")
     var fullStatements = false
 
-    @Option(help: ArgumentHelp("Print at most this many events, lines of json, or changes as sql.", valueName: "n"))
+    @Option(help: ArgumentHelp("Print at most this many events (text), lines (json) or changes (sql).", valueName: "n"))
     var limit: UInt64?
 
     @Option(
@@ -132,17 +134,17 @@ struct BinlogInspect: ParsableCommand {
     @Flag(
         name: [.long, .customLong("verify-binlog-checksum")],
         help: """
-            Check everything: checksums, positions, structure, log entries and their chain, and that no transaction is missing between two \
-            files or present twice. Gaps in the GTIDs of a server are reported. With --since or --until, the inputs must have the whole period.
+            Verify checksums, positions, structure, log entries and their chain, and that no transaction is duplicated or missing between \
+            two files. Gaps in a server's GTIDs are reported. With --since or --until, the inputs must cover the entire time range.
             """)
     var verify = false
 
-    @Flag(help: "Also print the entries of a data directory after its last known commit. They are marked.")
+    @Flag(help: "Also print a data directory's entries after its last known commit, marked as uncommitted.")
     var uncommitted = false
 
     @Option(
         help: ArgumentHelp(
-            "Read names and types of columns that the binlog lacks from a dump with CREATE TABLE, or from mysql://user@host:port.",
+            "Read column names and types that are not in the binlog from an SQL dump with CREATE TABLE, or from mysql://user@host:port.",
             valueName: "file or URL"))
     var schema: String?
 
@@ -151,15 +153,15 @@ struct BinlogInspect: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Character set of the statements of row changes, such as latin1, if the binlog does not name it. MariaDB never does. (default: "
-                + "UTF-8)",
+            "Character set of the statements logged with row changes, such as latin1, if the binlog does not record it (MariaDB never "
+                + "does). (default: UTF-8)",
             valueName: "charset"))
     var statementCharset: String?
 
     @OptionGroup
     var zone: WriterZoneOption
 
-    @Flag(name: [.long, .customLong("stop-never")], help: "At the end of the last input, wait for new events. SIGINT ends this.")
+    @Flag(name: [.long, .customLong("stop-never")], help: "At the end of the last input, wait for new events until SIGINT.")
     var follow = false
 
     // mysqlbinlog needs these options to print rows. Here they have no effect.
@@ -169,13 +171,13 @@ struct BinlogInspect: ParsableCommand {
     @Option(name: .customLong("base64-output"), help: .hidden)
     var base64Output: String?
 
-    @Option(help: ArgumentHelp("File with the password for servers. (default: MYSQL_PWD, ~/.my.cnf, or a prompt)", valueName: "path"))
+    @Option(help: ArgumentHelp("File with the MySQL password. (default: MYSQL_PWD, ~/.my.cnf, or a prompt)", valueName: "path"))
     var passwordFile: String?
 
     @OptionGroup(title: "Archives")
     var archive: ArchiveOptions
 
-    @Option(help: ArgumentHelp("Lowest level of the messages on stderr.", valueName: "level"))
+    @Option(help: ArgumentHelp("Minimum level of messages on stderr.", valueName: "level"))
     var logLevel = LogLevel.notice
 
     /// An input without a password in it.
@@ -199,7 +201,7 @@ struct BinlogInspect: ParsableCommand {
     private func intervalSeconds() throws -> UInt64? {
         guard let interval else { return nil }
         guard let time = QuantityText.nanoseconds(interval), time > 0, time % 1_000_000_000 == 0 else {
-            throw ValidationError("--interval '\(interval)' is not a number of whole seconds; write it like 30s, 1m, 6h or 1d")
+            throw ValidationError("--interval '\(interval)' is not a whole number of seconds; use a value such as 30s, 1m, 6h or 1d")
         }
         return UInt64(time / 1_000_000_000)
     }
@@ -214,27 +216,27 @@ struct BinlogInspect: ParsableCommand {
     func validate() throws {
         _ = try rowFilter()
         guard try intervalSeconds() == nil || format == .summary else {
-            throw ValidationError("--interval is only for the summary; add --format summary")
+            throw ValidationError("--interval applies only to the summary; add --format summary")
         }
         guard history == nil || [filter.table, filter.database, filter.excludeTable, filter.excludeDatabase].allSatisfy(\.isEmpty) else {
             throw ValidationError(
-                "--history already names the table; leave out --table, --database, --exclude-table and --exclude-database")
+                "--history already specifies the table; omit --table, --database, --exclude-table and --exclude-database")
         }
-        guard zone.writerTimeZone == nil || format == .sql else { throw ValidationError("--writer-time-zone is only for --format sql") }
+        guard zone.writerTimeZone == nil || format == .sql else { throw ValidationError("--writer-time-zone requires --format sql") }
         guard history == nil || [.text, .json, .csv].contains(format) else {
-            throw ValidationError("--history has its own format; leave out --format, or use json or csv")
+            throw ValidationError("--history has its own format; omit --format, or use json or csv")
         }
-        guard redact.isEmpty || format != .sql else { throw ValidationError("SQL needs all values; leave out --redact") }
+        guard redact.isEmpty || format != .sql else { throw ValidationError("--format sql requires all values; omit --redact") }
         if let name = redact.first(where: { $0.isEmpty || $0.contains { ".* ".contains($0) } }) {
-            throw ValidationError("--redact '\(name)' is not a list of columns; write them like iban,wage, without their table")
+            throw ValidationError("--redact '\(name)' is not a list of columns; specify them without the table name, as in iban,wage")
         }
         guard !fullStatements || [.text, .transactions, .csv].contains(format) else {
             throw ValidationError(
-                "--full-statements is only for text, transactions, csv and --history; json and sql always print whole statements")
+                "--full-statements applies only to text, transactions, csv and --history; json and sql never truncate statements")
         }
-        guard cluster == nil || inputs.isEmpty else { throw ValidationError("--cluster finds the log by itself; leave out the inputs") }
+        guard cluster == nil || inputs.isEmpty else { throw ValidationError("--cluster finds the log automatically; omit the inputs") }
         guard cluster != nil || !inputs.isEmpty else {
-            throw ValidationError("name a file, a data directory, or - for stdin; or name a cluster with -c")
+            throw ValidationError("no input; specify a file, a data directory, - for stdin, or a cluster with -c")
         }
         for input in inputs + [schema].compactMap(\.self) where MySQLURL.isURL(input) {
             do { _ = try MySQLURL(parsing: input) } catch { throw ValidationError(error.reason) }
@@ -242,16 +244,16 @@ struct BinlogInspect: ParsableCommand {
         try filter.checkPositions(in: inputs)
         try archive.check(inputs)
         guard !follow || inputs.last.map(InputKind.init(of:)) != .archive else {
-            throw ValidationError("--follow cannot wait at the end of an archive; name a node instead, as mysql://user@host:port")
+            throw ValidationError("--follow cannot wait at the end of an archive; specify a node instead, as mysql://user@host:port")
         }
         guard !follow || resultFile == nil else {
-            throw ValidationError("--result-file is created when everything is written, but --follow does not end; redirect stdout instead")
+            throw ValidationError("--result-file is created only on completion, and --follow never completes; redirect stdout instead")
         }
         if let statementCharset, Charset(name: statementCharset) == nil {
-            throw ValidationError("--statement-charset '\(statementCharset)' is not known; use MySQL's name, such as latin1 or cp1251")
+            throw ValidationError("unknown --statement-charset '\(statementCharset)'; use MySQL's name, such as latin1 or cp1251")
         }
         if follow, uncommitted {
-            throw ValidationError("--follow prints only committed entries, because others may still be removed; leave out --uncommitted")
+            throw ValidationError("--follow prints only committed entries, because others may still be removed; omit --uncommitted")
         }
     }
 
@@ -326,7 +328,7 @@ struct BinlogInspect: ParsableCommand {
                 LogLevel.error.logLine("\(clusterInput?.explained(error) ?? error)", tool: "binlog-inspect", threshold: .error)
                 if let resultFile {
                     LogLevel.error.logLine(
-                        "\(resultFile) is not written; without --result-file, everything before the error goes to stdout",
+                        "\(resultFile) was not written; without --result-file, everything before the error goes to stdout",
                         tool: "binlog-inspect", threshold: .error)
                 }
                 throw ExitCode(error.code.exitCode)

@@ -29,8 +29,8 @@ struct ClusterInput {
         let node = status.hasLeader ? status.leader : status.node
         guard let port = status.members.first(where: { $0.name == node })?.mysql,
             var url = try? MySQLURL(parsing: "mysql://@\(port)").completed(by: tls)
-        else { throw ToolError(.failure, file: "--cluster", "the MySQL port of \(node ?? "the node") is not known") }
-        if !status.hasLeader { logLine("\(name) has no leader, and \(status.node) may lack the newest transactions") }
+        else { throw ToolError(.failure, file: "--cluster", "the MySQL address of \(node ?? "the node") is unknown") }
+        if !status.hasLeader { logLine("\(name) has no leader, so \(status.node) may be missing the latest transactions") }
         url.user = ClusterAccess.replicaUser
         (self.url, passwordFile) = (url.withoutPassword, access.replicaPasswordFile)
         (self.name, self.port) = (name, "\(HostPort(host: url.host, port: url.port))")

@@ -47,7 +47,7 @@ struct DefinitionFeed {
         }
         let meter =
             options.meter == nil
-            ? nil : ProgressMeter("binlog-inspect: reading definitions", of: InputKind.byteCount(of: inputs, options.archives))
+            ? nil : ProgressMeter("binlog-inspect: reading table definitions", of: InputKind.byteCount(of: inputs, options.archives))
         defer {
             meter?.end()
             redaction?.follow(survey?.renamedColumns ?? [])

@@ -56,9 +56,9 @@ struct InputCheck {
 
     /// One line for missing GTIDs of MySQL, and one for missing GTIDs of MariaDB.
     var gaps: [String] {
-        var gaps = ledger.gaps.isEmpty ? [] : ["GTIDs that are in no file: \(ledger.gaps)"]
+        var gaps = ledger.gaps.isEmpty ? [] : ["GTIDs not found in any file: \(ledger.gaps)"]
         if case let numbers = ledger.mariaDBGaps, !numbers.isEmpty {
-            gaps.append("sequence numbers of GTIDs that are in no file: \(numbers.joined(separator: "; "))")
+            gaps.append("GTID sequence numbers not found in any file: \(numbers.joined(separator: "; "))")
         }
         return gaps
     }

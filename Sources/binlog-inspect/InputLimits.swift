@@ -43,7 +43,7 @@ struct InputLimits {
     /// Takes the time at which a file was begun, in seconds since 1970. A binlog that was reset does not show that it had more.
     mutating func begin(file path: String, at time: UInt32) {
         guard !exchange(&hasBeginning, with: true), verifies, let since = filter.since, since < UInt64(time) * 1_000_000 else { return }
-        gaps.append("the log begins with \(path) at \(TransactionMatches.text(UInt64(time) * 1_000_000))")
+        gaps.append("the log starts with \(path) at \(TransactionMatches.text(UInt64(time) * 1_000_000))")
     }
 
     /// Ends a file that its server has closed.
@@ -54,21 +54,21 @@ struct InputLimits {
         if let end, let until = filter.until, case let time = max(UInt64(end.time) * 1_000_000, coverage?.latest ?? 0),
             time + 1_000_000 < until
         {
-            gaps.append("the inputs end with \(end.path) at \(TransactionMatches.text(time)), before the end of the period")
+            gaps.append("the inputs end with \(end.path) at \(TransactionMatches.text(time)), before the end of the time range")
         }
         if coverage?.mayRepeatAnonymous == true {
-            gaps.append("the times of the inputs overlap, so transactions without GTIDs may be there twice")
+            gaps.append("the inputs overlap in time, so transactions without GTIDs may appear twice")
         }
         guard findsHoles, filter.included == nil, let coverage else { return }
         let holes = coverage.holes(expecting: expected, isWhole: filter.isEmpty).subtracting(filter.excluded ?? GTIDSet())
-        if !holes.isEmpty { gaps.append("there is a gap: these GTIDs are in none of the inputs: \(holes)".prefix(1000).description) }
+        if !holes.isEmpty { gaps.append("there is a gap: these GTIDs are missing from the inputs: \(holes)".prefix(1000).description) }
     }
 
     /// What the answer was made of; nil if no transaction is selected.
     static func summary(_ coverage: Coverage) -> String? {
         guard let period = coverage.period else { return nil }
         let gtids = coverage.selection.filter { !$0.isNewline }
-        let repeated = coverage.repeatedCount > 0 ? "; \(coverage.repeatedCount) that an earlier input has, too, count once" : ""
+        let repeated = coverage.repeatedCount > 0 ? "; \(coverage.repeatedCount) also found in an earlier input, counted once" : ""
         return "read \(coverage.count) transaction\(coverage.count == 1 ? "" : "s") from \(TransactionMatches.text(period.lowerBound)) to "
             + TransactionMatches.text(period.upperBound) + (gtids.isEmpty ? "" : ": \(gtids)") + repeated
     }

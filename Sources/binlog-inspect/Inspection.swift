@@ -93,7 +93,7 @@ struct Inspection: ~Copyable {
                 writer.abandon()
                 note(.unfinished, "the file ends inside \(split.name)", gtid: split.head?.name)
             }
-            if uncommittedCount > 0 { note(.uncommitted, "transactions that are not committed: \(uncommittedCount)") }
+            if uncommittedCount > 0 { note(.uncommitted, "uncommitted transactions: \(uncommittedCount)") }
             for gaps in check?.gaps ?? [] { note(.gtidGap, gaps) }
         } catch { failure = error }
         failure = failure ?? flaw
@@ -103,7 +103,7 @@ struct Inspection: ~Copyable {
         if end.rows.intervals.isFull {
             throw ToolError(
                 .usage, file: "--interval", "there are more than \(IntervalSummary.maxCount) intervals with changes",
-                hint: "use a longer one")
+                hint: "use a longer interval")
         }
         if options.print.format == .summary, end.failure?.code != .outputClosed {
             try output.write(end.transactions.text(end.rows, barWidth: options.barWidth).span.bytes)
@@ -120,11 +120,11 @@ struct Inspection: ~Copyable {
         for gap in limits.gaps.dropFirst(reportedCount) { options.logLine(gap) }
         try reportFilter()
         if let late = matches.coverage?.late, !inputs.hasOnlyFiles {
-            let reason = "\(late) fills a gap of an earlier input, so it is out of order, and its tables may have wrong columns"
-            throw ToolError(.failure, reason, hint: "ask each input by itself")
+            let reason = "\(late) fills a gap in an earlier input, so it is out of order, and its tables may show the wrong columns"
+            throw ToolError(.failure, reason, hint: "read each input separately")
         }
         if options.verify, hasPeriod, let gap = limits.gaps.first {
-            throw ToolError(.damaged, file: "--verify", "the period is not whole: \(gap)")
+            throw ToolError(.damaged, file: "--verify", "the binlogs do not cover the requested time range: \(gap)")
         }
     }
 
@@ -143,11 +143,11 @@ struct Inspection: ~Copyable {
         for note in options.print.redaction?.notes ?? [] { options.logLine(note) }
         if rows.sightings.hasIncompleteRows {
             options.logLine(
-                "some rows could not be compared with --where: their images do not hold all of its columns (binlog_row_image was not FULL), or "
-                    + "the binlog does not say whether a number is unsigned")
+                "--where could not be evaluated for some rows: their row images are missing a column of the condition (binlog_row_image "
+                    + "was not FULL), or the binlog does not record whether a number is unsigned")
         }
         if rows.sightings.has(.nameless) {
-            throw ToolError(.failure, file: "--where", "it cannot be decided for some changes of a selected table")
+            throw ToolError(.failure, file: "--where", "the condition cannot be evaluated for some changes to a selected table")
         }
     }
 
@@ -184,7 +184,7 @@ struct Inspection: ~Copyable {
         inputOptions.stopper = options.stopper
         inputOptions.logLine = options.logLine
         let files = try InputFiles(of: input, inputOptions)
-        if let omission = files.omission { options.logLine("\(omission); --uncommitted prints them") }
+        if let omission = files.omission { options.logLine("\(omission); --uncommitted prints these events") }
         while !writer.isDone {
             if files.isIdle { flush() }
             guard !writer.isDone, let file = try files.next() else { break }
@@ -196,7 +196,7 @@ struct Inspection: ~Copyable {
             } catch {
                 guard files.isUnfinishedEnd(error, of: file) else { throw error }
                 guard options.showsUncommitted else { return }
-                return note(.logEnd, "the log ends in an entry that is being written, or was never finished: \(error)")
+                return note(.logEnd, "the last log entry is still being written, or was never finished: \(error)")
             }
         }
         if !writer.isDone { try files.finish() }
@@ -241,7 +241,7 @@ struct Inspection: ~Copyable {
             }
             try end(&walk)
         } catch {
-            if error.code == .interrupted, writer.isOpen { noteUnfinished("the reading was ended inside a transaction", walk) }
+            if error.code == .interrupted, writer.isOpen { noteUnfinished("reading was interrupted inside a transaction", walk) }
             throw error
         }
         if split == nil { writer.isOpen = false }
@@ -322,14 +322,14 @@ struct Inspection: ~Copyable {
     private mutating func flush() {
         guard writer.flush() else { return }
         if let redaction = options.print.redaction, options.follows, redaction.hasSeenTable {
-            for line in redaction.takeWarnings(about: "the tables so far") { options.logLine(line) }
+            for line in redaction.takeWarnings(about: "the tables read so far") { options.logLine(line) }
         }
         guard !hasReportedColumns else { return }
         let rows = options.print.rows
         // With --follow, the reading may never end, so this is reported now.
         guard let reason = rows.sightings.obstacle(to: rows) else { return }
         hasReportedColumns = true
-        options.logLine("\(rows.conditionOptions) finds nothing so far: \(reason)")
+        options.logLine("\(rows.conditionOptions) has matched nothing so far: \(reason)")
     }
 
     private mutating func end(_ walk: inout FileWalk) throws(ToolError) {
@@ -343,7 +343,7 @@ struct Inspection: ~Copyable {
             limits.end(closed: writer.file.path, at: lastEvent.timestamp)
             if options.verify, lastEvent.type != .rotate, lastEvent.type != .stop {
                 options.logLine(
-                    "\(writer.file.path) does not end with Rotate or Stop: it is cut, or a copy of a file in use, or its server has crashed"
+                    "\(writer.file.path) does not end with Rotate or Stop: it is truncated, was copied while in use, or the server crashed"
                 )
             }
         }
@@ -406,7 +406,7 @@ struct Inspection: ~Copyable {
         let action = try walk.advance(header)
         if walk.hasNews {
             if let unfinished = walk.takeUnfinished() { noteUnfinished("\(unfinished) was never finished", walk) }
-            if let type = walk.takeUnknownType() { note(.unknownEvent, "event type \(type) is not known and is skipped") }
+            if let type = walk.takeUnknownType() { note(.unknownEvent, "skipping unknown event type \(type)") }
             if walk.resumes { writer.resume() }
             if walk.lacksBeginning {
                 noteRest()
@@ -445,7 +445,7 @@ struct Inspection: ~Copyable {
         try walk.loadWhole()
         if check != nil {
             if let missing = try check?.begin(after: header, walk.reader) {
-                noteFlaw(.gtidGap, "executed before this file, and in none of the files before it: \(missing)")
+                noteFlaw(.gtidGap, "executed before this file, but not found in any earlier file: \(missing)")
             }
             return true
         }
@@ -460,7 +460,7 @@ struct Inspection: ~Copyable {
         let rows = options.print.rows
         let words = StatementWords(query.query)
         if words.first == "XA", words[1] == "ROLLBACK" {
-            rows.sightings.take(.xa, "the rows of XA transactions that were rolled back are counted, too")
+            rows.sightings.take(.xa, "the counts include rows of XA transactions that were rolled back")
         }
         guard let kind = ChangeKind(words), rows.wants(thread: UInt64(query.threadID)) else { return }
         _ = rows.wants(kind)
@@ -490,7 +490,7 @@ struct Inspection: ~Copyable {
         else {
             return
         }
-        noteFlaw(.gtidTwice, "\(name) is there twice", gtid: name)
+        noteFlaw(.gtidTwice, "\(name) appears twice", gtid: name)
     }
 
     /// Moves the reader to the end of the event, and prints the event if it is included.
@@ -517,7 +517,7 @@ struct Inspection: ~Copyable {
             throw ToolError(
                 .usage, file: writer.file.path, offset: walk.reader.offset,
                 "--start-position \(start) is inside a \(header.type) event, which ends at \(end)",
-                hint: "use the position at which an event begins")
+                hint: "use the start position of an event")
         }
         isCutOff = isIncluded && walk.isInTransaction
         if isCutOff { try writer.leaveOut(header, &walk) }
@@ -538,12 +538,12 @@ struct Inspection: ~Copyable {
     private mutating func noteRest() {
         guard !hasNotedRest else { return }
         hasNotedRest = true
-        note(.noBeginning, "the relay log begins inside a transaction, whose rest is left out; name the relay log before it, too")
+        note(.noBeginning, "the relay log starts inside a transaction, which is skipped; also specify the previous relay log")
     }
 
     /// Notes that transactions are missing or repeated. The command continues, and fails with this error after everything is read.
     private mutating func noteFlaw(_ kind: Note.Kind, _ text: String, gtid: String? = nil) {
-        if flaw == nil { flaw = ToolError(.damaged, file: writer.file.path, "transactions are missing, or there twice; see the notes") }
+        if flaw == nil { flaw = ToolError(.damaged, file: writer.file.path, "transactions are missing or duplicated; see the notes") }
         note(kind, text, gtid: gtid)
     }
 
@@ -552,7 +552,8 @@ struct Inspection: ~Copyable {
     private mutating func noteMisread(_ text: String) {
         if flaw == nil {
             flaw = ToolError(
-                .failure, file: writer.file.path, "rows were printed with wrong columns, since tables were altered later; see the notes")
+                .failure, file: writer.file.path,
+                "rows were printed with the wrong columns, because their tables were altered later; see the notes")
         }
         note(.misread, text)
     }

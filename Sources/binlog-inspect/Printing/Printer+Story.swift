@@ -62,8 +62,8 @@ extension Printer {
         if table.key.isEmpty, isUpdate, wasMatch != isMatch {
             options.rows.sightings.take(
                 .otherKey,
-                "in \(transactionName), a row of \(table.name.quoted.onOneLine) \(isMatch ? "begins" : "ceases") to match --where; without a known primary key, "
-                    + "it is not followed")
+                "in \(transactionName), a row of \(table.name.quoted.onOneLine) \(isMatch ? "starts" : "stops") matching --where; "
+                    + "the row cannot be tracked without a known primary key")
         }
         if condition.comparedColumns.allSatisfy(table.key.contains), isSelected || !trail.isEmpty {
             let old = rows.event.hasBefore ? RowTrail.Key(table: table.lastName, values: values(table.key, of: rows, isAfter: false)) : nil
@@ -75,7 +75,7 @@ extension Printer {
             if isUpdate, isMatch, !wasFollowed {
                 let key = name(of: rows, table)
                 options.rows.sightings.take(
-                    .otherKey, "before \(transactionName), a row had the key \(key); ask for that key to get its earlier history")
+                    .otherKey, "before \(transactionName), a row had the key \(key); search for that key to see its earlier history")
             }
             isSelected = isSelected || wasFollowed
         }
@@ -95,7 +95,7 @@ extension Printer {
         guard followsRows ? isInHistory(query, kind, words, place) : isWanted(query, kind) else { return }
         transaction.counts.isIntroduced = true
         guard options.format != .json else { return printJSON(query, kind, header, place) }
-        let meaning = followsRows && kind == .statement ? "may have changed the rows; the binlog has no row images of it" : nil
+        let meaning = followsRows && kind == .statement ? "may have changed the rows; the binlog has no row images for it" : nil
         print(remark(kind.rawValue, query, meaning), header, place)
     }
 
@@ -137,15 +137,15 @@ extension Printer {
             if kind == .statement, !filter.sightings.has(.statement) {
                 filter.sightings.take(
                     .statement,
-                    "statements without row images that name other tables may have changed the rows through triggers, views or functions "
-                        + "(such as: \(filter.shown(query))); to see them, use --type statement without other filters")
+                    "statements on other tables, logged without row images, may have changed the rows through triggers, views or "
+                        + "functions (such as: \(filter.shown(query))); to see them, use --type statement without other filters")
             }
             return false
         }
         if isAlteration { noteDroppedKey(query) }
         for case .renames in effects where file.survey == nil {
             filter.sightings.take(
-                .otherName, "a stream cannot be searched for other names of the table; ask for each one (\(query.excerpt))")
+                .otherName, "table renames cannot be followed in a stream; search for each table name separately (\(query.excerpt))")
         }
         guard !filter.wants(kind) else { return true }
         if kind == .statement { filter.noteStatement(query) }
@@ -168,7 +168,7 @@ extension Printer {
         guard drops else { return }
         options.rows.sightings.take(
             .cascade,
-            "a foreign key that was dropped since may have changed the rows, and only MySQL 9.6 and newer log cascades (\(query.excerpt))")
+            "a foreign key that has since been dropped may have changed the rows; only MySQL 9.6 and newer log cascades (\(query.excerpt))")
     }
 
     // MARK: - The ends of transactions
@@ -176,7 +176,7 @@ extension Printer {
     private mutating func takeEnd(_ query: borrowing QueryEvent, _ words: StatementWords, _ header: EventHeader, _ place: Place) {
         var decided: (type: String, meaning: String)?
         switch XAStatement(query.query) {
-        case .commit(let xid)?: decided = trail.decide(xid, isCommitted: true).map { ("commit", "the changes of \($0) count from now on") }
+        case .commit(let xid)?: decided = trail.decide(xid, isCommitted: true).map { ("commit", "the changes of \($0) were committed") }
         case .rollback(let xid)?:
             decided = trail.decide(xid, isCommitted: false).map { ("rollback", "the changes of \($0) were rolled back") }
         default:
@@ -184,7 +184,7 @@ extension Printer {
             trail.endTransaction()
             if options.format == .json { return printEnd(query.query, words, header, place) }
             if words.first == "ROLLBACK", hasPrintedChanges {
-                decided = ("rollback", "its changes were rolled back, except in tables without transactions")
+                decided = ("rollback", "the changes were rolled back, except in nontransactional tables")
             }
         }
         guard let decided else { return }

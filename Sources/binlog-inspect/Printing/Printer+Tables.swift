@@ -40,7 +40,7 @@ extension Printer {
         if !printing.hidden.isEmpty, table.columns.contains(where: { $0.name == nil }) {
             options.notices.logLine(
                 about: "hiding \(table.printedName)",
-                "the columns of \(table.printedName) have no names, so --redact may hide all")
+                "the column names of \(table.printedName) are unknown, so --redact may mask all columns")
         }
         if !selectsAll || tellsStory, options.format != .sql { printing.cascades = cascades(from: table, at: offset) }
         return printing
@@ -55,16 +55,17 @@ extension Printer {
             else { continue }
             options.rows.sightings.take(
                 .otherName,
-                "\(table.printedName) has had another column `\(name)`, and today's was called `\(former.onOneLine)` then; ask for that name, too"
+                "\(table.printedName) once had a different column `\(name)`, while the current one was called `\(former.onOneLine)`; "
+                    + "search for that name too"
             )
         }
     }
 
     private func reportNameless(_ table: TableMapEvent) {
         let name = table.printedName
-        let remedy = options.schema == nil ? "name them with --schema, or by their numbers" : "the schema does not help; use their numbers"
+        let remedy = options.schema == nil ? "add --schema, or use column numbers" : "the schema does not help; use column numbers"
         let line =
-            "--where finds nothing in \(name): the binlog does not name its columns (binlog_row_metadata was not FULL); \(remedy), as @1"
+            "--where matches nothing in \(name): the binlog has no column names (binlog_row_metadata was not FULL); \(remedy), such as @1"
         // A table that was not asked for by its name may not have the column.
         if !followsRows, options.rows.tables.allSatisfy({ $0.text.contains { $0 == "*" || $0 == "?" } }) {
             options.notices.logLine(about: "the names of \(name)", line)
@@ -91,7 +92,8 @@ extension Printer {
                 isOnDelete: key.onDelete.changesRows,
                 columns: !key.onUpdate.changesRows ? [] : columns.count < key.parentColumns.count ? Array(table.columns.indices) : columns,
                 note:
-                    "a foreign key may have passed changes of \(table.printedName) on to \(child.quoted.onOneLine), and this server does not log such cascades"
+                    "changes to \(table.printedName) may have cascaded to \(child.quoted.onOneLine) through a foreign key; "
+                    + "this server does not log cascades"
             )
         }
     }

@@ -378,11 +378,11 @@ struct Printer: ~Copyable {
             try refuseLoad(database: load.statement.database, "\(header.type)")
         case .load, .newLoad, .createFile:
             try refuseLoad(database: LoadEvent(decoding: event, checksum: checksum).database, "\(header.type)")
-        case .incident: throw CodecError(.unsupported, at: 0, "an incident: the server lost events here, and SQL cannot replace them")
+        case .incident: throw CodecError(.unsupported, at: 0, "incident event: the server lost events here, and SQL cannot replace them")
         case .partialRowData:
             throw CodecError(
                 .unsupported, at: 0,
-                "a row event in pieces, which cannot be written as SQL; leave its transaction out, or apply it with mysqlbinlog")
+                "a fragmented row event cannot be written as SQL; exclude its transaction, or apply it with mysqlbinlog")
         default: break
         }
     }
@@ -396,7 +396,7 @@ struct Printer: ~Copyable {
         case .json: try printLossInJSON(header, event, place, checksum)
         case .summary: summary.add(lossOf: header.type)
         case .csv:
-            let text = "\(header.type) at \(place.offset): changes are lost, or cannot be shown"
+            let text = "\(header.type) at \(place.offset): changes were lost or cannot be shown"
             options.notices.logLine(about: "\(header.type)", "\(path): \(text)")
             printCSV(note: text, gtid: nil)
         case .history, .transactions:
@@ -454,7 +454,7 @@ struct Printer: ~Copyable {
         guard let place else { return }
         guard let head = try decoder?.head(of: event, checksum: checksum) else { return }
         let id = head.event.tableID
-        guard let table = tables.find(id) else { throw CodecError(.invalid, at: 0, "rows of table id \(id), whose TABLE_MAP is missing") }
+        guard let table = tables.find(id) else { throw CodecError(.invalid, at: 0, "missing TABLE_MAP for rows of table id \(id)") }
         let action = head.event.action
         var isWanted = table.isWanted && (!selectsKinds || options.rows.wants(action.kind))
         if selectsThreads, isWanted || table.lacksNames {
@@ -492,9 +492,9 @@ struct Printer: ~Copyable {
 
     /// - Throws: `unsupported` if it is not known which rows of an update `--changed` selects.
     private func checkChanges(_ event: RowsEvent, _ table: TablePrinting) throws(CodecError) {
-        let nameless = "does not name its columns, which --changed needs; add --schema, write a number such as @1, or use --table"
+        let nameless = "has no column names, which --changed requires; add --schema, use a column number such as @1, or use --table"
         guard let reason = table.lacksNames ? nameless : table.condition?.obstacleToChanges(in: event) else { return }
-        throw CodecError(.unsupported, at: 0, "a change of \(String(decoding: table.textName, as: UTF8.self)) \(reason)")
+        throw CodecError(.unsupported, at: 0, "a change to \(String(decoding: table.textName, as: UTF8.self)) \(reason)")
     }
 
     /// Whether a statement that is logged as text is selected.

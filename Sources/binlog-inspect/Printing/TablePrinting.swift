@@ -81,8 +81,8 @@ final class TablePrinting {
         let name = String(decoding: textName, as: UTF8.self)
         notices.logLine(
             about: "the signs of \(name)",
-            "\(name): the binlog does not say which integer columns are unsigned; if_unsigned has "
-                + "the unsigned value of negative numbers, and --schema shows which one is right")
+            "\(name): the binlog does not record which integer columns are unsigned; for negative numbers, if_unsigned shows "
+                + "the unsigned value; add --schema to determine which value is correct")
     }
 }
 

@@ -69,7 +69,7 @@ final class Redaction: Sendable {
     var notes: [String] {
         takeWarnings(about: "a selected table")
             + tables.withLock { $0.filter { !$0.value.first && $0.value.any }.keys.sorted() }.map {
-                "--redact has hidden nothing in the first rows of \($0.quoted); if the column had another name then, add that"
+                "--redact masked nothing in the first rows of \($0.quoted); if the column had a different name then, add that name"
             }
     }
 

@@ -60,7 +60,7 @@ struct TransactionContext: ~Copyable {
     private mutating func keep(variable event: RawSpan) throws(CodecError) {
         variableBytes += event.byteCount
         guard variableBytes <= Self.maxVariableBytes else {
-            throw CodecError(.unsupported, at: 0, "a statement has variables of more than \(Self.maxVariableBytes) bytes")
+            throw CodecError(.unsupported, at: 0, "the variables of a statement exceed \(Self.maxVariableBytes) bytes")
         }
         bytes.append(event)
     }

@@ -51,7 +51,7 @@ extension ConditionCompiler {
             return .decimal(zero)
         default: break
         }
-        throw error(at: place, "IS TRUE and IS FALSE are for numbers, but `\(column.name)` of \(tableName) is not a number")
+        throw error(at: place, "IS TRUE and IS FALSE require a number, but `\(column.name)` of \(tableName) is not numeric")
     }
 
     // MARK: - Numbers
@@ -62,7 +62,7 @@ extension ConditionCompiler {
     ) throws(RowCondition.ParseError) -> (exact: ExactNumber, digits: String) {
         var digits = value.text?.trimmingSpaces ?? ""
         if let bytes = value.bytes {
-            guard bytes.count <= 16 else { throw error(at: value.place, "a number cannot have more than 16 bytes") }
+            guard bytes.count <= 16 else { throw error(at: value.place, "a number cannot exceed 16 bytes") }
             digits = "\(bytes.reduce(0 as UInt128) { $0 << 8 | UInt128($1) })"
         } else if case .plain(let text) = value.content, ["true", "false"].contains(text.lowercased()) {
             digits = text.lowercased() == "true" ? "1" : "0"
@@ -84,7 +84,7 @@ extension ConditionCompiler {
             if case .plain = value.content { return year }
             if value.text?.count == 4 { return year }
         }
-        throw error(at: value.place, "write all four digits of the year")
+        throw error(at: value.place, "the year must have four digits")
     }
 
     // MARK: - Dates and times
@@ -95,7 +95,7 @@ extension ConditionCompiler {
         guard let text = value.text?.trimmingSpaces else { throw refusal(value, column) }
         if let read = DateTimeText(text) {
             guard hasZone || !read.hasZone else {
-                throw error(at: value.place, "`\(column.name)` of \(tableName) has no time zone; leave it out")
+                throw error(at: value.place, "`\(column.name)` of \(tableName) has no time zone; omit the time zone")
             }
             return read.value
         }
@@ -141,7 +141,7 @@ extension ConditionCompiler {
             return ComparedText(Array(shown.utf8), condition.nearMiss)
         }
         // As text, 10.0.0.9 comes after 10.0.0.10.
-        guard !comparison.isOrder else { throw error(at: value.place, "addresses can only be compared by =, != and IN") }
+        guard !comparison.isOrder else { throw error(at: value.place, "addresses can only be compared with =, != and IN") }
         let family = kind == .inet4 ? AF_INET : AF_INET6
         var bytes = [UInt8](repeating: 0, count: 16)
         var shown = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))
@@ -158,7 +158,7 @@ extension ConditionCompiler {
             return
         }
         let shown = labels.prefix(Self.maxLabels).map { "'\($0)'" }.joined(separator: ", ") + (labels.count > Self.maxLabels ? ", …" : "")
-        hints.append("`\(column.name)` of \(tableName) cannot be '\(text)'; it can be \(shown)")
+        hints.append("`\(column.name)` of \(tableName) cannot be '\(text)'; valid values are \(shown)")
     }
 
     private static var maxLabels: Int { 20 }
@@ -166,8 +166,8 @@ extension ConditionCompiler {
     func unknownLabels(_ value: ConditionValue, _ column: Column) -> RowCondition.ParseError {
         error(
             at: value.place,
-            "the binlog does not name the values of `\(column.name)` of \(tableName) (binlog_row_metadata was not FULL); add a --schema "
-                + "that does, or compare with their number")
+            "the binlog has no ENUM or SET labels for `\(column.name)` of \(tableName) (binlog_row_metadata was not FULL); add a "
+                + "--schema that has them, or compare with the numeric value")
     }
 
     func maskedLabels(_ value: ConditionValue, _ column: Column) -> RowCondition.ParseError {
@@ -183,14 +183,14 @@ extension ConditionCompiler {
         let reason =
             switch column.kind {
             case .integer, .bit, .year, .enumeration, .set:
-                "is not a number" + (value.hasComma ? "; for one of several, write IN (2, 3)" : "")
+                "is not a number" + (value.hasComma ? "; to match one of several values, use IN (2, 3)" : "")
             case .decimal, .float, .double:
-                "is not a number" + (value.hasComma ? "; write a point before the fraction, as in 12.50" : "")
-            case .date: "is not a date; write it like 2026-12-31"
-            case .time, .oldTime, .mariaTime: "is not a time; write it like 13:05:07"
-            case .geometry, .vector: "cannot be compared; write the value's bytes, as 0x0102"
+                "is not a number" + (value.hasComma ? "; use a decimal point, as in 12.50" : "")
+            case .date: "is not a date; use the format 2026-12-31"
+            case .time, .oldTime, .mariaTime: "is not a time; use the format 13:05:07"
+            case .geometry, .vector: "cannot be compared; specify the value's bytes, as in 0x0102"
             case .address: "is not an address of this type"
-            default: "is not a date with a time; write it like '2026-12-31 13:05:07'"
+            default: "is not a date and time; use the format '2026-12-31 13:05:07'"
             }
         return error(at: value.place, "\(shown) \(reason) (`\(column.name)` of \(tableName))")
     }

@@ -78,12 +78,12 @@ struct ConditionCompiler {
         switch column.kind {
         case .binary, .fixedBinary, .compressed(_, isText: false): isBinary = true
         case .float, .double, .bit, .year, .geometry, .vector, .null:
-            throw error(at: value.place, "LIKE is for text, and `\(column.name)` of \(tableName) is not text")
+            throw error(at: value.place, "LIKE requires text, but `\(column.name)` of \(tableName) is not text")
         case .enumeration where column.column.labels.isEmpty, .set where column.column.labels.isEmpty: throw unknownLabels(value, column)
         case .enumeration where column.masks(value), .set where column.masks(value): throw maskedLabels(value, column)
         default: isBinary = false
         }
-        guard let text = value.text else { throw error(at: value.place, "LIKE needs a text") }
+        guard let text = value.text else { throw error(at: value.place, "LIKE requires a string") }
         return .isLike(WildcardPattern(text, .like(escape: escape), isBinary: isBinary, knowsCase: true), condition.nearMiss)
     }
 
@@ -98,7 +98,7 @@ struct ConditionCompiler {
         guard case .plain(let text) = value.content, case let name = text.lowercased(),
             map.columns.contains(where: { $0.name?.lowercased() == name })
         else { return }
-        hints.append("'\(text)' was compared as a text, although a column of \(tableName) has this name: two columns cannot be compared")
+        hints.append("'\(text)' was treated as a string, although \(tableName) has a column of this name: two columns cannot be compared")
     }
 
     /// Notes that text is ordered differently than on the server.
@@ -109,7 +109,7 @@ struct ConditionCompiler {
         }
         guard let collation = column.column.collation, !Self.isBinary(collation) else { return }
         notes.append(
-            "`\(column.name)` of \(tableName) is ordered by its characters and without its collation, so that 'Z' comes before 'a'")
+            "`\(column.name)` of \(tableName) is ordered by character code, ignoring its collation, so 'Z' sorts before 'a'")
     }
 
     /// Whether a collation orders text by the code points of its characters. These are the collations of MySQL 9.7 whose names end in

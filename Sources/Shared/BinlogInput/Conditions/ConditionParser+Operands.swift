@@ -34,7 +34,7 @@ extension ConditionParser {
             at += 1
         }
         let text = Self.spaced(String(decoding: source[start..<at], as: UTF8.self))
-        guard !text.isEmpty else { throw error(at: start, "the name of a column is missing here; \(Self.example)") }
+        guard !text.isEmpty else { throw error(at: start, "a column name is missing here; \(Self.example)") }
         if !hasBackticks, let content = Self.literal(text) { return .value(ConditionValue(content: content, place: start)) }
         return .column(add(ConditionColumn(parts: parts.map { Self.spaced(String(decoding: $0, as: UTF8.self)) }, place: start)))
     }
@@ -108,7 +108,7 @@ extension ConditionParser {
         if let value = try quotedValue() { return value }
         let start = at
         guard byte() != UInt8(ascii: "`") else {
-            throw error(at: at, "two columns cannot be compared with each other; text with backticks in it needs quotes")
+            throw error(at: at, "two columns cannot be compared with each other; quote a string that contains backticks")
         }
         var parentheses = 0
         var hidesJoint = false
@@ -118,15 +118,15 @@ extension ConditionParser {
             if parentheses > 0, joins(at: at) { hidesJoint = true }
             at += 1
         }
-        if parentheses > 0, hidesJoint { throw error(at: start, "a parenthesis is never closed; text that has one in it needs quotes") }
+        if parentheses > 0, hidesJoint { throw error(at: start, "a parenthesis is never closed; quote a string that contains one") }
         var end = at
         while end > start, source[end - 1].isSQLSpace { end -= 1 }
         let text = String(decoding: source[start..<end], as: UTF8.self)
         // An empty value is the empty text, as in `v=`. In a longer condition it is more likely that something was forgotten.
         let isAlone = place == .comparison && columns.count == 1 && openGroups == 0 && at == source.count
-        guard !text.isEmpty || isAlone else { throw error(at: start, "a value is missing here; the empty text is ''") }
+        guard !text.isEmpty || isAlone else { throw error(at: start, "a value is missing here; use '' for an empty string") }
         if text.utf8.contains(UInt8(ascii: "(")), text.prefixMatch(of: /[A-Za-z_]+\(\s*['"]/) != nil {
-            throw error(at: start, "functions are not supported; text that looks like one needs quotes")
+            throw error(at: start, "functions are not supported; quote a string that looks like a function call")
         }
         return ConditionValue(content: text.lowercased() == "null" ? .null : .plain(text), place: start)
     }
@@ -172,7 +172,7 @@ extension ConditionParser {
         }
         let isASCII = value.text?.utf8.allSatisfy { $0 < 0x80 } ?? value.bytes?.allSatisfy { $0 < 0x80 } ?? true
         guard isASCII || [.utf8mb4, .utf8mb3, .binary].contains(charset) else {
-            throw error(at: start, "text is always compared in UTF-8; write it without \(word)")
+            throw error(at: start, "text is always compared in UTF-8; omit \(word)")
         }
         return ConditionValue(content: value.content, place: start)
     }
@@ -200,7 +200,7 @@ extension ConditionParser {
             end = token.end
             noteEscapes(source[at..<end])
             guard isBreak(at: end) else {
-                throw error(at: end, "the value ends before this character; write a quote inside a value twice")
+                throw error(at: end, "unexpected character after the string; to include a quote in a string, double it")
             }
             at = end
             skipSpaces()
@@ -213,8 +213,8 @@ extension ConditionParser {
     private mutating func noteEscapes(_ string: ArraySlice<UInt8>) {
         for (byte, next) in zip(string, string.dropFirst()) where byte == UInt8(ascii: "\\") && "0bnrtZ\\".utf8.contains(next) {
             return hints.append(
-                "in quotes, \\t, \\n and \\\\ stand for a tab, a line end and one backslash, as in SQL; without quotes, they stand for "
-                    + "themselves"
+                "in quotes, \\t, \\n and \\\\ stand for a tab, a newline and one backslash, as in SQL; without quotes, they are taken "
+                    + "literally"
             )
         }
     }

@@ -8,7 +8,7 @@ import Common
 struct ConditionParser {
     typealias Expression = LogicalExpression<ConditionTest>
 
-    static let example = "write it like id=42, or status='done' AND deleted_at IS NULL"
+    static let example = "use a condition such as id=42, or status='done' AND deleted_at IS NULL"
 
     let text: String
     /// The text without the spaces and the `;` at its end.
@@ -117,7 +117,8 @@ struct ConditionParser {
         depth += 1
         guard openGroups + depth <= SQLLimits.maxNesting else {
             throw error(
-                at: place, "the condition nests deeper than \(SQLLimits.maxNesting) levels; each parenthesis counts, and each IS after one")
+                at: place,
+                "the condition is nested more than \(SQLLimits.maxNesting) levels deep; each parenthesis counts, as does each IS after one")
         }
     }
 
@@ -141,7 +142,7 @@ struct ConditionParser {
             isNegated = true
         }
         guard let word = token(at: at), let truth = Self.truth(word) else {
-            throw error(at: at, "after IS there must be NULL, TRUE, FALSE or UNKNOWN, or NOT and one of these")
+            throw error(at: at, "IS or IS NOT must be followed by NULL, TRUE, FALSE or UNKNOWN")
         }
         at = word.end
         return (truth, isNegated)
@@ -216,19 +217,19 @@ struct ConditionParser {
     /// Parses a comparison that begins with the value.
     private mutating func comparison(of value: ConditionValue, from start: Int) throws(RowCondition.ParseError) -> Expression {
         guard let comparison = try comparison() else {
-            throw error(at: start, "there must be a column here, and not a value; a name that looks like a value needs `backticks`")
+            throw error(at: start, "expected a column, not a value; put a name that looks like a value in `backticks`")
         }
         skipSpaces()
         let place = at
         guard case .column(let column) = try operand() else {
-            throw error(at: place, "one side of a comparison must be a column; a name that looks like a value needs `backticks`")
+            throw error(at: place, "one side of a comparison must be a column; put a name that looks like a value in `backticks`")
         }
         return .test(test(of: column, comparison.reversed, value))
     }
 
     private mutating func test(of column: Int, _ comparison: ConditionTest.Comparison, _ value: ConditionValue) -> ConditionTest {
         if value.isNull, comparison != .identical {
-            hints.append("a comparison with NULL never matches; write IS NULL, or 'NULL' in quotes for the text")
+            hints.append("a comparison with NULL never matches; use IS NULL, or 'NULL' in quotes for the string")
         }
         return ConditionTest(column: column, kind: .comparison(comparison, value))
     }
@@ -240,7 +241,7 @@ struct ConditionParser {
         }
         at = token.end
         guard symbol != .equal || byte() != UInt8(ascii: "=") else {
-            throw error(at: token.start, "SQL has no ==; write =, or put a value that begins with = in quotes")
+            throw error(at: token.start, "SQL has no == operator; use =, or quote a value that starts with =")
         }
         return comparison
     }
@@ -312,7 +313,7 @@ struct ConditionParser {
         return error(
             at: start,
             isAfterJoint
-                ? "there must be a comparison here; text with AND, OR or XOR in it needs quotes"
+                ? "expected a comparison; quote a string that contains AND, OR or XOR"
                 : "this is not a comparison; \(Self.example)")
     }
 
@@ -321,7 +322,7 @@ struct ConditionParser {
         if token(at: at)?.isWord("collate") == true {
             return error(at: place, "COLLATE is not supported: text is always compared exactly")
         }
-        return error(at: place, "the comparison before this has ended; AND or OR is missing")
+        return error(at: place, "expected AND or OR after the previous comparison")
     }
 }
 

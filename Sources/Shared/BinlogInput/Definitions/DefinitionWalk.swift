@@ -119,7 +119,7 @@ package struct DefinitionWalk {
     }
 
     private mutating func end() -> (log: DefinitionLog, gap: String?) {
-        if let nextFile { reportGap("\(nextFile) of the same binlog does not exist") }
+        if let nextFile { reportGap("\(nextFile) is missing from the binlog sequence") }
         return (log, gap)
     }
 
@@ -131,7 +131,7 @@ package struct DefinitionWalk {
         let size = stat(path, &status) == 0 ? UInt64(clamping: status.st_size) : 0
         guard size <= laterBytes else {
             nextFile = nil
-            reportGap("\(path) and the files after it are not searched for changes of tables")
+            reportGap("\(path) and later files are not searched for table changes")
             return false
         }
         laterBytes -= size
@@ -163,7 +163,7 @@ package struct DefinitionWalk {
     private mutating func readBetween(_ file: String, and next: String) {
         guard let end = NumberedName(ofFile: next)?.number, var between = Self.next(after: file) else { return }
         while let name = NumberedName(between), name.number < end, let following = name.next {
-            guard let found = InputName.existing(between) else { return reportGap("\(between) of the same binlog does not exist") }
+            guard let found = InputName.existing(between) else { return reportGap("\(between) is missing from the binlog sequence") }
             neighbours.append((found, file))
             readFile(found, isInput: false)
             between = following

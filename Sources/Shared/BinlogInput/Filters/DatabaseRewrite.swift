@@ -52,7 +52,7 @@ package final class DatabaseRewrite: Sendable {
             rest = rest.dropFirst(Self.arrow.count)
             guard let new = Self.takeName(&rest), rest.isEmpty else { throw Self.misfit(text) }
             guard new.utf8.count <= Self.maxNameByteCount else {
-                throw ParseError(description: "'\(new)' is longer than a database's name can be")
+                throw ParseError(description: "'\(new)' is too long for a database name")
             }
             guard names[old, default: new] == new else { throw ParseError(description: "`\(old)` has two new names") }
             names[old] = new
@@ -113,11 +113,11 @@ package final class DatabaseRewrite: Sendable {
     /// Notes for the user after everything was read, one line each.
     package var notes: [String] {
         unmet.map { name, similar in
-            "--rewrite-db: no change that was read is in a database `\(name)`"
+            "--rewrite-db: no changes were found in the database `\(name)`"
                 + (similar.map { ", but there are changes in `\($0)`: names are case-sensitive" } ?? "")
         }
             + found.withLock(\.inStatements).sorted().map {
-                "--rewrite-db: statements name the database `\($0)` in their text, which is not changed"
+                "--rewrite-db: statements refer to the database `\($0)` in their text, which is not rewritten"
             }
     }
 

@@ -148,7 +148,7 @@ package final class FilterMatches: Sendable {
             let listed = Self.list(missing.isEmpty ? names : missing, "`")
             let isCall = missing.contains { $0.contains("(") }
             return (missing.isEmpty ? "no table has all of the columns \(listed)" : "no table has a column \(listed)")
-                + "; there are \(Self.list(seen.columns, ""))" + (isCall ? "; functions are not supported" : "")
+                + "; available columns: \(Self.list(seen.columns, ""))" + (isCall ? "; functions are not supported" : "")
         }
     }
 
@@ -210,10 +210,10 @@ package final class FilterMatches: Sendable {
             notes += seen.limits.sorted { $0.key.rawValue < $1.key.rawValue }.map(\.value)
             for (name, columns) in seen.lacking.sorted(by: { $0.key < $1.key }) where seen.comparable.contains(name) {
                 notes.append(
-                    "\(name.quoted) has not always had the columns of \(filter.conditionOptions), and its changes of that time are left out; "
-                        + "it had \(Self.list(columns, ""))")
+                    "\(name.quoted) did not always have the columns used in \(filter.conditionOptions), so its changes from that time "
+                        + "are skipped; its columns were \(Self.list(columns, ""))")
             }
-            notes += seen.notes + seen.refusals.map { "--where leaves out a table: \($0)" }
+            notes += seen.notes + seen.refusals.map { "--where skips a table: \($0)" }
             guard seen.hasComparableTable, !hasMatch.load(ordering: .relaxed) else { return }
             notes.append("no row matches \(filter.conditionOptions)")
             notes += seen.hints + filter.conditions.flatMap(\.hints)
@@ -221,8 +221,8 @@ package final class FilterMatches: Sendable {
         for condition in filter.conditions where !filter.hidesValues {
             guard let found = condition.nearMiss.found else { continue }
             notes.append(
-                "--where \"\(condition.text)\" compares text exactly: a row with '\(found)' differs only by letter case, or by spaces at "
-                    + "its end"
+                "--where \"\(condition.text)\" compares text exactly: a row with '\(found)' differs only by letter case or trailing "
+                    + "spaces"
             )
         }
         return Self.unique(notes)
@@ -264,7 +264,7 @@ package final class FilterMatches: Sendable {
         }
         let listed = list((similar.isEmpty ? names : similar).sorted(), "")
         return (isSQLPattern ? "; the wildcards are * and ?" : "")
-            + (listed.isEmpty ? "" : similar.isEmpty ? "; there are \(listed)" : "; did you mean \(listed)?")
+            + (listed.isEmpty ? "" : similar.isEmpty ? "; available: \(listed)" : "; did you mean \(listed)?")
     }
 
     /// The number of characters to change, remove or add to make one name of the other.

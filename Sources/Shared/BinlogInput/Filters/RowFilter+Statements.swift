@@ -92,7 +92,8 @@ extension RowFilter {
         if changes.contains(.ddl), ["GRANT", "REVOKE"].contains(StatementWords(query.query).first), query.namedObjects.isEmpty {
             sightings.take(
                 .roles,
-                "GRANT and REVOKE of roles name no table, and are left out (such as: \(shown(query))); use --type ddl without other filters"
+                "GRANT and REVOKE of roles refer to no table and are skipped (such as: \(shown(query))); "
+                    + "to see them, use --type ddl without other filters"
             )
         }
         guard changes.isEmpty || !changes.isDisjoint(with: [.ddl, .delete, .statement]) else { return }
@@ -109,7 +110,7 @@ extension RowFilter {
     package func noteRemoval(by query: borrowing QueryEvent) {
         sightings.take(
             .removal,
-            "DDL that drops or empties a selected table is left out (such as: \(query.excerpt)); to see it, use --type ddl without "
+            "DDL that drops or empties a selected table is skipped (such as: \(query.excerpt)); to see it, use --type ddl without "
                 + "--where, --changed and --format sql")
     }
 
@@ -124,7 +125,7 @@ extension RowFilter {
     package func noteStatement(_ query: borrowing QueryEvent) {
         sightings.take(
             .statement,
-            "the answer has only rows, but statements without row images may change these tables, too (such as: \(shown(query))); "
+            "only row changes are shown, but statements without row images may also have changed these tables (such as: \(shown(query))); "
                 + "to see them, use --type statement without other filters")
     }
 

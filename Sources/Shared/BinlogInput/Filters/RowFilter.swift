@@ -45,13 +45,13 @@ package struct RowFilter: Sendable {
 
     /// Why `--thread` cannot be decided for rows.
     package static let unknownThread =
-        "the binlog does not name the thread of these rows, which --thread needs (MariaDB does since 11.5); select them with --gtid, "
+        "the binlog has no thread id for these rows, which --thread requires (MariaDB logs it since 11.5); select them with --gtid, "
         + "--since or --changed instead"
 
     /// Why `--thread` cannot be decided for rows that a replica has logged.
     package static let replicatedThread: String =
-        "this server got these rows as a replica, and has not logged their thread, which --thread needs; read the log of the server "
-        + "that wrote them or of a node that followed it, leave them out with --since or --server-id, or select with --gtid instead"
+        "this server applied these rows as a replica and did not log their thread id, which --thread requires; read the binlog of the "
+        + "originating server or of a node that replicated from it, exclude the rows with --since or --server-id, or use --gtid instead"
 
     /// Whether the changes of a connection are selected.
     package func wants(thread: UInt64) -> Bool {

@@ -31,7 +31,7 @@ package final class TableCondition: Sendable {
         let unknown = changed.first {
             $0.index < event.columnCount && event.afterColumns[bit: $0.index] && !event.beforeColumns[bit: $0.index]
         }
-        return unknown.map { "does not hold the old value of `\($0.name)`, which --changed needs: binlog_row_image was not FULL" }
+        return unknown.map { "is missing the old value of `\($0.name)`, which --changed requires: binlog_row_image was not FULL" }
     }
 }
 

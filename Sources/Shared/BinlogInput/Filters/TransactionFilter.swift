@@ -50,12 +50,12 @@ package struct TransactionFilter {
     /// A warning if an option has only GTIDs of MySQL and the file is from MariaDB, or the other way round; nil if they fit.
     package func misfit(isMariaDB: Bool) -> String? {
         let (own, other) =
-            isMariaDB ? ("MariaDB, whose GTIDs are like 0-1-42", "MySQL's") : ("MySQL, whose GTIDs begin with a UUID", "MariaDB's")
+            isMariaDB ? ("MariaDB, whose GTIDs look like 0-1-42", "MySQL") : ("MySQL, whose GTIDs start with a UUID", "MariaDB")
         if Self.isForeign(included, includedMariaDB, toMariaDB: isMariaDB) {
-            return "written by \(own): --gtid names only \(other), so nothing in it can match"
+            return "written by \(own): --gtid specifies only \(other) GTIDs, so nothing in this input can match"
         }
         if Self.isForeign(excluded, excludedMariaDB, toMariaDB: isMariaDB) {
-            return "written by \(own): --exclude-gtid names only \(other), so it leaves nothing out"
+            return "written by \(own): --exclude-gtid specifies only \(other) GTIDs, so it excludes nothing"
         }
         return nil
     }

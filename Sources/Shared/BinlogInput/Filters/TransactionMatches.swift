@@ -81,10 +81,10 @@ package struct TransactionMatches {
         let missing = Self.text(
             (filter.included ?? GTIDSet()).subtracting(gtids).subtracting(filter.excluded ?? GTIDSet()),
             (filter.includedMariaDB ?? MariaDBGTIDSet()).subtracting(mariaDBGTIDs).subtracting(filter.excludedMariaDB ?? MariaDBGTIDSet()))
-        if !missing.isEmpty { return ("--gtid", "\(missing) is in none of the inputs") }
+        if !missing.isEmpty { return ("--gtid", "\(missing) was not found in any input") }
         guard filter.since != nil, !hasSelected, !hasTime else { return nil }
         return (
-            "--since", earliest <= latest ? reasonsForNothing(isKnown: false).joined(separator: "; ") : "the inputs have no transaction"
+            "--since", earliest <= latest ? reasonsForNothing(isKnown: false).joined(separator: "; ") : "the inputs have no transactions"
         )
     }
 
@@ -94,7 +94,7 @@ package struct TransactionMatches {
     ///   - hasReadAll: false if the reading ended at `--stop-position`.
     ///   - hasReadExcluded: false if a server has not sent the transactions of `--exclude-gtid`.
     package func notes(hasReadAll: Bool = true, hasReadExcluded: Bool = true) -> [String] {
-        let place = hasReadAll ? "in none of the inputs" : "not before --stop-position"
+        let place = hasReadAll ? "not found in any input" : "not found before --stop-position"
         var notes: [String] = []
         if filter.included != nil || filter.includedMariaDB != nil {
             let (mysql, mariaDB) = (filter.included ?? GTIDSet(), filter.includedMariaDB ?? MariaDBGTIDSet())
@@ -102,15 +102,15 @@ package struct TransactionMatches {
                 mysql.subtracting(gtids).subtracting(filter.excluded ?? GTIDSet()),
                 mariaDB.subtracting(mariaDBGTIDs).subtracting(filter.excludedMariaDB ?? MariaDBGTIDSet()))
             if mysql.isEmpty, mariaDB.isEmpty { notes.append("--gtid is empty, so it selects nothing") }
-            if !missing.isEmpty { notes.append("\(missing) of --gtid is \(place)") }
+            if !missing.isEmpty { notes.append("--gtid \(missing) was \(place)") }
         }
         if !hasSelected, earliest <= latest { notes += reasonsForNothing(isKnown: !notes.isEmpty) }
         if filter.excluded != nil || filter.excludedMariaDB != nil {
             let (mysql, mariaDB) = (filter.excluded ?? GTIDSet(), filter.excludedMariaDB ?? MariaDBGTIDSet())
             // A range often begins before the inputs, as in gtid_executed. So only ranges without any match are reported.
             let idle = Self.text(mysql.ranges(disjointFrom: gtids), mariaDB.ranges(disjointFrom: mariaDBGTIDs))
-            if mysql.isEmpty, mariaDB.isEmpty { notes.append("--exclude-gtid is empty, so it leaves nothing out") }
-            if hasReadExcluded, !idle.isEmpty { notes.append("\(idle) of --exclude-gtid matches no transaction") }
+            if mysql.isEmpty, mariaDB.isEmpty { notes.append("--exclude-gtid is empty, so it excludes nothing") }
+            if hasReadExcluded, !idle.isEmpty { notes.append("--exclude-gtid \(idle) matches no transaction") }
         }
         return notes
     }
@@ -122,7 +122,7 @@ package struct TransactionMatches {
         var reasons: [String] = []
         if let server = filter.serverID, !hasServer {
             let listed = servers.sorted().map(String.init).joined(separator: ", ")
-            reasons.append("--server-id \(server) matches no transaction; there are transactions of \(listed)")
+            reasons.append("--server-id \(server) matches no transaction; server ids found: \(listed)")
         }
         if !hasTime {
             let times = [filter.since.map { "at \(Self.text($0)) or later" }, filter.until.map { "before \(Self.text($0))" }]

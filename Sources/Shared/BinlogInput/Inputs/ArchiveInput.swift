@@ -65,7 +65,7 @@ package final class ArchiveInput: Sendable {
             cutsSelection = lacks.cutsSelection
             for line in lacks.lines { logLine("\(argument): \(line)") }
         } catch { throw ToolError(error) }
-        if first > 0, margin > 0 { logLine("\(argument): the first \(first) segments are not read: they are long before the selection") }
+        if first > 0, margin > 0 { logLine("\(argument): skipping the first \(first) segments, which are much older than the selection") }
         let until = filter.until ?? .max
         let last =
             filter.until == nil ? objects.count : objects.lastIndex { ($0.name.seconds?.lowerBound).map { $0 * 1_000_000 < until } == true }

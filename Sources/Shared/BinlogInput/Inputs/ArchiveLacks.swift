@@ -26,7 +26,8 @@ struct ArchiveLacks {
         for hidden in try end.hiddenTransactions(earlier: earlier) {
             if let wanted = filter.included, case .success(let gtids) = hidden.gtids, gtids.intersection(wanted).isEmpty { continue }
             lines.append(
-                "the timeline \(end.catalog.timeline.id) lacks \(hidden); to read that one, add timeline=\(hidden.timeline) to the URL")
+                "the timeline \(end.catalog.timeline.id) does not include \(hidden); "
+                    + "to read them, add timeline=\(hidden.timeline) to the URL")
         }
     }
 
@@ -41,7 +42,7 @@ struct ArchiveLacks {
         else { return GTIDSet() }
         let wanted = filter.included?.intersection(start.executed) ?? start.executed
         if !wanted.isEmpty, filter.since != nil || filter.included != nil {
-            lines.append("the selection may begin before the archive, which does not have \(wanted)")
+            lines.append("the selection may start before the archive, which does not contain \(wanted)")
             cutsSelection = true
         }
         return wanted

@@ -45,6 +45,6 @@ enum MissingFile {
         let name = parts.last.map(String.init) ?? ""
         let names = (try? RealFileSystem().list(folder)) ?? []
         let found = names.first { $0 != name && $0.lowercased() == name.lowercased() }
-        return found.map { "letter case matters: the folder has \($0)" } ?? "check the path"
+        return found.map { "file names are case-sensitive: the directory contains \($0)" } ?? "check the path"
     }
 }

@@ -81,6 +81,6 @@ package struct LogBeginning: CustomStringConvertible {
     package var description: String {
         var sink = ByteSink(capacity: 32)
         sink.append(secondsSince1970: time)
-        return "the log begins with \(path) at \(sink.string) UTC, and lacks the earlier transactions"
+        return "the log starts with \(path) at \(sink.string) UTC and does not contain earlier transactions"
     }
 }

@@ -80,19 +80,19 @@ final class SegmentSeries {
         // If the beginning is damaged, reading the segment finds that.
         guard options.checksFiles, let base else { return }
         if let earlier, earlier.clusterID != base.clusterID {
-            throw ToolError(.damaged, file: segment.path, "the file belongs to another cluster than the file before it")
+            throw ToolError(.damaged, file: segment.path, "the file belongs to a different cluster than the previous file")
         }
         guard place == 0 ? segment.firstIndex > beginning : base.previousIndex != log.segments[place - 1].firstIndex else { return }
         var error = ToolError(
             .damaged, file: log.path,
-            "the file with the entries from \(base.previousIndex) to \(segment.firstIndex - 1) is missing, and was not purged")
+            "the file with entries \(base.previousIndex) to \(segment.firstIndex - 1) is missing, although it was not purged")
         // If an exact log is needed to undo transactions, the missing file matters even if all selected transactions are in earlier files:
         // later changes of the same rows may be in it.
         guard !base.follows(selectedBy: options.selection, since: options.needsExactLog ? nil : earlier) else {
-            error.hint = "to read the other files, name them: they are in \(log.path)/segments"
+            error.hint = "to read the other files, specify them individually: they are in \(log.path)/segments"
             throw error
         }
-        options.logLine("\(error); it had none of the selected transactions")
+        options.logLine("\(error); it contained none of the selected transactions")
         progress.last = segment.firstIndex - 1
         progress.complete = progress.last
     }
@@ -110,13 +110,13 @@ final class SegmentSeries {
         // this is an error.
         guard isShort(bounds), case let now = try Self.list(log.path, options).1, isShort(now) else { return }
         guard let last = log.segments.last else {
-            throw ToolError(.damaged, file: log.path, "all files of the log are missing, and it had entries up to \(now.durable)")
+            throw ToolError(.damaged, file: log.path, "all log files are missing, but the log had entries up to \(now.durable)")
         }
         let error = ToolError(
             .damaged, file: last.path, "the log ends with entry \(end(now)), but it had entries up to \(needed(now))",
             hint:
-                "if it was copied while the node ran, copy it again, the file hardstate first; otherwise the node cannot start with it and "
-                + "must rejoin with an empty directory")
+                "if the directory was copied while the node was running, copy it again, starting with the file hardstate; otherwise the "
+                + "node cannot start from it and must rejoin with an empty data directory")
         guard !options.needsExactLog, let base, options.selection.isSatisfied(before: base.executed) else { throw error }
         options.logLine("\(error)")
     }
@@ -150,10 +150,10 @@ extension ToolError {
     /// The error for an entry that is not in any segment of the log any more.
     static func loss(of index: UInt64, in directory: String, _ segments: [StoredLog.SegmentFile]) -> ToolError {
         guard let first = segments.first, first.firstIndex > index else {
-            return ToolError(.damaged, file: directory, "entry \(index) is committed, but is in none of the segments")
+            return ToolError(.damaged, file: directory, "entry \(index) is committed, but was not found in any segment")
         }
         return ToolError(
-            .failure, file: directory, "the entries from \(index) to \(first.firstIndex - 1) were purged before they were read",
-            hint: "start again, with --gtid or --since for the transactions that you need")
+            .failure, file: directory, "entries \(index) to \(first.firstIndex - 1) were purged before they could be read",
+            hint: "run the command again, and select the transactions that you need with --gtid or --since")
     }
 }

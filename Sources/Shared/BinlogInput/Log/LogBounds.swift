@@ -52,8 +52,8 @@ package struct LogBounds: Sendable {
             }
             if awaited > bounds.visible, !showsRest {
                 bounds.omission =
-                    "\(directory): the events after entry \(bounds.visible) are left out, because they are not marked as committed; "
-                    + "for that, their node must run and have a leader, and a backup must be made again"
+                    "\(directory): the events after entry \(bounds.visible) are skipped, because they are not marked as committed; "
+                    + "to mark them, the node must be running and have a leader (if this is a backup, take it again)"
             }
             return (log, bounds)
         }

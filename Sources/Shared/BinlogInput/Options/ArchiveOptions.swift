@@ -7,15 +7,15 @@ import ObjectStore
 package struct ArchiveOptions: ParsableArguments, Sendable {
     @Option(
         help: ArgumentHelp(
-            "File with the access key for S3, in the format of ~/.aws/credentials. (default: as AWS's own tools find it)", valueName: "file"
+            "File with the S3 access key, in the format of ~/.aws/credentials. (default: same lookup as the AWS tools)", valueName: "file"
         ),
         completion: .file())
     package var credentialsFile: String?
 
-    @Option(help: ArgumentHelp("File of age-keygen with the keys of an encrypted archive.", valueName: "file"), completion: .file())
+    @Option(help: ArgumentHelp("Key file of an encrypted archive, as created by age-keygen.", valueName: "file"), completion: .file())
     package var keyFile: String?
 
-    @Flag(help: "Allow an endpoint of S3 on another machine without TLS.")
+    @Flag(help: "Allow a remote S3 endpoint without TLS.")
     package var insecure = false
 
     package init() {}
@@ -40,7 +40,7 @@ package struct ArchiveOptions: ParsableArguments, Sendable {
         do { url = try StoreURL(parsing: text) } catch { throw ValidationError(error.message) }
         guard insecure || !url.isInsecure else {
             throw ValidationError(
-                "the endpoint of \(url.location(of: "")) is on another machine and has no TLS; use https, or add --insecure")
+                "the endpoint of \(url.location(of: "")) is remote and does not use TLS; use https, or add --insecure")
         }
         return url
     }

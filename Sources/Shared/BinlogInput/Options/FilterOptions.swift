@@ -14,12 +14,12 @@ package struct FilterOptions: ParsableArguments {
 
     @Option(
         name: [.long, .customLong("exclude-gtids")],
-        help: ArgumentHelp("Leave out transactions in this GTID set, or in @FILE. May be repeated.", valueName: "set"))
+        help: ArgumentHelp("Exclude transactions in this GTID set, or in @FILE. May be repeated.", valueName: "set"))
     package var excludeGtid: [String] = []
 
     @Option(
         name: .customLong("server-id"),
-        help: ArgumentHelp("Only transactions that were first written by the server with this server_id.", valueName: "n"))
+        help: ArgumentHelp("Only transactions that originated on the server with this server_id.", valueName: "n"))
     package var serverID: UInt32?
 
     @Option(help: ArgumentHelp("Only changes by the connection with this thread id. May be repeated.", valueName: "id"))
@@ -39,22 +39,22 @@ package struct FilterOptions: ParsableArguments {
 
     @Option(
         parsing: .unconditional,
-        help: ArgumentHelp("Like --since, but in this machine's time zone, as with mysqlbinlog.", valueName: "time"))
+        help: ArgumentHelp("Like --since, but in the local time zone, as with mysqlbinlog.", valueName: "time"))
     package var startDatetime: String?
 
     @Option(
         parsing: .unconditional,
-        help: ArgumentHelp("Like --until, but in this machine's time zone, as with mysqlbinlog.", valueName: "time"))
+        help: ArgumentHelp("Like --until, but in the local time zone, as with mysqlbinlog.", valueName: "time"))
     package var stopDatetime: String?
 
     @Option(
         help: ArgumentHelp(
-            "Begin with the event (for flashback, the transaction) that begins at this byte of the first file.", valueName: "n"))
+            "Start with the event (for flashback, the transaction) at this byte position in the first file.", valueName: "n"))
     package var startPosition: UInt64 = 0
 
     @Option(
         help: ArgumentHelp(
-            "End before the first event (for flashback, the first transaction) that begins at or after this byte of the last file.",
+            "Stop before the first event (for flashback, the first transaction) at or after this byte position in the last file.",
             valueName: "n")
     )
     package var stopPosition: UInt64?
@@ -62,7 +62,7 @@ package struct FilterOptions: ParsableArguments {
     @Option(
         parsing: .unconditional,
         help: ArgumentHelp(
-            "Time zone of the times in this command: Europe/Berlin, +02:00, or SYSTEM for this machine's. Output is always in UTC. "
+            "Time zone of the times in this command: Europe/Berlin, +02:00, or SYSTEM for local time. Output is always in UTC. "
                 + "(default: UTC)", valueName: "zone"))
     package var timeZone: String?
 
@@ -73,13 +73,13 @@ package struct FilterOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Only changes of these tables, separated by commas, as table or database.table. * and ? are wildcards.", valueName: "glob"))
+            "Only changes to these tables, separated by commas, as table or database.table. * and ? are wildcards.", valueName: "glob"))
     package var table: [String] = []
 
-    @Option(help: ArgumentHelp("Leave out changes in these databases. Like --database; may be repeated.", valueName: "glob"))
+    @Option(help: ArgumentHelp("Exclude changes in these databases. Same syntax as --database; may be repeated.", valueName: "glob"))
     package var excludeDatabase: [String] = []
 
-    @Option(help: ArgumentHelp("Leave out changes of these tables. Like --table; may be repeated.", valueName: "glob"))
+    @Option(help: ArgumentHelp("Exclude changes to these tables. Same syntax as --table; may be repeated.", valueName: "glob"))
     package var excludeTable: [String] = []
 
     @Option(help: ArgumentHelp("Only these kinds of changes: \(Self.kinds).", valueName: "list"))
@@ -88,14 +88,14 @@ package struct FilterOptions: ParsableArguments {
     @Option(
         name: .customLong("where"),
         help: ArgumentHelp(
-            "Only rows that match this condition before or after their change, written as in a WHERE clause. If repeated, all must match.",
+            "Only rows that match this condition, in WHERE clause syntax, before or after the change. If repeated, all must match.",
             discussion: """
                 For example: status='done' AND id>5. AND, OR, XOR, NOT, parentheses, =, !=, <=>, <, <=, >, >=, BETWEEN, IN, LIKE and IS \
-                [NOT] NULL, TRUE or FALSE work as in MySQL. A value without quotes ends before the next AND, OR or XOR; use quotes if \
-                the value contains such a word. Name a column (id or orders.id, in any letter case) or use its number (@1). Text is \
-                compared exactly and case-sensitively, whatever its collation is; a message on stderr reports rows that differ only by \
-                letter case. Numbers are compared exactly, and a FLOAT or DOUBLE with the nearest value of its type. TIMESTAMP is in \
-                UTC. ENUM and SET are compared by their labels, and binary columns by their bytes (0x2a, x'2a').
+                [NOT] NULL, TRUE or FALSE work as in MySQL. An unquoted value ends before the next AND, OR or XOR; quote a value that \
+                contains one of these words. Specify a column by name (id or orders.id, case-insensitive) or by number (@1). Text is \
+                compared exactly and case-sensitively, regardless of its collation; a message on stderr reports rows that differ only by \
+                letter case. Numbers are compared exactly; a FLOAT or DOUBLE is compared with the nearest value of its type. TIMESTAMP \
+                is in UTC. ENUM and SET are compared by their labels, and binary columns by their bytes (0x2a, x'2a').
                 """,
             valueName: "condition"))
     package var conditions: [String] = []
@@ -106,7 +106,7 @@ package struct FilterOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Only rows that match this condition after an UPDATE, and did not before it, such as price=0. Written like --where.",
+            "Only rows that match this condition after an UPDATE but not before it, such as price=0. Same syntax as --where.",
             valueName: "condition"))
     package var became: [String] = []
 
@@ -151,14 +151,14 @@ package struct FilterOptions: ParsableArguments {
                 case .directory?, .archive?, nil: false
                 }
             guard isFile else {
-                throw ValidationError("\(option) needs an input that is one file: FILE, or mysql://user@host/FILE")
+                throw ValidationError("\(option) requires a single file as its input: FILE, or mysql://user@host/FILE")
             }
         }
     }
 
     /// - Throws: `ValidationError` if `--gtid` names no transaction, as with an empty variable in a script.
     package func checkThatGTIDsAreNamed() throws {
-        guard try Self.selection(gtid)?.isEmpty != true else { throw ValidationError("--gtid is empty; name the transactions to undo") }
+        guard try Self.selection(gtid)?.isEmpty != true else { throw ValidationError("--gtid is empty; specify the transactions to undo") }
     }
 
     /// The new names of databases.
@@ -172,7 +172,7 @@ package struct FilterOptions: ParsableArguments {
         var filter = TransactionFilter(
             included: try Self.selection(gtid), excluded: try Self.selection(excludeGtid), since: try starts().map(\.microseconds).max(),
             until: try ends().map(\.microseconds).min())
-        guard serverID != 0 else { throw ValidationError("--server-id cannot be 0; leave it out for all servers") }
+        guard serverID != 0 else { throw ValidationError("--server-id cannot be 0; omit it to select all servers") }
         filter.serverID = serverID
         return filter
     }
@@ -184,25 +184,25 @@ package struct FilterOptions: ParsableArguments {
         filter.excludedTables = excludeTable.flatMap(TablePattern.list)
         for name in type.flatMap({ $0.split(separator: ",") }) {
             guard let kind = ChangeKind(rawValue: name.lowercased()) else {
-                throw ValidationError("--type '\(name)' is not known; it is one of \(Self.kinds)")
+                throw ValidationError("unknown --type '\(name)'; use one of \(Self.kinds)")
             }
             filter.changes.insert(kind)
         }
         // An empty variable in a script must not select all kinds.
-        guard type.isEmpty || !filter.changes.isEmpty else { throw ValidationError("--type is empty; name one of \(Self.kinds)") }
+        guard type.isEmpty || !filter.changes.isEmpty else { throw ValidationError("--type is empty; use one of \(Self.kinds)") }
         filter.conditions = try conditions.map { text in
             do { return try RowCondition(parsing: text) } catch { throw ValidationError("--where \(error)") }
         }
         filter.threads = Set(thread.map { UInt64($0) })
         guard !changed.isEmpty || !became.isEmpty else { return filter }
         guard type.isEmpty || filter.changes == [.update] else {
-            throw ValidationError("\(changed.isEmpty ? "--became" : "--changed") selects only updates; leave out --type")
+            throw ValidationError("\(changed.isEmpty ? "--became" : "--changed") selects only updates; omit --type")
         }
         // A statement without row images may have changed the column, too. Only --type leaves it out without a word.
         if type.isEmpty { filter.changes = [.update, .statement] }
         filter.conditions += try changed.map { name in
             guard let condition = RowCondition(changed: name) else {
-                throw ValidationError("--changed '\(name)' is not the name of one column; repeat the option for several")
+                throw ValidationError("--changed '\(name)' is not a single column name; repeat the option for each column")
             }
             return condition
         }
@@ -235,7 +235,7 @@ package struct FilterOptions: ParsableArguments {
             // A set can have a hundred thousand characters.
             let shown = text.count > maxShownCharacters ? text.prefix(maxShownCharacters) + "…" : text
             throw ValidationError(
-                "'\(shown)' is not a GTID set: \(error); write it like 3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5, or 0-1-42 for MariaDB")
+                "'\(shown)' is not a GTID set: \(error); use the format 3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5, or 0-1-42 for MariaDB")
         }
     }
 }

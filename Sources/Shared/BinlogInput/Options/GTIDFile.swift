@@ -15,7 +15,7 @@ package enum GTIDFile {
         if let known = texts.withLock({ $0[path] }) { return known }
         let bytes: [UInt8]
         do { bytes = try ShortFile.read(path, upTo: maxBytes + 1) } catch { throw ValidationError("@\(path): \(error.reason)") }
-        guard bytes.count <= maxBytes else { throw ValidationError("@\(path) is larger than \(maxBytes >> 20) MiB; write ranges: 1-500") }
+        guard bytes.count <= maxBytes else { throw ValidationError("@\(path) exceeds \(maxBytes >> 20) MiB; use ranges such as 1-500") }
         let lines = String(decoding: SavedText.utf8(bytes), as: UTF8.self).split(
             omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         var sets: [String] = []
@@ -25,12 +25,12 @@ package enum GTIDFile {
             let set = content.split { $0 == "," || $0 == ";" || $0 == "\t" }.joined(separator: ",")
             if set.asTyped.isEmpty { continue }
             guard (try? GTIDSelection(parsing: set))?.isEmpty == false else {
-                throw ValidationError("line \(index + 1) of @\(path) is not a GTID set: '\(line.prefix(100))'; begin other lines with #")
+                throw ValidationError("line \(index + 1) of @\(path) is not a GTID set: '\(line.prefix(100))'; start comments with #")
             }
             sets.append(set)
         }
         // A command that has failed leaves an empty file.
-        guard !sets.isEmpty else { throw ValidationError("@\(path) has no GTID") }
+        guard !sets.isEmpty else { throw ValidationError("@\(path) contains no GTIDs") }
         let text = sets.joined(separator: ",")
         texts.withLock { $0[path] = text }
         return text

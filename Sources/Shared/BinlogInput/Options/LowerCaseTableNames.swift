@@ -9,7 +9,7 @@ package enum LowerCaseTableNames: String, ExpressibleByArgument, CaseIterable, S
     package static var help: ArgumentHelp {
         ArgumentHelp(
             "lower_case_table_names of the server that wrote the binlog. Needed only if names differ in letter case, and no server can be "
-                + "asked.",
+                + "queried.",
             valueName: "n")
     }
 

@@ -37,7 +37,7 @@ package struct TimeText {
     package init(timeZone: String, now: Date = Date(), machine: Zone = .machine) throws(ParseError) {
         guard let zone = Zone(named: timeZone.asTyped) else {
             let name = Zone.resolved(timeZone)
-            throw ParseError(description: "\(name == timeZone ? "--time-zone" : "TZ") '\(name)' is not known; \(Self.zoneHint)")
+            throw ParseError(description: "unknown \(name == timeZone ? "--time-zone" : "TZ") '\(name)'; \(Self.zoneHint)")
         }
         zoneName = if case .system = zone { Zone.systemName } else { Zone.resolved(timeZone.asTyped) }
         (self.now, self.zone, self.machine) = (now, zone, machine)
@@ -48,7 +48,7 @@ package struct TimeText {
 
     private static var zoneHint: String {
         FileManager.default.fileExists(atPath: Zone.database)
-            ? "write it like Europe/Berlin or +02:00" : "write it like +02:00, or install the package tzdata"
+            ? "use a zone such as Europe/Berlin or +02:00" : "use an offset such as +02:00, or install the tzdata package"
     }
 
     /// Whether the time is relative to now, so that the same text means another time later.
@@ -78,7 +78,7 @@ package struct TimeText {
         return try moment(text, try Self.withMonthName(text))
     }
 
-    private static let forms = "write it as 2026-11-21T08:00:00Z, '2026-11-21 08:00:00' or -15m"
+    private static let forms = "use the format 2026-11-21T08:00:00Z, '2026-11-21 08:00:00' or -15m"
 
     /// Seconds of `-1h30m` or `2 hours ago`.
     private func span(_ text: String) throws(ParseError) -> Double {
@@ -87,7 +87,7 @@ package struct TimeText {
         if !span.isEmpty, span.allSatisfy(\.isWholeNumber) {
             throw ParseError(description: "'\(text)' has no unit; write -\(span)s, -\(span)m, -\(span)h or -\(span)d")
         }
-        throw ParseError(description: "'\(text)' is not a time; write a span before now as -15m, -1h30m or '-2 days'")
+        throw ParseError(description: "'\(text)' is not a time; write a relative time as -15m, -1h30m or '-2 days'")
     }
 
     // MARK: - Since 1970
@@ -101,7 +101,7 @@ package struct TimeText {
         }
         let seconds = number >= 1e15 ? number / 1e6 : number >= 1e12 ? number / 1e3 : number
         guard seconds <= now.timeIntervalSince1970 + Self.secondsPerYear else {
-            throw ParseError(description: "'\(text)' would be more than a year from now, as seconds since 1970; \(Self.forms)")
+            throw ParseError(description: "'\(text)', read as a Unix timestamp, is more than a year in the future; \(Self.forms)")
         }
         return seconds
     }
@@ -158,7 +158,7 @@ package struct TimeText {
         // In July, 14:05 CET may be meant exactly, or as the time on the clocks of Berlin.
         if let used = region?.period(at: seconds), case let offset = zone.offset(at: seconds), used.offset != offset {
             throw ParseError(
-                description: "'\(text)' could mean two different times, because clocks show \(used.abbreviation) then; "
+                description: "'\(text)' is ambiguous, because \(used.abbreviation) is in effect on that date; "
                     + "write \(used.abbreviation) or \(Zone.text(offset: offset)) instead of \(parts.zone ?? "")")
         }
         return Reading(seconds: Double(seconds) + parts.fraction, zone: region ?? zone, needsZone: parts.zone == nil)
@@ -173,7 +173,7 @@ package struct TimeText {
         guard name.allSatisfy(\.isLetter) else {
             if let named = Zone(named: name) { return (named, nil) }
             guard name.contains("/") else { throw Self.error(text) }
-            throw ParseError(description: "the time zone of '\(text)' is not known; \(Self.zoneHint)")
+            throw ParseError(description: "unknown time zone in '\(text)'; \(Self.zoneHint)")
         }
         let abbreviation = name.uppercased()
         for region in [zone, machine] {
@@ -181,7 +181,7 @@ package struct TimeText {
             if let period = periods.first(where: { $0.abbreviation == abbreviation }) { return (.fixed(period.offset), region) }
         }
         guard let known = Zone.abbreviations[abbreviation] else {
-            throw ParseError(description: "'\(text)' is not a time, because \(name) does not name exactly one time zone; \(Self.zoneHint)")
+            throw ParseError(description: "'\(text)' is not a time: the time zone \(name) is unknown or ambiguous; \(Self.zoneHint)")
         }
         return (.fixed(known.minutes * 60), Zone(named: known.zone))
     }
@@ -195,8 +195,8 @@ package struct TimeText {
         let moments = candidates.filter { zone.offset(at: $0) == clock - $0 }
         if moments.count == 1 { return moments[0] }
         if takesEarlier { return candidates[0] }
-        let fault = moments.isEmpty ? "does not exist" : "exists twice"
-        throw ParseError(description: "'\(text)' \(fault) in \(name), because clocks were changed; add the offset from UTC, as in +02:00")
+        let fault = moments.isEmpty ? "does not exist" : "occurs twice"
+        throw ParseError(description: "'\(text)' \(fault) in \(name) because of a clock change; add the UTC offset, as in +02:00")
     }
 
     /// `YYYY-MM-DD`, also with slashes or dots and without leading zeros. A time may follow after a space or a `T`.
@@ -246,7 +246,7 @@ package struct TimeText {
         if let weekday, let date = Calendar.utc.date(from: DateComponents(year: Int(year), month: month, day: Int(day))),
             Calendar.utc.component(.weekday, from: date) != weekday
         {
-            throw ParseError(description: "'\(text)' could mean two different days, because that date is another day of the week")
+            throw ParseError(description: "'\(text)' is ambiguous, because the weekday does not match the date")
         }
         return parts
     }
@@ -256,14 +256,14 @@ package struct TimeText {
 
     private static func error(_ text: String) -> ParseError {
         if text.contains(/^[0-9]{1,2}[-\/.][0-9]{1,2}[-\/.][0-9]{2,4}\b/) {
-            return ParseError(description: "'\(text)' could mean two different days; write the year first, as in 2026-11-21")
+            return ParseError(description: "'\(text)' is an ambiguous date; write the year first, as in 2026-11-21")
         }
         let isSpan = text.contains(where: \.isLetter) && QuantityText.fractionalSeconds(text) != nil
         if !isSpan, let match = text.wholeMatch(of: /((?:.*[ T])?(?:[01]?[0-9]|2[0-3]))[.h]([0-5][0-9](?:[ AaPp].*)?)/) {
             return ParseError(description: "'\(text)' is not a time; for a time of day, write \(match.1):\(match.2)")
         }
         if QuantityText.fractionalSeconds(text) != nil {
-            return ParseError(description: "'\(text)' is a span of time; for a time before now, write -\(text)")
+            return ParseError(description: "'\(text)' is a duration; for a time in the past, write -\(text)")
         }
         return ParseError(description: "'\(text)' is not a time; \(forms)")
     }

@@ -69,7 +69,7 @@ package struct TypedTime: Sendable {
     /// The text of the question or warning before data is changed, without a full stop; nil if the time has only one meaning.
     package var ambiguity: String? {
         alternative.map { other in
-            "\(typed) has no time zone, and this machine is not in UTC. It is read as \(understood); "
+            "\(typed) has no time zone, and the local time zone is not UTC. It is read as \(understood); "
                 + "if you mean \(other.understood), add --time-zone \(other.timeZone)"
         }
     }
@@ -78,12 +78,12 @@ package struct TypedTime: Sendable {
     package static func warning(forTimeZone name: String?) -> String? {
         guard let name = name?.asTyped, let meaning = Zone.aliases[name] else { return nil }
         let other = Zone.otherMeanings[name].map { ", and not as \($0)" } ?? ""
-        return "--time-zone \(name) is read as \(meaning)\(other); abbreviations have several meanings, so write a name like that instead"
+        return "--time-zone \(name) is read as \(meaning)\(other); abbreviations are ambiguous, so use a full zone name instead"
     }
 
     /// The reason to refuse a `--time-zone` by which people mean different zones, such as BST; nil for other values.
     package static func refusal(ofTimeZone name: String?) -> String? {
         guard let name = name?.asTyped, let meaning = Zone.aliases[name], let other = Zone.otherMeanings[name] else { return nil }
-        return "--time-zone \(name) has several meanings; write a name such as \(other) or \(meaning), or an offset such as +02:00"
+        return "--time-zone \(name) is ambiguous; use a name such as \(other) or \(meaning), or an offset such as +02:00"
     }
 }

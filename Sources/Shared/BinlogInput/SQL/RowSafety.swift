@@ -8,19 +8,19 @@ package enum RowSafety {
     package static func obstacle(_ event: RowsEvent, _ table: TableMapEvent) -> String? {
         let name = "`\(table.database)`.`\(table.table)`"
         guard event.columnCount == table.columns.count else {
-            return "rows of \(event.columnCount) columns for \(name), which has \(table.columns.count)"
+            return "a row event for \(name) has \(event.columnCount) columns, but the table has \(table.columns.count)"
         }
         switch event.action {
         case .delete:
             // The row must be inserted again.
             guard let missing = firstMissing(event.beforeColumns, event.columnCount) else { return nil }
-            return "a DELETE from \(name) does not hold \(columnName(missing, table)): binlog_row_image was not FULL"
+            return "the row image of a DELETE from \(name) is missing \(columnName(missing, table)): binlog_row_image was not FULL"
         case .insert:
             // The row must be found.
             guard !holdsKey(event.afterColumns, table), let missing = firstMissing(event.afterColumns, event.columnCount) else {
                 return nil
             }
-            return "an INSERT into \(name) holds neither \(columnName(missing, table)) nor a primary key that the binlog names: "
+            return "the row image of an INSERT into \(name) contains neither \(columnName(missing, table)) nor a known primary key: "
                 + "binlog_row_image was not FULL"
         case .update, .partialUpdate:
             // The old values of changed columns must be known. Other columns have the same value in both images. So the row is found by the
@@ -29,7 +29,7 @@ package enum RowSafety {
             else {
                 return nil
             }
-            return "an UPDATE of \(name) does not hold the old value of \(columnName(missing, table)): binlog_row_image was not FULL"
+            return "an UPDATE of \(name) was logged without the old value of \(columnName(missing, table)): binlog_row_image was not FULL"
         }
     }
 

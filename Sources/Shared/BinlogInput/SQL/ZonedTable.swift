@@ -52,7 +52,7 @@ package final class ZonedTable {
         checkHead = ScriptStop.head + Array("EXISTS(SELECT 1 FROM ".utf8) + parts.name + Array(" WHERE ".utf8)
         checkEnd =
             Array("))".utf8)
-            + ScriptStop.end("use --writer-time-zone: \(names) of \(String(decoding: parts.name, as: UTF8.self)) is not as in the binlog")
+            + ScriptStop.end("use --writer-time-zone: \(names) of \(String(decoding: parts.name, as: UTF8.self)) differs from the binlog")
     }
 
     /// Appends the TIMESTAMPs that the statement for a row has, without zeros. Those that expressions read come first.

@@ -37,7 +37,9 @@ extension SchemaStore {
         meter: ProgressMeter?, logLine: @escaping (String) -> Void
     ) {
         let (log, gap) = DefinitionWalk.read(sources, into: firstLog, maxLaterBytes: maxLaterBytes, meter: meter)
-        if let gap { logLine("\(gap): if tables were altered in it, values may get the wrong columns; put it beside the input") }
+        if let gap {
+            logLine("\(gap): if tables were altered there, values may get the wrong columns; put the file in the input's directory")
+        }
         monitor.locked { self.log = log }
     }
 
@@ -54,7 +56,7 @@ extension SchemaStore {
             let statement = history.statementMissingInSchema(database: map.database, table: map.table, at: order)
         else { return match }
         map = original
-        return .different("it does not show the effect of \(statement); use a newer dump, or append the statement to the file")
+        return .different("the schema does not reflect \(statement); use a newer SQL dump, or append the statement to the file")
     }
 
     fileprivate func match(_ map: inout TableMapEvent, at order: UInt64, _ history: TableHistory) -> Match {
@@ -118,12 +120,12 @@ extension SchemaStore {
             return names.compactMap { name in
                 guard let wrong = watched?.takeMisread(name, history) else {
                     guard watched?.isIncomplete == true, table(name) != nil else { return nil }
-                    return "\(name.shown) may have been printed with wrong columns, because more tables were printed than are kept: "
+                    return "\(name.shown) may have been printed with the wrong columns, because too many tables were printed to track: "
                         + statement.excerpt
                 }
                 let cause = history.lastChange(database: wrong.database, table: wrong.table, since: wrong.order).map { ": \($0)" } ?? ""
                 return
-                    "`\(wrong.database)`.`\(wrong.table)` was printed with the columns of the schema \(source), but had others then\(cause)"
+                    "`\(wrong.database)`.`\(wrong.table)` was printed using the schema \(source), but had different columns then\(cause)"
             }
         }
     }

@@ -35,7 +35,7 @@ extension SchemaStore {
         event += [UInt8](repeating: 0, count: EventHeader.byteCount - event.count) + body
         let bytes = event
         monitor.locked {
-            log?.begin("the difference to --old-schema")
+            log?.begin("the difference from --old-schema")
             do { log?.take(try QueryEvent(decoding: bytes.span.bytes, checksum: .none), isMariaDB: false, at: 0, gtid: nil) } catch {}
         }
     }

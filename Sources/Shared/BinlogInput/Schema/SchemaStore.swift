@@ -86,7 +86,7 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
                 let isMisencoded = error.code == .unsupported
                 throw ToolError(
                     .failure, file: source, offset: UInt64(error.offset),
-                    isMisencoded ? error.reason : "this is not a dump of tables: \(error.reason)",
+                    isMisencoded ? error.reason : "not a valid schema dump: \(error.reason)",
                     hint: isMisencoded
                         ? "save it as UTF-8, or convert it, for example with iconv -f CP1252 -t UTF-8"
                         : "use the output of mysqldump --no-data, or the server's URL")
@@ -116,7 +116,7 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
         guard tables.isEmpty else { return }
         if let account = database.restrictedAccount {
             logLine(
-                "\(source): \(account) may not see any table, so columns are printed by their numbers; run GRANT SELECT ON *.* TO "
+                "\(source): \(account) has no privileges on any table, so columns are shown by number; run GRANT SELECT ON *.* TO "
                     + "\(account)"
             )
         } else {
@@ -132,13 +132,13 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
         if !isTooLarge { _ = try input.move(maxFileBytes + 1, into: &bytes) }
         guard !isTooLarge, bytes.count <= maxFileBytes else {
             throw ToolError(
-                .failure, file: path, "a schema must not be larger than \(maxFileBytes >> 20) MiB",
+                .failure, file: path, "the schema file exceeds \(maxFileBytes >> 20) MiB",
                 hint: "dump it with mysqldump --no-data")
         }
         let text = SavedText.utf8(bytes.bytes.array)
         if let format = CompressionFormat(magic: text) {
             throw ToolError(
-                .failure, file: path, "the file is compressed by \(format)", hint: "decompress it first, with \(format.command)")
+                .failure, file: path, "the file is compressed with \(format)", hint: "decompress it first with \(format.command)")
         }
         return text
     }
@@ -175,7 +175,7 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
         let columnNames = map.columns.map(\.name)
         var completed = map
         do { try found.apply(to: &completed) } catch { return .different("\(error)") }
-        if !columnNames.contains(nil), !found.hasColumns(named: columnNames) { return .different("its columns have other names") }
+        if !columnNames.contains(nil), !found.hasColumns(named: columnNames) { return .different("the column names differ") }
         map = completed
         return .same(found)
     }
@@ -191,21 +191,21 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
             notices.logLine(
                 about: "the labels of \(name.shown)",
                 "the schema \(source) shows ? for some characters, such as emojis: the values of `\(column.name ?? "")` of \(name.shown) "
-                    + "with a ? are printed by their numbers; binlog_row_metadata=FULL logs the real ones")
+                    + "that contain a ? are shown by number; binlog_row_metadata=FULL logs the real labels")
         }
         switch match {
         case .missing where !isNamed:
             let hint = database.restrictedAccount.map { ", or \($0) lacks the SELECT privilege for it" } ?? ""
-            if !tables.isEmpty { reportOnce(name, "has no table \(name.shown)\(hint); its columns are printed by their numbers") }
+            if !tables.isEmpty { reportOnce(name, "has no table \(name.shown)\(hint); its columns are shown by number") }
         case .different(let why) where !isNamed:
-            reportOnce(name, "does not have \(name.shown) as it was then: \(why); its columns are printed by their numbers")
+            reportOnce(name, "does not match \(name.shown) as it was logged: \(why); its columns are shown by number")
         case .unknown(let gap) where !isNamed:
-            reportOnce(name, "does not show which columns \(name.shown) had then (\(gap)); its columns are printed by their numbers")
+            reportOnce(name, "does not show which columns \(name.shown) had at that time (\(gap)); its columns are shown by number")
         case .former:
             guard let column = map.columns.first(where: { [.enumeration, .set].contains($0.type) && $0.labels.isEmpty }) else { return }
             let cause = history?.lastChange(database: map.database, table: map.table, since: order).map { " (\($0))" } ?? ""
             let shown = "`\(column.name ?? "")` of \(name.shown)"
-            reportOnce(name, "does not show the values that \(shown) had then\(cause); they are printed by their numbers")
+            reportOnce(name, "does not show the ENUM or SET labels that \(shown) had at that time\(cause); values are shown by number")
         default: break
         }
     }

@@ -22,6 +22,6 @@ package final class WarnOnce: @unchecked Sendable {  // `write` is thread-safe: 
         }
         guard let isLast else { return }
         write(line())
-        if isLast { write("more messages like this one are not shown") }
+        if isLast { write("further messages of this kind are suppressed") }
     }
 }

@@ -50,10 +50,10 @@ struct WatchedTables {
         guard !outdated.isEmpty || unkept != nil else { return nil }
         let names = [map.table, ""].map { SchemaStore.Name(database: map.database, table: $0).folded }
         if let change = names.compactMap({ outdated[$0] }).first(where: { $0.order <= order }) {
-            return "it was altered after the schema was read: \(change.statement)"
+            return "the table was altered after the schema was read: \(change.statement)"
         }
         guard let unkept, unkept.order <= order else { return nil }
-        return "it may have been altered after the schema was read, because more tables were altered than are kept: \(unkept.statement)"
+        return "the table may have been altered after the schema was read, because too many tables changed to track: \(unkept.statement)"
     }
 
     /// The names of the printed tables of a database. All names are in lower case.

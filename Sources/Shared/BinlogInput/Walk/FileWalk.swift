@@ -126,7 +126,7 @@ package struct FileWalk: ~Copyable {
             }
             return .entry
         } else if isBehindEntry {
-            throw CodecError(.invalid, at: 0, "there is a \(header.type) event instead of the header of an entry")
+            throw CodecError(.invalid, at: 0, "expected an entry header, but found a \(header.type) event")
         }
         switch header.type {
         case .formatDescription, .startV3: try adopt(header)

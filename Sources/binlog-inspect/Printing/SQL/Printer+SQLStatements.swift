@@ -14,23 +14,23 @@ extension Printer {
         if let name = options.rewrite.oldName(in: query) {
             throw CodecError(
                 .unsupported, at: 0,
-                "a statement names the database `\(name)` in its text, which --rewrite-db does not change; leave out its transaction with "
+                "a statement refers to the database `\(name)` in its text, which --rewrite-db does not change; skip its transaction with "
                     + "--exclude-gtid, or all statements with --type insert,update,delete")
         }
         if options.rows.exclusion(of: query, options.rewrite) == .some {
             throw CodecError(
                 .unsupported, at: 0,
-                "a statement changes, or may change, something that --exclude-table or --exclude-database leaves out, and also something "
-                    + "else; leave out its transaction with --exclude-gtid, or all statements with --type insert,update,delete")
+                "a statement may change both objects that --exclude-table or --exclude-database excludes and other objects; "
+                    + "skip its transaction with --exclude-gtid, or all statements with --type insert,update,delete")
         }
         if let alter = state.alter, !alter.flags.isDisjoint(with: [.startAlter, .rollbackAlter]) {
-            return sink.append("# the first half of an ALTER TABLE, or one that was undone: only the second half has an effect\n")
+            return sink.append("# the start or rollback of a two-phase ALTER TABLE: only its commit has an effect\n")
         }
         lines += 1
         if query.errorCode != 0 {
-            sink.append("# ended with error ")
+            sink.append("# failed with error ")
             sink.append(decimal: query.errorCode)
-            sink.append(" on the server that ran it first\n")
+            sink.append(" on the originating server\n")
         }
         try enterState(of: query, header)
         sink.append("SET TIMESTAMP=")
@@ -150,10 +150,10 @@ extension Printer {
             return
         }
         beginSQL()
-        sink.append("# LOAD DATA of a file whose bytes are in the binlog: SQL cannot hold it\n")
+        sink.append("# LOAD DATA of a file that is embedded in the binlog: cannot be written as SQL\n")
         throw CodecError(
             .unsupported, at: 0,
-            "a \(text) event loads a file, which SQL cannot hold; leave its transaction out, or apply it with mysqlbinlog")
+            "a \(text) event loads a file, which cannot be written as SQL; exclude its transaction, or apply it with mysqlbinlog")
     }
 
     // MARK: - Text
@@ -181,7 +181,7 @@ extension Printer {
     private mutating func append(prepared statement: RawSpan) throws(CodecError) {
         guard !StatementHazards.cannotBePrepared(statement) else {
             throw CodecError(
-                .unsupported, at: 0, "a statement that no server can prepare has characters in it that mysql does not pass on")
+                .unsupported, at: 0, "a statement contains characters that the mysql client does not pass on, and cannot run with PREPARE")
         }
         sink.append("SET @kingbus_statement=x'")
         sink.append(hexadecimal: statement)

@@ -44,8 +44,8 @@ enum RedoScript {
     static let rollback = Array("ROLLBACK".utf8)
 
     static let prologue = """
-        # SQL by binlog-inspect \(kingbusVersion), to be read by mysql or mariadb. The tables' triggers run again.
-        # Generated columns are left out if --schema describes them; otherwise MySQL refuses their values (error 3105).
+        # SQL by binlog-inspect \(kingbusVersion), for the mysql or mariadb client. Triggers on the tables fire again.
+        # Generated columns are omitted if --schema describes them; otherwise MySQL rejects their values (error 3105).
         # Without --schema or --writer-time-zone, indexes and columns that use a TIMESTAMP are computed in UTC.
         \(saved.saving)\(RowSession.checkConstraints(SavedVariables.save));
         \(mysqlVariables.map { "/*!\($0) SET @kingbus_\($1)=@@SESSION.\($1) */;\n" }.joined())\

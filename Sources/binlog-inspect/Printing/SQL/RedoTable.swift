@@ -73,7 +73,7 @@ final class RedoTable {
     /// - Throws: `unsupported` if the rows cannot be written without the names of the columns.
     func prepare(for event: RowsEvent) throws(CodecError) {
         if !isNamed, event.action != .insert || !event.hasAllColumns {
-            throw unknown("the names of its columns, and without them only whole rows can be inserted")
+            throw unknown("its column names, which are required except to insert full rows")
         }
         guard event.beforeColumns != beforeColumns || event.afterColumns != afterColumns else { return }
         beforeColumns = event.beforeColumns
@@ -90,7 +90,7 @@ final class RedoTable {
             defer { count += 1 }
             return count
         }
-        guard count > 0 || event.action == .insert else { throw unknown("any column of the rows that it changes") }
+        guard count > 0 || event.action == .insert else { throw unknown("any column of the changed rows") }
         let key = map.primaryKey.map { beforeIndices[$0.column] }
         let isFoundByKey = !key.isEmpty && !key.contains(-1)
         conditionIndices =
@@ -112,8 +112,8 @@ final class RedoTable {
         hasReportedZone = true
         notices.logLine(
             about: "the time zone of \(map.printedName)",
-            "\(map.printedName): a generated column, an index or a CHECK depends on the time zone in which its rows were written: the "
-                + "server's default is used; --writer-time-zone names another one")
+            "\(map.printedName): a generated column, index or CHECK constraint depends on the time zone in which the rows were written; "
+                + "using the server's default (override it with --writer-time-zone)")
     }
 
     /// Reports a row with JSON that SQL may not create exactly.
@@ -123,16 +123,16 @@ final class RedoTable {
             hasReportedJSON = true
             notices.logLine(
                 about: "the JSON of \(map.printedName)",
-                "\(map.printedName): JSON has a binary string or a TIMESTAMP, which the server may store with another type; mysqlbinlog "
-                    + "replays it exactly")
+                "\(map.printedName): a JSON value contains a binary string or a TIMESTAMP, which the server may store as a different type; "
+                    + "mysqlbinlog replays it exactly")
         }
     }
 
     private func unknown(_ what: String) -> CodecError {
         CodecError(
             .unsupported, at: 0,
-            "\(String(decoding: parts.name, as: UTF8.self)): the binlog does not hold \(what); a server with "
-                + "binlog_row_metadata=FULL logs it, and --schema can add it")
+            "\(String(decoding: parts.name, as: UTF8.self)): the binlog does not record \(what); a server with "
+                + "binlog_row_metadata=FULL logs this information, and --schema can supply it")
     }
 }
 
