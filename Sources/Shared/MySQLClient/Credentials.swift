@@ -41,8 +41,8 @@ package struct Credentials: Sendable {
             guard let user = optionFile?.user, !user.isEmpty else {
                 throw ClientError(
                     .refused(.accessDenied), at: endpoint,
-                    (["there is no user name for the login"] + (optionFile?.problems ?? [])).joined(separator: "; "),
-                    hint: "write mysql://user@host:port, or user=… below [client] in ~/.my.cnf")
+                    (["no user name was specified"] + (optionFile?.problems ?? [])).joined(separator: "; "),
+                    hint: "use mysql://user@host:port, or set user=… under [client] in ~/.my.cnf")
             }
             self.url.user = user
         }
@@ -57,14 +57,14 @@ package struct Credentials: Sendable {
             password = variable
         } else {
             let isOwn = optionFile?.user ?? self.url.user == self.url.user
-            password = (isOwn ? optionFile?.password : nil) ?? ask("Password of \(self.url.user) at \(endpoint): ")
+            password = (isOwn ? optionFile?.password : nil) ?? ask("Password for \(self.url.user) at \(endpoint): ")
             // Otherwise the user only sees that the server denies the access.
             var problems = optionFile?.problems ?? []
             if password == nil, let optionFile {
                 if optionFile.password != nil {
                     problems.append("the password in ~/.my.cnf is not used, because it is for the user \(optionFile.user ?? "")".onOneLine)
                 } else if let group = optionFile.otherGroup {
-                    problems.append("the password below [\(group)] in ~/.my.cnf is not used; write it below [client]")
+                    problems.append("the password under [\(group)] in ~/.my.cnf is not used; put it under [client]")
                 }
             }
             if !problems.isEmpty { warning = problems.joined(separator: "; ") }

@@ -95,7 +95,7 @@ struct DumpDecoder {
     private func rest(_ left: Int, _ fragment: PacketScanner.Fragment) throws(Failure) -> Int {
         let rest = left - fragment.range.count
         guard rest >= 0, rest == 0 || !fragment.endsPayload else {
-            throw .malformed("an event does not have the length of its packet")
+            throw .malformed("the length of an event does not match its packet")
         }
         return rest
     }
@@ -115,7 +115,7 @@ struct DumpDecoder {
     ///
     /// - Parameter range: its place in the chunk; nil if it is in ``held``.
     private mutating func begin(_ bytes: RawSpan, isWhole: Bool, at range: Range<Int>?) throws(Failure) -> Step? {
-        guard bytes.byteCount > 0 else { throw .malformed("the dump has an empty packet") }
+        guard bytes.byteCount > 0 else { throw .malformed("received an empty packet") }
         let status = bytes.byte(at: 0)
         guard status == 0 else {
             if isWhole { return try end(bytes, status) }
@@ -126,7 +126,7 @@ struct DumpDecoder {
         do { header = try EventHeader(decoding: event) } catch { throw .malformed(error.reason) }
         let left = Int(header.eventLength) - event.byteCount
         guard left >= 0, left == 0 || !isWhole else {
-            throw .malformed("an event of \(header.eventLength) bytes came in a packet of another length")
+            throw .malformed("an event of \(header.eventLength) bytes arrived in a packet of a different length")
         }
         if header.type == .rotate, header.flags.contains(.artificial) || header.timestamp == 0 {
             return isWhole ? try rotate(event) : try hold(bytes, range)
@@ -135,7 +135,7 @@ struct DumpDecoder {
             payload = .dropped(left: left)
             return nil
         }
-        guard file != nil else { throw .malformed("the dump does not begin with a ROTATE event") }
+        guard file != nil else { throw .malformed("the first event is not a ROTATE event") }
         guard event.byteCount >= min(Int(header.eventLength), Self.headBytes) else { return try hold(bytes, range) }
         payload = .passes(left: left)
         if let range { return .event(header, range.lowerBound + Self.statusBytes..<range.upperBound) }
@@ -175,6 +175,6 @@ struct DumpDecoder {
     private func end(_ payload: RawSpan, _ status: UInt8) throws(Failure) -> Step {
         if status == EOFPacket.header { return .end }
         if status == ErrorPacket.header, let error = try? ErrorPacket(decoding: payload) { throw .refused(error) }
-        throw .malformed("a packet of the dump begins with 0x\(String(status, radix: 16))")
+        throw .malformed("unexpected packet starting with 0x\(String(status, radix: 16))")
     }
 }

@@ -42,7 +42,7 @@ package struct DumpRequest: Hashable, Sendable {
             switch start {
             case .file(let name, let position):
                 guard let position = UInt32(exactly: position) else {
-                    throw CodecError(.unsupported, at: 0, "a dump cannot begin at \(position): the protocol has only 32 bits for it")
+                    throw CodecError(.unsupported, at: 0, "a binlog dump cannot start at \(position): the protocol has 32-bit positions")
                 }
                 return .binlogDump(BinlogDumpCommand(position: position, flags: flags, serverID: serverID, file: Array(name.utf8)))
             case .gtids(let held):

@@ -200,7 +200,7 @@ package final class DumpStream {
             pending = .chunk(range)
             try pass()
         case .success(.end):
-            guard !request.follows else { throw ClientError(.closed, at: connection.endpoint, "the server ended the dump") }
+            guard !request.follows else { throw ClientError(.closed, at: connection.endpoint, "the server ended the binlog dump") }
             hasEnded = true
         case .success(nil): return false
         }
@@ -219,9 +219,9 @@ package final class DumpStream {
             guard !progress.isInTransaction else {
                 throw ClientError(
                     .malformed, at: connection.endpoint,
-                    "the connection was lost inside \(progress.openTransaction), which the server now has in another "
+                    "the connection was lost inside \(progress.openTransaction), which the server now has in a different "
                         + "file, \(position.file)",
-                    hint: "start again, and leave out with --exclude-gtid what was read")
+                    hint: "run the command again, with --exclude-gtid for the transactions already read")
             }
         }
         file = position.file
@@ -258,7 +258,7 @@ package final class DumpStream {
         guard start < progress.delivered, length == progress.currentLength else {
             throw ClientError(
                 .malformed, at: connection.endpoint,
-                "the connection was lost inside \(progress.openTransaction), which is a different one on the server now")
+                "the connection was lost inside \(progress.openTransaction), and the server now has a different transaction in its place")
         }
         return Int(progress.delivered - start)
     }
@@ -317,10 +317,10 @@ package final class DumpStream {
 
     private func clientError(_ failure: DumpDecoder.Failure) -> ClientError {
         switch failure {
-        case .malformed(let reason): return ClientError(.malformed, at: connection.endpoint, "the dump cannot be read: \(reason)")
+        case .malformed(let reason): return ClientError(.malformed, at: connection.endpoint, "malformed binlog dump: \(reason)")
         case .refused(let packet):
             var error = ClientError(packet, at: connection.endpoint)
-            error.reason = "the server ended the dump: \(packet.message) (error \(packet.code.rawValue))"
+            error.reason = "the server ended the binlog dump: \(packet.message) (error \(packet.code.rawValue))"
             return error
         }
     }

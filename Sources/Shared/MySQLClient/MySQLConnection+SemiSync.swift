@@ -10,7 +10,7 @@ extension MySQLConnection {
         let status = try query(ReplicationWords(of: ServerVersion(parsing: serverVersion)).showBinlogStatus)
         guard !status.rows.isEmpty, let file = status.text(row: 0, column: 0),
             let offset = status.text(row: 0, column: 1).flatMap({ UInt64($0) })
-        else { throw ClientError(.malformed, at: endpoint, "it does not report the end of its binary log") }
+        else { throw ClientError(.malformed, at: endpoint, "the server does not report its current binlog position") }
         return BinlogPosition(file: file, offset: offset)
     }
 
@@ -38,7 +38,7 @@ extension MySQLConnection {
         let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 64 << 10, alignment: 16)
         defer { buffer.deallocate() }
         while try stream.nextFile() != nil { while try stream.read(into: buffer) > 0 {} }
-        guard let file = stream.progress.file else { throw ClientError(.malformed, at: endpoint, "the dump names no file") }
+        guard let file = stream.progress.file else { throw ClientError(.malformed, at: endpoint, "the binlog dump has no file name") }
         return BinlogPosition(file: file, offset: stream.progress.settled)
     }
 }

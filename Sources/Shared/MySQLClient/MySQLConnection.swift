@@ -211,7 +211,7 @@ package final class MySQLConnection {
             case .ok(let packet): return .ok(packet)
             case .rows(let result): return .rows(result)
             case .error(let packet): return .refused(packet)
-            case .fail(let error): throw ClientError(.malformed, at: endpoint, "the answer to a query cannot be read: \(error)")
+            case .fail(let error): throw ClientError(.malformed, at: endpoint, "malformed response to a query: \(error)")
             }
         }
     }
@@ -240,7 +240,7 @@ package final class MySQLConnection {
                 guard error.badCertificate == nil else { throw error }
                 let what =
                     handshake.state == .awaitingGreeting
-                    ? "it did not send the greeting of a MySQL server" : "the connection ended during the login"
+                    ? "no MySQL handshake was received" : "the connection was lost during login"
                 throw ClientError(error.code, at: endpoint, "\(what): \(error.reason)", hint: error.hint)
             }
             if handshake.state == .awaitingGreeting {
@@ -250,7 +250,7 @@ package final class MySQLConnection {
             var action = handshake.receive(payload.span.bytes)
             if case .startTLS(let request) = action {
                 guard parser.bufferedByteCount == 0 else {
-                    throw ClientError(.malformed, at: endpoint, "it sent more than its greeting before TLS")
+                    throw ClientError(.malformed, at: endpoint, "the server sent unexpected data before the TLS handshake")
                 }
                 certificate = try channel?.startTLS(framed(request), until: deadline)
                 isEncrypted = true
@@ -278,19 +278,19 @@ package final class MySQLConnection {
         case .refused(.accessDenied):
             ClientError(
                 .refused(.accessDenied), at: endpoint,
-                "the server refuses the login of '\(url.user)': \(failure.reason)"
+                "the server rejected the login of '\(url.user)': \(failure.reason)"
                     + (hasPaddedPassword ? "; the password begins or ends with a space" : ""),
                 hint: "check the user and the password (--password-file, MYSQL_PWD or ~/.my.cnf)",
                 needsCertificate: failure.needsCertificate)
-        case .refused(let code): ClientError(.refused(code), at: endpoint, "the server refuses the connection: \(failure.reason)")
+        case .refused(let code): ClientError(.refused(code), at: endpoint, "the server rejected the connection: \(failure.reason)")
         case .tlsUnavailable:
             ClientError(.tls, at: endpoint, failure.reason, hint: "enable TLS on the server, or use ssl-mode=disabled in a trusted network")
         case .unsupported, .compressionRequired:
             ClientError(
                 .unsupported, at: endpoint, "the login of '\(url.user)' failed: \(failure.reason)",
-                hint: "check the user's name: for an unknown user, MySQL may ask for any plugin")
+                hint: "check the user name: for an unknown user, MySQL may request any authentication plugin")
         case .malformed, .unexpected, .encryption:
-            ClientError(.malformed, at: endpoint, "the login failed: \(failure.reason)", hint: "check that a MySQL server listens there")
+            ClientError(.malformed, at: endpoint, "the login failed: \(failure.reason)", hint: "check that this is a MySQL server's port")
         }
     }
 
@@ -301,7 +301,7 @@ package final class MySQLConnection {
             do throws(PacketError) {
                 if let payload = try parser.nextPayload() { return payload }
             } catch {
-                throw ClientError(.malformed, at: endpoint, "it does not speak MySQL's protocol: \(error)")
+                throw ClientError(.malformed, at: endpoint, "the server does not speak the MySQL protocol: \(error)")
             }
             let chunk = try receive(until: deadline)
             chunk.withUnsafeReadableBytes { parser.feed(RawSpan(_unsafeBytes: $0)) }
@@ -351,7 +351,7 @@ extension ClientError {
     package init(_ packet: ErrorPacket, at endpoint: String) {
         let isDenied = packet.code == .specificAccessDenied || packet.code == .accessDenied
         self.init(
-            .server(packet.code), at: endpoint, "the server refuses: \(packet.message) (error \(packet.code.rawValue))",
-            hint: isDenied ? "grant it: GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO the user" : nil)
+            .server(packet.code), at: endpoint, "the server returned an error: \(packet.message) (error \(packet.code.rawValue))",
+            hint: isDenied ? "grant the privileges: GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO the user" : nil)
     }
 }

@@ -109,7 +109,7 @@ package final class MySQLSession {
         let text = try value("SELECT \(expression)")
         // That variable has the number of a session after each GTID.
         do { return try expression == "@@GLOBAL.gtid_owned" ? GTIDSet(parsingOwned: text) : GTIDSet(parsing: text) } catch {
-            throw self.error(for: ClientError(.malformed, at: endpoint, "its GTIDs cannot be read: \(error)"))
+            throw self.error(for: ClientError(.malformed, at: endpoint, "cannot parse the server's GTID set: \(error)"))
         }
     }
 

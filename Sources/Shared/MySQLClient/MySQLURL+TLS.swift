@@ -43,7 +43,7 @@ extension MySQLURL {
         do { context = try NIOSSLContext(configuration: configuration) } catch {
             // The key itself was read above.
             if let sslKey, error as? NIOSSLError == .failedToLoadPrivateKey {
-                throw TLSFileError(option: "ssl-key", file: sslKey, reason: "it does not belong to the certificate")
+                throw TLSFileError(option: "ssl-key", file: sslKey, reason: "the key does not match the certificate")
             }
             guard let sslCA else { throw error }
             throw TLSFileError(option: "ssl-ca", file: sslCA, reason: ConnectionReason.describe(error))
@@ -73,13 +73,13 @@ extension MySQLURL {
             return failure(
                 .server, reason,
                 hint: "check that \(sslCA.map { "ssl-ca=\($0)" } ?? "this host") has a valid CA for the certificate of \(host); if that "
-                    + "certificate has expired or names another host, replace the file of ssl_cert there, and run: \(Self.reloadTLS)")
+                    + "certificate has expired or is for another host, replace the server's ssl_cert file and run: \(Self.reloadTLS)")
         }
         guard let sslCertificate, name.contains("ALERT"), name.contains("CERTIFICATE") || name.hasSuffix("UNKNOWN_CA") else { return nil }
         return failure(
             .client, reason,
-            hint: "renew the client certificate ssl-cert=\(sslCertificate) if it has expired; otherwise add its CA to the file of ssl_ca "
-                + "on \(host), and run there: \(Self.reloadTLS)")
+            hint: "renew the client certificate ssl-cert=\(sslCertificate) if it has expired; otherwise add its CA to the ssl_ca file "
+                + "on \(host), and run on that server: \(Self.reloadTLS)")
     }
 }
 

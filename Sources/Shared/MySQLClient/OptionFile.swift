@@ -67,7 +67,7 @@ struct OptionFile {
     }
 
     private mutating func skip(_ place: String, _ reason: String) {
-        let problem = "\(place) is not read: \(reason)".onOneLine
+        let problem = "\(place) is ignored: \(reason)".onOneLine
         if !problems.contains(problem) { problems.append(problem) }
     }
 

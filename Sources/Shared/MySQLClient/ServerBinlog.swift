@@ -130,7 +130,7 @@ package final class ServerBinlog {
     private static func set(_ variable: String, _ connection: MySQLConnection) throws(ClientError) -> GTIDSet {
         let text = try connection.query("SELECT @@GLOBAL.\(variable)").text(row: 0, column: 0) ?? ""
         do { return try GTIDSet(parsing: text) } catch {
-            throw ClientError(.malformed, at: connection.endpoint, "its \(variable) cannot be read: \(error)")
+            throw ClientError(.malformed, at: connection.endpoint, "cannot parse the server's \(variable): \(error)")
         }
     }
 
@@ -138,7 +138,7 @@ package final class ServerBinlog {
 
     /// Tries until a new dump continues the old one, or the server refuses it.
     private func reconnect(after error: ClientError) throws(ClientError) {
-        logLine("\(error); connecting again")
+        logLine("\(error); reconnecting")
         var pause = Self.firstPauseMilliseconds
         while true {
             guard stopper.pause(milliseconds: pause) else { throw ClientError(.interrupted, at: error.endpoint, "interrupted") }
@@ -153,8 +153,8 @@ package final class ServerBinlog {
         let server = try Self.server(connection)
         guard server == self.server else {
             throw ClientError(
-                .unsupported, at: connection.endpoint, "a different server answers there now",
-                hint: "start again, and leave out with --exclude-gtid what was read")
+                .unsupported, at: connection.endpoint, "a different server now responds at this address",
+                hint: "run the command again, with --exclude-gtid for the transactions already read")
         }
         let progress = stream.progress
         var start = start
@@ -169,6 +169,6 @@ package final class ServerBinlog {
             }
         }
         stream = try DumpStream(DumpRequest(start, follows: follows, serverID: serverID), on: connection, after: stream)
-        logLine("\(connection.endpoint): connected again, going on \(place)")
+        logLine("\(connection.endpoint): reconnected, continuing \(place)")
     }
 }

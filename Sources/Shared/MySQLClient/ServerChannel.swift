@@ -32,7 +32,7 @@ struct ServerChannel: Sendable {
             channel.eventLoop.makeCompletedFuture { try channel.pipeline.syncOperations.addHandler(inbox) }
         }
         do { return try bootstrap.connect(unixDomainSocketPath: path).wait() } catch {
-            throw ClientError(.unreachable, at: path, "no connection: \(ConnectionReason.describe(error))")
+            throw ClientError(.unreachable, at: path, "cannot connect: \(ConnectionReason.describe(error))")
         }
     }
 
@@ -57,10 +57,10 @@ struct ServerChannel: Sendable {
             }.wait()
         } catch {
             var failure = ClientError(
-                .unreachable, at: host.description, "no connection: \(ConnectionReason.describe(error))",
+                .unreachable, at: host.description, "cannot connect: \(ConnectionReason.describe(error))",
                 hint: error is LookupError
-                    ? "check the host's name, and the name servers of this machine"
-                    : "check the host and the port, and whether the server runs")
+                    ? "check the host name and the local DNS configuration"
+                    : "check the host and port, and that the server is running")
             failure.isPortClosed = ConnectionReason.isRefusal(error)
             throw failure
         }
@@ -88,7 +88,9 @@ struct ServerChannel: Sendable {
         do {
             try channel.eventLoop.submit { [channel, inbox, endpoint, url] in
                 // Unencrypted bytes after the greeting were inserted by someone between the client and the server.
-                guard inbox.isEmpty else { throw ClientError(.malformed, at: endpoint, "it sent more than its greeting before TLS") }
+                guard inbox.isEmpty else {
+                    throw ClientError(.malformed, at: endpoint, "the server sent unexpected data before the TLS handshake")
+                }
                 channel.writeAndFlush(ByteBuffer(bytes: request), promise: nil)
                 try channel.pipeline.syncOperations.addHandler(try url.makeTLSHandler(), position: .first)
             }.wait()
@@ -118,7 +120,7 @@ struct ServerChannel: Sendable {
     private func value<Value>(_ outcome: Inbox.Outcome<Value>) throws(ClientError) -> Value {
         switch outcome {
         case .value(let value): return value
-        case .timedOut: throw ClientError(.silent, at: endpoint, "the server sends nothing")
+        case .timedOut: throw ClientError(.silent, at: endpoint, "the server does not respond")
         case .end(.closed): throw ClientError(.closed, at: endpoint, "the server closed the connection")
         case .end(.interrupted): throw ClientError(.interrupted, at: endpoint, "interrupted")
         case .end(.failed(let error)):

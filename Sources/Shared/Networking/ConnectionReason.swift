@@ -14,13 +14,13 @@ package enum ConnectionReason {
         case is SocketAddressError.UnknownHost: return "\(LookupError.unknownName)"
         case let error as KnownAddressError: return "\(error.lookup), and at its last known address: \(describe(error.connection))"
         case let error as IOError: return String(cString: strerror(error.errnoCode)).lowercased()
-        case ChannelError.connectTimeout(let time): return "no answer within \(Double(time.nanoseconds) / 1e9) s"
-        case ChannelError.ioOnClosedChannel, ChannelError.alreadyClosed, ChannelError.eof: return "it is closed"
+        case ChannelError.connectTimeout(let time): return "no response within \(Double(time.nanoseconds) / 1e9) s"
+        case ChannelError.ioOnClosedChannel, ChannelError.alreadyClosed, ChannelError.eof: return "connection closed"
         // Servers that are stopped do not close TLS properly.
-        case NIOSSLError.uncleanShutdown: return "the server closed it"
+        case NIOSSLError.uncleanShutdown: return "the server closed the connection"
         case NIOSSLError.noSuchFilesystemObject: return "no such file"
-        case NIOSSLError.failedToLoadCertificate: return "no certificate in PEM format can be read from it"
-        case NIOSSLError.failedToLoadPrivateKey: return "it does not hold a private key in PEM format that is readable without a passphrase"
+        case NIOSSLError.failedToLoadCertificate: return "the file contains no readable PEM certificate"
+        case NIOSSLError.failedToLoadPrivateKey: return "the file contains no PEM private key that is readable without a passphrase"
         case let error as NIOSSLExtraError where error == .failedToValidateHostname: return "the server's certificate is for another host"
         case is NIOSSLError, is BoringSSLError, is NIOSSLExtraError: return describeTLS(tlsName(of: error))
         default: return "\(error)"
@@ -36,10 +36,10 @@ package enum ConnectionReason {
     private static func describeTLS(_ name: String) -> String {
         switch name {
         case "CERTIFICATE_VERIFY_FAILED":
-            "the server's certificate is not signed by a trusted authority, has expired, or is not valid yet"
+            "the server's certificate is not signed by a trusted CA, has expired, or is not valid yet"
         case "WRONG_VERSION_NUMBER": "the server does not speak TLS"
         // An alert is the server's own reason.
-        case _ where name.contains("ALERT"): "the server refuses TLS with this client (\(name))"
+        case _ where name.contains("ALERT"): "the server rejected TLS with this client (\(name))"
         default: "TLS failed: \(name)"
         }
     }

@@ -78,7 +78,7 @@ package final class NameResolver: Sendable {
             return (Request(name: name, id: state.lastID, began: entry.began, known: entry.known, isChanging: entry.isChanging), isFirst)
         }
         guard let begun else {
-            completion(.failure(.failed("\(Self.maxNames) other lookups have not answered")))
+            completion(.failure(.failed("\(Self.maxNames) other lookups are still pending")))
             return Request(name: name, id: 0, began: .now(), known: [], isChanging: false)
         }
         if begun.isFirst { WorkerThread { [self] in finish(name, with: lookUp(name)) }.detach() }
@@ -148,10 +148,10 @@ package enum LookupError: Error, Hashable, Sendable, CustomStringConvertible {
 
     package var description: String {
         switch self {
-        case .unknownName: "the host's name is not known"
-        case .failed(let reason): "the lookup of the host's name failed: \(reason)"
-        case .timedOut(let time): "the lookup of the host's name got no answer within \(Double(time.nanoseconds) / 1e9) s"
-        case .moved: "the host's name no longer has this address"
+        case .unknownName: "unknown host name"
+        case .failed(let reason): "the host name lookup failed: \(reason)"
+        case .timedOut(let time): "the host name lookup timed out after \(Double(time.nanoseconds) / 1e9) s"
+        case .moved: "the host name no longer resolves to this address"
         }
     }
 }

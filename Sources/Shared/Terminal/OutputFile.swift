@@ -48,10 +48,10 @@ package struct OutputFile: ~Copyable {
     package static func mode(replacing path: String?, inputs: [String]) throws(ToolError) -> mode_t {
         guard let path, let old = status(path) else { return 0o600 }
         guard old.st_mode & S_IFMT == S_IFREG else {
-            throw ToolError(.failure, file: path, "it is not an ordinary file", hint: "leave out the file, and redirect stdout there")
+            throw ToolError(.failure, file: path, "not a regular file", hint: "omit the output file, and redirect stdout instead")
         }
         guard !inputs.compactMap(status).contains(where: { $0.st_dev == old.st_dev && $0.st_ino == old.st_ino }) else {
-            throw ToolError(.failure, file: path, "it is an input", hint: "name another file")
+            throw ToolError(.failure, file: path, "the output file is also an input", hint: "specify a different file")
         }
         return old.st_mode & 0o777
     }
@@ -75,7 +75,7 @@ package struct OutputFile: ~Copyable {
             if result >= 0 {
                 written += result
             } else if errno == EPIPE {
-                throw ToolError(.outputClosed, file: path ?? "stdout", "the reader of the output has closed it")
+                throw ToolError(.outputClosed, file: path ?? "stdout", "the output was closed (broken pipe)")
             } else if errno != EINTR {
                 throw Self.systemError("cannot be written", path ?? "stdout")
             }

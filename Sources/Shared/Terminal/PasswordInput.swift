@@ -19,9 +19,9 @@ package enum PasswordInput {
         var text = SavedText.utf8(line)
         defer { explicit_bzero(&text, text.count) }
         let end = text.firstIndex { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
-        guard end ?? text.count > 0 else { throw PasswordFileError("\(path) is empty; write the secret to its first line") }
+        guard end ?? text.count > 0 else { throw PasswordFileError("\(path) is empty; put the secret on its first line") }
         guard end != nil || line.count < maxBytes else {
-            throw PasswordFileError("\(path): a secret must have less than \(maxBytes) bytes")
+            throw PasswordFileError("\(path): a secret must be shorter than \(maxBytes) bytes")
         }
         return SecretBytes(text[..<(end ?? text.count)])
     }

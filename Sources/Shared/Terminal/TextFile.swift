@@ -11,12 +11,12 @@ package enum TextFile {
     package static func read(_ path: String) throws(ToolError) -> String? {
         let bytes: [UInt8]
         do { bytes = try ShortFile.read(path, upTo: maxBytes) } catch {
-            guard error.openError == ENOENT else { throw ToolError(.failure, file: path, "it cannot be read: \(error.reason)") }
+            guard error.openError == ENOENT else { throw ToolError(.failure, file: path, "cannot be read: \(error.reason)") }
             return nil
         }
-        guard bytes.count < maxBytes else { throw ToolError(.failure, file: path, "it is larger than 1 MiB") }
+        guard bytes.count < maxBytes else { throw ToolError(.failure, file: path, "the file is larger than 1 MiB") }
         guard let text = String(validating: SavedText.utf8(bytes), as: UTF8.self) else {
-            throw ToolError(.failure, file: path, "it is not UTF-8")
+            throw ToolError(.failure, file: path, "the file is not UTF-8")
         }
         return text
     }
@@ -36,7 +36,7 @@ package enum TextFile {
             try makeFolder(String(path[..<slash]), mode: 0o755)
         }
         guard mkdir(path, mode) == 0 || errno == EEXIST else {
-            throw ToolError(.failure, file: path, "the folder cannot be made: \(String(cString: strerror(errno)))")
+            throw ToolError(.failure, file: path, "cannot create the directory: \(String(cString: strerror(errno)))")
         }
     }
 

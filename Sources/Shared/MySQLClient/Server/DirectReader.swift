@@ -27,16 +27,16 @@ package struct DirectReader: Hashable, Sendable {
         }.sorted { $0.serverID < $1.serverID }
     }
 
-    /// "the replica db3:3306 with the server_id 3".
+    /// "the replica db3:3306 with server_id 3".
     package var name: String {
         let address = host.isEmpty ? "" : " \(TerminalText.escaped("\(HostPort(host: host, port: port))"))"
-        return "the \(serverUUID.isEmpty ? "tool" : "replica")\(address) with the server_id \(serverID)"
+        return "the \(serverUUID.isEmpty ? "binlog client" : "replica")\(address) with server_id \(serverID)"
     }
 
     /// How a person moves it to the nodes, as a sentence.
     package var advice: String {
-        guard !serverUUID.isEmpty else { return "Give it the nodes as its source." }
+        guard !serverUUID.isEmpty else { return "Point it at the Kingbus nodes." }
         let url = "mysql://root@\(HostPort(host: host.isEmpty ? "HOST" : host, port: port))"
-        return "Move it to the nodes with kingbus-ctl attach \(TerminalText.escaped(ShellText.word(url))) --run, or register it."
+        return "Point it at the Kingbus nodes with kingbus-ctl attach \(TerminalText.escaped(ShellText.word(url))) --run, or register it."
     }
 }

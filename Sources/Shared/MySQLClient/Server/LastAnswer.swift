@@ -6,7 +6,7 @@ package struct LastAnswer: Sendable {
     private static let validSeconds: UInt64 = 10
 
     /// Why a transaction that is not covered may have been reported, as a clause.
-    package static let objection: String = "it wrote more than \(validSeconds) s after its last answer to Kingbus"
+    package static let objection: String = "the server wrote to its binlog more than \(validSeconds) s after its last response to Kingbus"
 
     private let time: UInt64
 

@@ -42,8 +42,8 @@ package struct NodeChannel {
     package var reasonAgainstTLS: String? {
         let channel = replica.facts.channel ?? ReplicationChannel()
         if tls.isOn || channel.receiverErrorCode == .secureTransportRequired { return nil }
-        if tls.hasOptions { return "it has options for TLS that are switched off, and they may not fit the nodes" }
-        return replica.facts.release < ServerVersion(8, 0, 0) ? "some builds of its release have no TLS 1.2" : nil
+        if tls.hasOptions { return "its replication channel has TLS options that are disabled and may not work with the nodes" }
+        return replica.facts.release < ServerVersion(8, 0, 0) ? "some builds of its MySQL version do not support TLS 1.2" : nil
     }
 
     /// The statements for a server whose replication is stopped, without semicolons. There are none without nodes.

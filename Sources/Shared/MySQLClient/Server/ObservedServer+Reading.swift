@@ -234,7 +234,7 @@ extension ObservedServer {
             executed = try GTIDSet(parsing: row.text(row: 0, column: 0) ?? "")
             owned = try GTIDSet(parsingOwned: row.text(row: 0, column: 1) ?? "")
             purged = try GTIDSet(parsing: row.text(row: 0, column: 2) ?? "")
-        } catch { throw ClientError(.malformed, at: connection.endpoint, "its GTID sets cannot be read: \(error)") }
+        } catch { throw ClientError(.malformed, at: connection.endpoint, "cannot parse the server's GTID sets: \(error)") }
         for (index, name) in names.enumerated() {
             let (text, last) = (row.text(row: 0, column: index + 3) ?? "", variables[name])
             let isSwitch = last == "ON" || last == "OFF"

@@ -17,8 +17,8 @@ extension ObservedServer {
     /// That change and its price, as a phrase of a plan; nil if there is none.
     package var syncChange: String? {
         guard case let names = relaxedSyncVariables, !names.isEmpty else { return nil }
-        return "set \(names.map { "\($0)=1" }.joined(separator: " and ")), so that a power cut loses no rows; "
-            + "each commit then waits for \(names.count == 1 ? "one more disk sync" : "two more disk syncs")"
+        return "set \(names.map { "\($0)=1" }.joined(separator: " and ")), so that a power failure loses no rows; "
+            + "each commit then waits for \(names.count == 1 ? "one more fsync" : "two more fsyncs")"
     }
 
     /// Nil unless ``startedAt`` was asked for.

@@ -47,9 +47,9 @@ package struct ReplicaServer: Sendable {
     package var hintForStoppedApplier: String {
         let causes = findings.filter { $0.levels[.replica] != .advice }
         guard !causes.isEmpty else {
-            return "correct that there and start its replication again, or copy the data again from another replica"
+            return "fix the error on the replica and restart replication, or re-clone it from another replica"
         }
-        return "Its settings can be the cause: \(causes.problems). \(causes.hint(at: nil)) Then run this command again."
+        return "The replica's settings may be the cause: \(causes.problems). \(causes.hint(at: nil)) Then run this command again."
     }
 }
 
@@ -113,7 +113,7 @@ extension ClientError {
     package func failure(of statement: String) -> String {
         let name = statement.split(separator: " ").prefix(2).joined(separator: " ")
         // If a statement has a syntax error, the server's message repeats a part of the statement.
-        return "\(endpoint): \(name) failed: \(code == .server(.syntax) ? "the server does not know a part of the statement" : reason)"
+        return "\(endpoint): \(name) failed: \(code == .server(.syntax) ? "the server does not support part of the statement" : reason)"
     }
 }
 

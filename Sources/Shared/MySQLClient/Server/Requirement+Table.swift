@@ -21,20 +21,20 @@ extension Requirement {
     private static let identity: [Requirement] = [
         variable("version", "MySQL 5.6.5 or newer", [.upstream: .obstacle], "Kingbus needs a MySQL server with GTIDs.") { version, facts in
             let release = ServerVersion(parsing: version)
-            if facts.isKingbus { return Remedy(remark: "This is a node of a Kingbus cluster. Name a MySQL server.") }
-            if release.isMariaDB { return Remedy(remark: "The GTIDs of MariaDB are different. Use a MySQL server.") }
-            return release < ServerVersion(5, 6, 5) ? Remedy(remark: "MySQL has them since 5.6.5. Use a newer server.") : nil
+            if facts.isKingbus { return Remedy(remark: "This is a Kingbus node. Specify a MySQL server.") }
+            if release.isMariaDB { return Remedy(remark: "MariaDB uses a different GTID format. Use a MySQL server.") }
+            return release < ServerVersion(5, 6, 5) ? Remedy(remark: "GTIDs require MySQL 5.6.5. Use a newer server.") : nil
         },
         Requirement(
             name: "version for failover", wanted: "MySQL 8.0.26 or newer", levels: obstacleForRegistered,
-            meaning: "Kingbus cannot open and close an older server.", reads: []
+            meaning: "Kingbus cannot promote or fence an older server.", reads: []
         ) { facts in
             guard let version = facts["version"], ServerVersion(parsing: version) < ServerVersion(8, 0, 26) else { return [] }
             return [Finding("version", is: version, Remedy(remark: "Use MySQL 8.0.26 or newer."))]
         },
         variable(
             "server_id", "not 0, and different on each server", obstacleForAll,
-            "A server with the number 0 does not replicate. A replica silently skips the transactions of a server with its own number."
+            "A server with server_id 0 does not replicate. A replica silently skips transactions that have its own server_id."
         ) { value, facts in value == "0" ? facts.setting("server_id", to: "\(facts.unusedServerID)") : nil },
         variable(
             "enforce_gtid_consistency", is: "ON", obstacleForAll, "gtid_mode=ON requires it."),
@@ -48,7 +48,7 @@ extension Requirement {
             var remedy = facts.setting(
                 "gtid_mode", toEach: Array(["OFF", "OFF_PERMISSIVE", "ON_PERMISSIVE", "ON"].drop { $0 != mode }.dropFirst()))
             remedy.remark =
-                "All replicas need the same steps. Before the last one, wait until they have caught up, and until SHOW STATUS LIKE "
+                "Repeat these steps on all replicas. Before the last step, wait until the replicas have caught up and SHOW STATUS LIKE "
                 + "'Ongoing_anonymous_transaction_count' shows 0."
             return remedy
         },
@@ -57,7 +57,7 @@ extension Requirement {
             "Group Replication chooses its own primary. With Kingbus, two servers would accept writes."
         ) { name, _ in
             name.isEmpty
-                ? nil : Remedy(remark: "Do not register the members of a group. Kingbus can read from them with kingbus-ctl upstream set.")
+                ? nil : Remedy(remark: "Do not register Group Replication members. To read their binlog, use kingbus-ctl upstream set.")
         },
     ]
 
@@ -67,44 +67,44 @@ extension Requirement {
     private static let minExpiryDays: UInt64 = 3
     private static let daySeconds: UInt64 = 86_400
     private static let expiry =
-        "The server soon removes its binary logs. If Kingbus cannot read from it for longer than that, it misses transactions."
+        "The server purges its binlogs early. If Kingbus cannot read from it for longer than the retention time, transactions are missed."
 
     private static let binlog: [Requirement] = [
-        variable("log_bin", "ON", obstacleForSources, "The server writes no binary log, so there is nothing to read.") { value, _ in
+        variable("log_bin", "ON", obstacleForSources, "The server writes no binlog, so there is nothing to read.") { value, _ in
             value == "ON" ? nil : Remedy(option: .write("log_bin=binlog"))
         },
         variable(
             "log_replica_updates", is: "ON", isDynamic: false, [.upstream: .advice, .primary: .obstacle],
-            "The binary log lacks what the server receives by replication. Kingbus and its replicas do not get these transactions."),
+            "Replicated transactions are not written to the server's binlog, so Kingbus and its replicas do not receive them."),
         variable(
             "binlog_format", "ROW", obstacleForSources,
-            "The same statement can change other rows on a replica than here. flashback and change-data tools need rows, too."
+            "A statement can change different rows on a replica than on its source. flashback and CDC tools also require row events."
         ) { value, facts in value.uppercased() == "ROW" ? nil : facts.settingForApplier("binlog_format", to: "ROW") },
         Requirement(
             name: "binlog_do_db, binlog_ignore_db", wanted: "not set", levels: [.upstream: .warning, .primary: .obstacle],
-            meaning: "Changes of the other databases are in no binary log, so only this server has them.", reads: []
+            meaning: "Changes to the filtered databases are not written to the binlog, so they exist only on this server.", reads: []
         ) { facts in
             // Once the filter is gone, nothing shows that the replicas differ.
             let isSource = facts.channel == nil || !facts.isReplicating && !facts.isReadOnly
-            let remark = "Its replicas lack what the filter has left out. Give each one a copy with servers add --clone --from-primary."
+            let remark = "Its replicas are missing the filtered changes. Re-clone each replica with servers add --clone --from-primary."
             return facts.binlogFilters.sorted { $0.key < $1.key }.map {
                 Finding($0.key, is: $0.value, Remedy(option: .remove($0.key), remark: isSource ? remark : nil))
             }
         },
         variable(
             "binlog_error_action", is: "ABORT_SERVER", [.upstream: .warning, .primary: .warning],
-            "After a failed write, the server goes on without a binary log, and its commits do not wait for Kingbus."),
+            "After a binlog write error, the server continues without a binlog, and its commits do not wait for Kingbus."),
         variable(
             "init_connect", "without sql_log_bin", [.upstream: .warning, .primary: .warning],
-            "Changes of a session with sql_log_bin=0 are in no binary log, so only this server has them."
+            "Changes made with sql_log_bin=0 are not written to the binlog, so they exist only on this server."
         ) { text, facts in text.lowercased().contains("sql_log_bin") ? facts.setting("init_connect", to: "''") : nil },
         variable(
             "binlog_row_image", is: "FULL", [.upstream: .advice, .primary: .advice],
-            "Events lack the columns that did not change. Some change-data tools need them, and so does undoing changes."),
+            "Row events omit unchanged columns. Some CDC tools need these columns, and so does undoing changes."),
         variable(
-            "binlog_row_metadata", is: "FULL", [.upstream: .advice], "Events lack the names of columns. Some change-data tools need them."),
+            "binlog_row_metadata", is: "FULL", [.upstream: .advice], "The binlog has no column names. Some CDC tools need them."),
         variable(
-            "binlog_checksum", "CRC32", [.upstream: .advice], "Nobody can recognise an event that was damaged on its way or on a disk."
+            "binlog_checksum", "CRC32", [.upstream: .advice], "Events that were corrupted in transit or on disk cannot be detected."
         ) {
             value, facts in
             // An older group accepts no writes with checksums.
@@ -113,15 +113,15 @@ extension Requirement {
         },
         variable(
             "binlog_encryption", "OFF", [.primary: .advice],
-            "kingbus-ctl servers trim cannot read the files, so a former primary that has changed a table needs a new copy of the data."
+            "kingbus-ctl servers trim cannot read encrypted binlogs, so a former primary that ran DDL on a table must be re-cloned."
         ) { value, _ in value == "OFF" ? nil : Remedy() },
         Requirement(
             name: "binlog retention hours", wanted: "168, on RDS and Aurora", levels: [.upstream: .advice],
-            meaning: "RDS and Aurora remove binary logs by this setting, which Kingbus does not check.",
+            meaning: "RDS and Aurora purge binlogs according to this setting, which Kingbus does not check.",
             reads: ["aurora_version", "basedir"]
         ) { facts in
             let remark =
-                "Set it with CALL mysql.rds_set_configuration('binlog retention hours', 168). Kingbus was not tried with these services."
+                "Set it with CALL mysql.rds_set_configuration('binlog retention hours', 168). Kingbus is untested with these services."
             return facts.isRDS ? [Finding("binlog retention hours", "it runs on RDS or Aurora", Remedy(remark: remark))] : []
         },
         variable("binlog_expire_logs_seconds", "0, or at least 3 days", [.upstream: .advice], expiry) { value, facts in
@@ -139,21 +139,22 @@ extension Requirement {
 
     // MARK: - Durability
 
-    private static let suspicion = "After any crash, a registered server is suspect, and needs a new copy of the data."
+    private static let suspicion =
+        "After any crash, a registered server is marked suspect (it may be missing rows) and needs a new copy of the data."
 
     private static let durability: [Requirement] = [
         variable(
             "sync_binlog", is: "1", [.upstream: .warning, .registered: .advice, .primary: .warning],
-            "After a power cut, the server can lack transactions that Kingbus has. \(suspicion)"),
+            "After a power failure, the server can be missing transactions that Kingbus has. \(suspicion)"),
         variable(
             "innodb_flush_log_at_trx_commit", is: "1", [.upstream: .warning, .registered: .advice, .primary: .warning],
-            "After a power cut, the server's tables can lack rows, although it has their GTIDs. \(suspicion)"),
+            "After a power failure, the server can be missing rows although it has their GTIDs. \(suspicion)"),
         variable(
             "default_storage_engine", is: "InnoDB", [.primary: .warning],
-            "Tables without transactions change before Kingbus has the change, and a crash can damage them."),
-        variable("innodb_force_recovery", is: "0", isDynamic: false, [.primary: .obstacle], "Nobody can write there."),
-        variable("innodb_read_only", is: "OFF", isDynamic: false, [.primary: .obstacle], "Nobody can write there."),
-        variable("transaction_read_only", is: "OFF", [.primary: .obstacle], "Clients cannot write there."),
+            "Nontransactional tables change before Kingbus has the change, and a crash can corrupt them."),
+        variable("innodb_force_recovery", is: "0", isDynamic: false, [.primary: .obstacle], "The server rejects all writes."),
+        variable("innodb_read_only", is: "OFF", isDynamic: false, [.primary: .obstacle], "The server rejects all writes."),
+        variable("transaction_read_only", is: "OFF", [.primary: .obstacle], "Clients cannot write to the server."),
     ]
 
     // MARK: - Replication
@@ -161,7 +162,7 @@ extension Requirement {
     private static let replication: [Requirement] = [
         Requirement(
             name: "replicate_…", wanted: "no filter", levels: changesRows,
-            meaning: "The server stores the GTID of a transaction that it leaves out. So it seems to have commits that it lacks.", reads: []
+            meaning: "The server records the GTIDs of filtered transactions, so it appears to have commits that it is missing.", reads: []
         ) { facts in
             (facts.channel?.filters ?? [:]).sorted { $0.key < $1.key }.map { name, value in
                 // A filter can come from a statement or from my.cnf, and the server does not report which.
@@ -169,18 +170,18 @@ extension Requirement {
                 return Finding(name, is: value, Remedy(statements, option: .remove(name), needsCopy: true))
             }
         },
-        channel("IGNORE_SERVER_IDS", "()", changesRows, "The server leaves out the transactions of these servers.") {
+        channel("IGNORE_SERVER_IDS", "()", changesRows, "The server skips transactions from these server ids.") {
             $0.ignoredServerIDs.isEmpty ? nil : $0.ignoredServerIDs
         },
-        channel("SOURCE_DELAY", "0", changesRows, "Writers would wait that long for the server to have everything.") {
+        channel("SOURCE_DELAY", "0", changesRows, "In a failover, writes would block for this delay while the server catches up.") {
             $0.delaySeconds == 0 ? nil : "\($0.delaySeconds)"
         },
-        channel("SOURCE_AUTO_POSITION", "1", [.primary: .obstacle], "Kingbus cannot give the server another node as its source.") {
+        channel("SOURCE_AUTO_POSITION", "1", [.primary: .obstacle], "Kingbus cannot switch the server's source to another node.") {
             $0.usesGTIDs ? nil : "0"
         },
         Requirement(
             name: "channels", wanted: "only the default channel", levels: obstacleForRegistered,
-            meaning: "The server gets transactions that the other servers do not have.", reads: []
+            meaning: "The server receives transactions that the other servers do not have.", reads: []
         ) { facts in
             facts.channels.filter { !$0.name.isEmpty }.map { channel in
                 let name = SQLText.quoted(channel.name)
@@ -191,22 +192,22 @@ extension Requirement {
         },
         Requirement(
             name: "binlog_format of a replica", wanted: "ROW or MIXED", levels: [.replica: .warning, .registered: .warning],
-            meaning: "Replication stops at the first row event, because the server cannot write it to its own binary log.", reads: []
+            meaning: "Replication stops at the first row event, because the server cannot write it to its own binlog.", reads: []
         ) { facts in
             guard facts["binlog_format"] == "STATEMENT", facts["log_bin"] == "ON", facts["log_replica_updates"] == "ON" else { return [] }
             return [Finding("binlog_format", is: "STATEMENT", facts.settingForApplier("binlog_format", to: "ROW"))]
         },
         variable(
-            "replica_skip_errors", "OFF", changesRows, "The server goes on after a change that it could not apply, so its rows can differ."
+            "replica_skip_errors", "OFF", changesRows, "The server skips changes that it cannot apply, so its data can diverge."
         ) { value, facts in value == "OFF" || value.isEmpty ? nil : Remedy(option: .remove(facts.name(of: "replica_skip_errors"))) },
-        variable("replica_exec_mode", is: "STRICT", changesRows, "The server ignores missing and duplicate rows, so its rows can differ."),
+        variable("replica_exec_mode", is: "STRICT", changesRows, "The server ignores missing and duplicate rows, so its data can diverge."),
         variable(
             "replica_type_conversions", "without ALL_LOSSY", [.replica: .warning, .primary: .warning],
-            "The server cuts values that do not fit into its columns."
+            "The server truncates values that do not fit its columns."
         ) { value, facts in value.contains("ALL_LOSSY") ? facts.setting("replica_type_conversions", to: "''") : nil },
         variable(
             "sql_mode", "without PAD_CHAR_TO_FULL_LENGTH", [.replica: .warning, .registered: .warning, .primary: .warning],
-            "The server cannot go to another node, because MySQL adds spaces to the addresses in its list of sources."
+            "The server cannot switch to another node, because MySQL pads the addresses in its source list with spaces."
         ) { value, facts in
             let padding = "PAD_CHAR_TO_FULL_LENGTH"
             guard value.contains(padding), ReplicationWords(of: facts.release).hasSource else { return nil }
@@ -223,7 +224,7 @@ extension Requirement {
             "replica_max_allowed_packet", atLeast: 1 << 30, better: 1 << 30, [.replica: .advice, .primary: .advice],
             "Replication stops at a larger event."),
         variable(
-            "lower_case_table_names", "the same on all servers", [.primary: .warning], "A replica may not find a table of the primary."
+            "lower_case_table_names", "the same on all servers", [.primary: .warning], "A replica may not find the primary's tables."
         ) { _, _ in nil },
     ]
 
@@ -250,14 +251,14 @@ extension Requirement {
         ) { facts in
             guard facts[semiSyncSwitch] == nil, facts["version"] != nil else { return [] }
             let plugin = facts.release >= ServerVersion(8, 0, 26) ? ServerPlugin.semiSync : .oldSemiSync
-            return [Finding("semi-sync", "semi-synchronous replication is missing", Remedy(facts.despiteReadOnly([plugin.installation])))]
+            return [Finding("semi-sync", "the semi-sync plugin is not installed", Remedy(facts.despiteReadOnly([plugin.installation])))]
         },
-        semiSync("timeout", "4294967295", "After this time without an acknowledgement, the server reports commits that only it has."),
-        semiSync("wait_no_replica", "ON", "While Kingbus is not connected, the server reports commits that only it has."),
+        semiSync("timeout", "4294967295", "After this time without an ACK, the server confirms commits that exist on no other server."),
+        semiSync("wait_no_replica", "ON", "While Kingbus is disconnected, the server confirms commits that exist on no other server."),
         semiSync(
             "wait_for_replica_count", "1",
-            "The whole cluster counts as one replica. Commits wait for other replicas too, or for them alone."),
-        semiSync("wait_point", "AFTER_SYNC", "Other clients read changes that only this server has."),
+            "The whole cluster counts as one replica. Commits would also wait for other replicas, or only for other replicas."),
+        semiSync("wait_point", "AFTER_SYNC", "Other clients can read changes that exist only on this server."),
     ]
 
     /// Without registered servers, a person switches semi-synchronous replication on.
@@ -272,7 +273,7 @@ extension Requirement {
         },
         variable(
             semiSyncSwitch, "ON", [.upstream: .advice],
-            "If this server is lost, so are the transactions that it had not sent yet. If this is on, commits wait until Kingbus has them."
+            "If this server is lost, its unsent transactions are lost too. With semi-sync enabled, commits wait until Kingbus has them."
         ) { _, facts in
             guard let settings = facts.semiSync, !settings.isEnabled else { return nil }
             var remedy = facts.setting(semiSyncSwitch, to: "ON")
@@ -287,7 +288,7 @@ extension Requirement {
         ) { facts in
             guard let settings = facts.semiSync, settings.isEnabled, facts.semiSyncReplicas > settings.awaitedReplicas else { return [] }
             let problem = "\(facts.semiSyncReplicas) are connected, and a commit waits for \(settings.awaitedReplicas) of them"
-            return [Finding("semi-sync replicas", problem, Remedy(remark: "Switch semi-synchronous replication off on the others."))]
+            return [Finding("semi-sync replicas", problem, Remedy(remark: "Disable semi-sync on the other replicas."))]
         },
     ]
 
@@ -307,25 +308,26 @@ extension Requirement {
     private static let start: [Requirement] = [
         Requirement(
             name: "saved binlog_format", wanted: "none", levels: [.replica: .warning, .registered: .warning, .primary: .warning],
-            meaning: "At its start, a replica fails to set it, and skips the saved settings after it. So it can start writable.", reads: []
+            meaning: "At startup, a replica fails to apply this value and skips later persisted settings, so it can start writable.",
+            reads: []
         ) { facts in
             guard facts.persisted?["binlog_format"] != nil else { return [] }
             // A script must not run the statement by itself, because my.cnf may have another format.
-            let remark = "First write binlog_format=ROW into its my.cnf. Then run there: RESET PERSIST IF EXISTS binlog_format."
-            return [Finding("saved binlog_format", "it could start writable, because binlog_format is saved", Remedy(remark: remark))]
+            let remark = "First set binlog_format=ROW in its my.cnf. Then run on that server: RESET PERSIST IF EXISTS binlog_format."
+            return [Finding("saved binlog_format", "it could start writable, because binlog_format is persisted", Remedy(remark: remark))]
         },
         variable(
             "persisted_globals_load", "ON", [.primary: .obstacle],
             "The server ignores SET PERSIST, so a former primary would start writable, and its commits would not wait for Kingbus."
         ) { value, _ in value == "ON" ? nil : Remedy(option: .remove("persisted_globals_load")) },
         Requirement(
-            name: "super_read_only", wanted: "saved as ON, and read_only not saved as OFF",
+            name: "super_read_only", wanted: "persisted as ON, and read_only not persisted as OFF",
             levels: [.registered: .restored, .primary: .restored],
-            meaning: "The server would start writable, although another one may be the primary by then.", reads: []
+            meaning: "The server would start writable, although another server may be the primary by then.", reads: []
         ) { facts in
             // MySQL applies saved values in the order in which they were saved, and read_only=OFF also ends super_read_only.
             guard let saved = facts.persisted, saved["super_read_only"] != "ON" || saved["read_only"] == "OFF" else { return [] }
-            return [Finding("super_read_only", "it could accept writes after its next start", Remedy(readOnlyStart))]
+            return [Finding("super_read_only", "it could accept writes after its next restart", Remedy(readOnlyStart))]
         },
         variable(
             "init_file", "not set", [.primary: .advice], "Kingbus cannot see whether the file makes the server writable or changes rows."
@@ -340,7 +342,7 @@ extension Requirement {
     ]
 
     private static let shutdownLog =
-        "Kingbus cannot read the error log of the last run. So it takes a shutdown that was killed in the middle for a crash."
+        "Kingbus cannot read the error log of the previous run, so it mistakes a shutdown that was killed midway for a crash."
 
     /// The statements after which a server starts read-only.
     package static let readOnlyStart = ["RESET PERSIST IF EXISTS read_only", "SET PERSIST_ONLY super_read_only = ON"]
@@ -350,7 +352,7 @@ extension Requirement {
     private static let connections: [Requirement] = [
         variable(
             "max_connect_errors", "at least 100, or skip_name_resolve=ON", [.primary: .advice],
-            "A server that stood still counts the connections that gave up on it, and can block the nodes' addresses.",
+            "A stalled server counts aborted connection attempts as errors, and can block the nodes' addresses.",
             reads: ["skip_name_resolve"]
         ) { value, facts in
             UInt64(value) ?? .max < 100 && facts["skip_name_resolve"] != "ON" ? facts.setting("max_connect_errors", to: "1000000") : nil
@@ -358,7 +360,7 @@ extension Requirement {
         Requirement(
             name: "max_connect_errors of an upstream", wanted: "at least 10000, or skip_name_resolve=ON", levels: [.upstream: .advice],
             meaning:
-                "After this many interrupted connections in a row, the server blocks a host. Kingbus cannot read from it on a host that is blocked.",
+                "After this many consecutive interrupted connections, the server blocks a host. A node on that host cannot connect.",
             reads: []
         ) { facts in
             let name = "max_connect_errors"
@@ -367,10 +369,11 @@ extension Requirement {
         },
         variable(
             "max_user_connections", "0, or at least 20", [.registered: .warning, .primary: .warning],
-            "Each node needs up to three connections, and the leader five more. From 100 on, it keeps up to four more for a failover."
+            "Each node needs up to three connections, and the leader five more. With a limit of 100 or more, a node keeps up to four "
+                + "more for a failover."
         ) { value, facts in (1..<20).contains(UInt64(value) ?? 0) ? facts.setting("max_user_connections", to: "0") : nil },
         variable(
-            "default_password_lifetime", "0", [.upstream: .advice, .primary: .advice], "The password of Kingbus's user may expire."
+            "default_password_lifetime", "0", [.upstream: .advice, .primary: .advice], "The password of the Kingbus account may expire."
         ) { value, facts in
             value == "0" ? nil : Remedy(["ALTER USER \(facts.grants?.account ?? "kingbus") PASSWORD EXPIRE NEVER"], isForPrimary: true)
         },
@@ -384,14 +387,14 @@ extension Requirement {
     private static let percona: [Requirement] = [
         Requirement(
             name: "wsrep_provider", wanted: "none", levels: obstacleForRegistered,
-            meaning: "Each member of an XtraDB Cluster accepts writes, so Kingbus cannot keep them at one server.", reads: []
+            meaning: "Every member of an XtraDB Cluster accepts writes, so Kingbus cannot restrict writes to one server.", reads: []
         ) { facts in
             guard let provider = facts["wsrep_provider"], !["", "none"].contains(provider) else { return [] }
             return [Finding("wsrep_provider", is: provider, Remedy(remark: "Do not register the members of an XtraDB Cluster."))]
         },
         Requirement(
             name: "binlog_space_limit", wanted: "0", levels: [.upstream: .advice, .primary: .advice],
-            meaning: "Percona Server removes its oldest binary logs at this size, also if Kingbus has not read them.", reads: []
+            meaning: "Percona Server purges its oldest binlogs at this size, even if Kingbus has not read them.", reads: []
         ) { facts in
             guard let limit = facts["binlog_space_limit"], limit != "0" else { return [] }
             return [Finding("binlog_space_limit", is: limit, Remedy(option: .remove("binlog_space_limit")))]
@@ -409,16 +412,16 @@ extension Requirement {
 
     private static let user: [Requirement] = [
         privileges(
-            "privileges to pull", ["REPLICATION SLAVE", "REPLICATION CLIENT"],
+            "privileges to read the binlog", ["REPLICATION SLAVE", "REPLICATION CLIENT"],
             [.upstream: .obstacle, .registered: .obstacle, .primary: .obstacle],
-            "Kingbus cannot read the binary log as this user."),
+            "Kingbus cannot read the binlog with this account."),
         privileges(
-            "privileges to change the primary",
+            "privileges for failover",
             [
                 "PROCESS", "SYSTEM_VARIABLES_ADMIN", "PERSIST_RO_VARIABLES_ADMIN", "CONNECTION_ADMIN", "REPLICATION_SLAVE_ADMIN",
                 "SYSTEM_USER",
             ],
-            obstacleForRegistered, "Kingbus cannot open and close the server."),
+            obstacleForRegistered, "Kingbus cannot promote or fence the server."),
         Requirement(
             name: "authentication plugin", wanted: "caching_sha2_password, from MySQL 8.0 on",
             levels: [.upstream: .advice, .primary: .advice],
@@ -426,43 +429,45 @@ extension Requirement {
         ) { facts in
             guard facts.hasNativePassword, facts.release >= ServerVersion(8, 0, 4), let account = facts.grants?.account else { return [] }
             let remedy = Remedy(["ALTER USER \(account) IDENTIFIED WITH caching_sha2_password BY 'ITS PASSWORD'"], isForPrimary: true)
-            return [Finding("authentication plugin", "its user has mysql_native_password", remedy)]
+            return [Finding("authentication plugin", "the Kingbus account uses mysql_native_password", remedy)]
         },
         // MySQL keeps the privileges of a session with a role in that session. Without one, SET GLOBAL and KILL wait for the lock of the accounts.
         Requirement(
-            name: "default role", wanted: "any, also an empty one", levels: [.primary: .advice],
+            name: "default role", wanted: "any, even an empty one", levels: [.primary: .advice],
             meaning:
-                "While a CREATE USER or GRANT waits at a former primary, Kingbus cannot close that server, and nobody can log in there.",
+                "While a CREATE USER or GRANT is blocked on a former primary, Kingbus cannot fence that server, and nobody can log in.",
             reads: []
         ) { facts in
             guard facts.lacksRole, let account = facts.grants?.account else { return [] }
-            return [Finding("default role", "its user has no default role", Remedy(defaultRole(for: account), isForPrimary: true))]
+            let remedy = Remedy(defaultRole(for: account), isForPrimary: true)
+            return [Finding("default role", "the Kingbus account has no default role", remedy)]
         },
         Requirement(
-            name: "privileges to watch", wanted: "SELECT on performance_schema", levels: [.primary: .warning],
+            name: "privileges for monitoring", wanted: "SELECT on performance_schema", levels: [.primary: .warning],
             meaning: shutdownLog, reads: []
         ) { facts in
             guard let grants = facts.grants, !grants.has("SELECT", database: "performance_schema", table: "error_log") else { return [] }
             let remedy = Remedy(["GRANT SELECT ON performance_schema.* TO \(grants.account)"], isForPrimary: true)
-            return [Finding("privileges", "its user may not read performance_schema", remedy)]
+            return [Finding("privileges", "the Kingbus account is missing SELECT on performance_schema", remedy)]
         },
         privileges(
-            "privileges to undo", ["SELECT", "INSERT", "UPDATE", "DELETE", "CREATE", "DROP", "TRIGGER", "EVENT"], [.primary: .advice],
-            "A former primary with changes of its own waits for a person, and Kingbus cannot see a global read lock."),
+            "privileges for rollback", ["SELECT", "INSERT", "UPDATE", "DELETE", "CREATE", "DROP", "TRIGGER", "EVENT"], [.primary: .advice],
+            "A former primary with unacknowledged transactions waits for an operator, and Kingbus cannot detect a global read lock."),
         privileges(
-            "privileges to undo without triggers", ["REPLICATION_APPLIER"], [.primary: .advice],
-            "A former primary waits for a person if undoing its own changes would fire a trigger."),
+            "privileges for rollback without triggers", ["REPLICATION_APPLIER"], [.primary: .advice],
+            "A former primary waits for an operator if rolling back its unacknowledged transactions would fire a trigger."),
         privileges(
-            "privileges for the binary log", ["RELOAD"], [.primary: .advice],
-            "At each change of the primary, writers wait until MySQL has scanned a binlog file, and a lost successor may leave no way back."
+            "privileges to flush and reset the binlog", ["RELOAD"], [.primary: .advice],
+            "At each primary change, writes block while MySQL scans a binlog file. If the new primary is lost, Kingbus may be unable "
+                + "to fail back."
         ),
         privileges(
             "privileges for tagged GTIDs", ["TRANSACTION_GTID_TAG"], from: ServerVersion(8, 3, 0), [.primary: .advice],
-            "A former primary with a tagged GTID of its own cannot replicate again. Grant it only if all servers run MySQL 8.3 or newer."),
+            "A former primary with an errant tagged GTID cannot replicate again. Grant this only if all servers run MySQL 8.3 or newer."),
         // It matters only with a setting of the cluster, so the alerts report it.
         Self(
             name: "privileges to enable events", wanted: "SET_ANY_DEFINER, before MySQL 8.2 SET_USER_ID", levels: [.primary: .advice],
-            meaning: "With --enable-events, Kingbus cannot enable the scheduled events at a new primary.", reads: []
+            meaning: "With --enable-events, Kingbus cannot enable the scheduled events on a new primary.", reads: []
         ) { _ in [] },
     ]
 }

@@ -113,15 +113,15 @@ package struct Remedy: Hashable, Sendable {
     /// - Parameter server: the server's name; nil if the reader knows which one is meant.
     package func hint(at server: String?) -> String {
         var steps: [String] = []
-        let place = isForPrimary ? "on the primary" : server.map { "on \($0)" } ?? "there"
+        let place = isForPrimary ? "on the primary" : server.map { "on \($0)" } ?? "on that server"
         if !statements.isEmpty { steps.append("Run \(place): \(statements.joined(separator: "; ")).") }
         let file = server.map { "the my.cnf of \($0)" } ?? "its my.cnf"
         switch option {
-        case .write(let line): steps.append("Write \(line) into \(file), and restart it.")
-        case .remove(let name): steps.append("Remove \(name) from \(file), and restart it.")
+        case .write(let line): steps.append("Add \(line) to \(file), and restart the server.")
+        case .remove(let name): steps.append("Remove \(name) from \(file), and restart the server.")
         case nil: break
         }
-        if needsCopy { steps.append("Give \(server ?? "it") a new copy of another server's data.") }
+        if needsCopy { steps.append("Re-clone \(server ?? "the server"): it needs a new copy of another server's data.") }
         return (steps + [remark].compactMap(\.self)).joined(separator: " ")
     }
 }
@@ -186,7 +186,7 @@ extension Requirement {
             let wanted = wanted.filter { $0 != "REPLICATION CLIENT" || !grants.has("SUPER") }
             let missing = wanted.filter { !grants.has($0) }.joined(separator: ", ")
             return grants.statement(for: wanted).map {
-                [Finding("privileges", "its user lacks \(missing)", Remedy([$0], isForPrimary: true))]
+                [Finding("privileges", "the Kingbus account is missing \(missing)", Remedy([$0], isForPrimary: true))]
             } ?? []
         }
     }
@@ -209,6 +209,6 @@ extension ObservedServer {
         let canPersist = release >= ServerVersion(8, 0, 11) && variable != "binlog_format"
         return Remedy(
             values.map { "SET \(canPersist ? "PERSIST" : "GLOBAL") \(name(of: variable)) = \($0)" },
-            remark: canPersist ? nil : "Also change it in my.cnf, or the next restart undoes it.")
+            remark: canPersist ? nil : "Also change it in my.cnf, or the next restart reverts it.")
     }
 }
