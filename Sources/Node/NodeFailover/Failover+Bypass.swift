@@ -42,7 +42,7 @@ extension Failover {
             connect: { () throws(ClientError) in
                 if let connection = reserve?.take() { return connection }
                 guard let target else { throw ClientError(.unsupported, at: server.address, "its password cannot be decrypted") }
-                guard !isSilent else { throw ClientError(.unreachable, at: server.address, "it does not answer") }
+                guard !isSilent else { throw ClientError(.unreachable, at: server.address, "it does not respond") }
                 return try BypassRun.logIn(to: target.url, password: target.password, isNeeded: isNeeded)
             }, release: { reserve?.takeBack($0) })
     }

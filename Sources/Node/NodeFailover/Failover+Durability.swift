@@ -21,7 +21,7 @@ extension Failover {
     package func accept(suspect server: RegisteredServer) async throws(NodeError) -> Durability {
         await awaitNewAnswer(of: server.name)
         guard let facts = watch.answers[server.name]?.facts, let durability = facts.durability else {
-            throw NodeError("it does not answer")
+            throw NodeError("it does not respond")
         }
         if let reason = server.reasonToLeaveAlone(facts) { throw NodeError(reason) }
         let required = view().required

@@ -56,7 +56,7 @@ extension Failover {
                 guard let login, let now = try? session.inventory() else { throw error }
                 try session.runTogether(["STOP REPLICA"] + login.statements(at: now.replica) + ["START REPLICA"])
                 try session.tryToVerifyNodes(with: login.authority)
-                return "\(error.reason); it replicates from the nodes again"
+                return "\(error.reason); it was reverted to replicating from the Kingbus nodes"
             }
         }
     }
@@ -69,7 +69,7 @@ extension Failover {
             // MySQL reports all commits as done that wait when the switch goes off. So none may be stuck.
             let (waiting, end) = (try session.gtidSet("gtid_owned"), ContinuousClock.now + Self.drainTime)
             while try !session.gtidSet("gtid_owned").intersection(waiting).isEmpty {
-                guard .now < end, session.stopper.pause(milliseconds: 20) else { return "commits wait there, and do not end" }
+                guard .now < end, session.stopper.pause(milliseconds: 20) else { return "its pending commits did not complete in time" }
             }
             try session.runTogether(handback.first)
             return nil
@@ -92,7 +92,7 @@ extension Failover {
             do throws(ServerTaskError) {
                 try session.runTogether(handback.uninstalling(isSuperReadOnly: now.facts.isSuperReadOnly))
                 return nil
-            } catch { return "a plugin stays installed, which does no harm: \(error.reason)" }
+            } catch { return "a plugin remains installed, which is harmless: \(error.reason)" }
         }
     }
 

@@ -79,7 +79,7 @@ extension ServerSession {
         let rows = try run(
             "SELECT User, Host, JSON_CONTAINS_PATH(User_attributes, 'one', '$.additional_password') FROM mysql.user "
                 + "WHERE User = \(SQLText.quoted(target.url.user)) AND plugin LIKE '%password' ORDER BY Host")
-        guard !rows.rows.isEmpty else { throw ServerTaskError(reason: "MySQL does not keep the password of \(target.url.user) itself") }
+        guard !rows.rows.isEmpty else { throw ServerTaskError(reason: "\(target.url.user) does not use a password stored in MySQL") }
         let names = rows.rows.indices.map { row in
             [0, 1].map { SQLText.quoted(rows.text(row: row, column: $0) ?? "") }.joined(separator: "@")
         }

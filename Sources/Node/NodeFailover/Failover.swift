@@ -356,7 +356,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         guard isLeader(in: term) else { return false }
         let latest = viewWithMemory(in: term)
         guard FailoverDecision(latest).next == action else { return true }
-        logger.debug("the next step is decided", metadata: ["rule": "\(trace.rules(of: action).first ?? "")"])
+        logger.debug("decided the next step", metadata: ["rule": "\(trace.rules(of: action).first ?? "")"])
         switch action {
         case .idle, .wait: return false
         case .change(let change): return record(change, FailoverDecision(latest).event(for: change), epoch: epoch, term: term)
@@ -501,7 +501,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
                         return change.apply(to: &settings, epoch: epoch, at: now)
                     }
                 } catch {
-                    logger.error("a step of the failover cannot be stored: \(error)")
+                    logger.error("failed to store a failover step in the cluster log: \(error)")
                     answer(.rejected)
                 }
             }
@@ -523,7 +523,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     private static let lastStep = getenv("KINGBUS_TEST_LAST_STEP").map { String(cString: $0) }
 
     private func endInTest(after step: String) {
-        if step == Self.lastStep { NodeFailure().end("a test ends the node after the step \(step)") }
+        if step == Self.lastStep { NodeFailure().end("a test stops the node after step \(step)") }
     }
 
     /// Writes a step that a person has requested.
@@ -572,24 +572,25 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     private func log(_ change: FailoverDecision.Change, _ epoch: UInt64) {
         let metadata: Logger.Metadata = ["epoch": "\(committed.snapshot.state.settings.failover.primary?.epoch ?? epoch)"]
         switch change {
-        case .keep: logger.notice("the change of the primary is given up; the present one stays", metadata: metadata)
-        case .endMaintenance: logger.notice("the time of a maintenance is over", metadata: metadata)
-        case .resumeMaintenance: logger.notice("the change of the primary is complete, and the maintenance goes on", metadata: metadata)
-        case .trust: logger.notice("the primary has the transactions again that it had lost", metadata: metadata)
-        case .close(let cause, _, _, _, _): logger.notice("the primary is closed: \(cause.text)", metadata: metadata)
-        case .choose(let name): logger.notice("\(name) is to become the primary", metadata: metadata)
+        case .keep: logger.notice("the switchover was aborted; the primary is unchanged", metadata: metadata)
+        case .endMaintenance: logger.notice("a maintenance window has expired", metadata: metadata)
+        case .resumeMaintenance: logger.notice("the primary change is complete, and maintenance continues", metadata: metadata)
+        case .trust: logger.notice("the primary has recovered its lost transactions", metadata: metadata)
+        case .close(let cause, _, _, _, _):
+            logger.notice("Kingbus no longer acknowledges commits from the primary: \(cause.text)", metadata: metadata)
+        case .choose(let name): logger.notice("\(name) was chosen for promotion", metadata: metadata)
         case .open(let name): logger.notice("\(name) is the primary", metadata: metadata)
-        case .events(let events): logger.info("\(events.names.count) scheduled events are noted for the next primary", metadata: metadata)
+        case .events(let events): logger.info("recorded \(events.names.count) scheduled events for the next primary", metadata: metadata)
         case .bypasses(let bypasses):
-            logger.warning("a bypass has \(bypasses.allSatisfy { $0.step == .ended } ? "ended" : "begun")", metadata: metadata)
+            logger.warning("a bypass has \(bypasses.allSatisfy { $0.step == .ended } ? "ended" : "started")", metadata: metadata)
         case .durability(let name, _, .suspect): logger.error("\(name) is suspect: \(Durability.suspicion)", metadata: metadata)
-        case .durability(let name, _, .synced): logger.notice("\(name) syncs each commit", metadata: metadata)
+        case .durability(let name, _, .synced): logger.notice("\(name) has durable settings", metadata: metadata)
         case .durability(let name, _, .unsynced):
-            logger.warning("\(name) does not sync each commit, so it is suspect after a crash", metadata: metadata)
-        case .beginReset(let name, _): logger.warning("the binary log of \(name) is to be reset", metadata: metadata)
-        case .endReset(let name): logger.notice("\(name) can become the primary again", metadata: metadata)
+            logger.warning("\(name) has non-durable settings, so a crash makes it suspect (it may be missing rows)", metadata: metadata)
+        case .beginReset(let name, _): logger.warning("the binlog of \(name) will be reset", metadata: metadata)
+        case .endReset(let name): logger.notice("\(name) can be promoted again", metadata: metadata)
         case .standing(.held, let name, _, let reason, _):
-            logger.error("\(name) waits for a person: \(reason)", metadata: metadata)
+            logger.error("\(name) is held until an operator acts: \(reason)", metadata: metadata)
         case .standing(let standing, let name, _, _, _):
             // Earlier failures at this server no longer matter.
             if standing == .member { note { $0.ended(at: name, failure: nil, at: .now()) } }
@@ -632,13 +633,13 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         }
         if let failure { return logger.warning("\(name): \(failure.reason)", metadata: ["task": "\(ended.task.name)"]) }
         if ended.task.isRestoring {
-            logger.notice("\(name): settings that Kingbus needs are set", metadata: ["goal": "\(ended.task.goal)"])
+            logger.notice("\(name): applied the settings that Kingbus requires", metadata: ["goal": "\(ended.task.goal)"])
         }
-        if ended.task == .renewLogin { logger.notice("\(name) has got the present password for the nodes") }
+        if ended.task == .renewLogin { logger.notice("\(name) now uses the current replication password") }
         if case .refetchRelayLog = ended.task {
-            logger.notice("\(name) could not read its relay log, and fetches these transactions again")
+            logger.notice("\(name) could not read its relay log and is fetching those transactions again")
         }
-        if case .receive(let address) = ended.task { logger.notice("\(name) replicates from the node at \(address) now") }
+        if case .receive(let address) = ended.task { logger.notice("\(name) now replicates from the node at \(address)") }
         // Try to pull from the server at once: ``Upstream`` may have refused it because it still replicated.
         if ended.task == .endReplication || ended.task == .open { upstream.tryAgain() }
         // These tasks switch semi-synchronous replication on. The status shows that only after ``Upstream`` has seen it.
@@ -691,12 +692,12 @@ extension RegisteredServer.Standing {
     /// Completes "the former primary db1 …".
     fileprivate var text: String {
         switch self {
-        case .member: "replicates again"
-        case .left: "is left"
-        case .fenced: "gets no more writes"
-        case .undoing: "undoes what only it has"
-        case .undone: "has undone what only it had"
-        case .held: "waits for a person"
+        case .member: "has rejoined as a replica"
+        case .left: "is not fenced yet"
+        case .fenced: "is fenced"
+        case .undoing: "is rolling back its errant transactions"
+        case .undone: "has rolled back its errant transactions"
+        case .held: "is held until an operator acts"
         }
     }
 }

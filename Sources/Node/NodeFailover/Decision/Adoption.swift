@@ -34,7 +34,7 @@ package struct Adoption: Sendable {
         let decision = FailoverDecision(view)
         guard view.settings.maintenance(of: server.name, at: view.now) == nil else { throw .unsuitable("it is in maintenance") }
         guard let facts = decision.changeable(server.name) else {
-            throw .unsuitable(decision.reasonNotToChoose(server) ?? "it does not answer")
+            throw .unsuitable(decision.reasonNotToChoose(server) ?? "it does not respond")
         }
         guard decision.isPromotedByHand(server.name) else { throw .notPromoted }
         guard view.required.isSubset(of: facts.executed) else { throw .lacks(view.required.subtracting(facts.executed)) }

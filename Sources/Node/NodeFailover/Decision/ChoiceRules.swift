@@ -92,6 +92,6 @@ struct ChoiceRules: RuleList {
 
     /// No other server can become the primary at the moment. A former primary may, once it is fenced.
     private var wait: Action? {
-        decision.reconcileReplicas() ?? decision.waitForAdopted ?? .wait(for: "\(name), or another server that can become the primary")
+        decision.reconcileReplicas() ?? decision.waitForAdopted ?? .wait(for: "\(name), or another server that can be promoted")
     }
 }

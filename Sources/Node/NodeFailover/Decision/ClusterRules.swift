@@ -61,7 +61,7 @@ struct ClusterRules: RuleList {
         guard let primary, let maintenance = view.maintenance(of: ""), maintenance.epoch >= primary.epoch else { return nil }
         switch decision.wanted {
         case .perform, .change(.standing):
-            return decision.fenceFormerPrimary ?? finishChange(to: primary, during: maintenance) ?? .wait(for: "the end of the maintenance")
+            return decision.fenceFormerPrimary ?? finishChange(to: primary, during: maintenance) ?? .wait(for: "maintenance to end")
         default: return nil
         }
     }

@@ -73,7 +73,7 @@ extension ClusterSettings {
         guard choosePrimary(name, of: step.epoch, at: now) else { return false }
         guard wasMember, failover[step.server]?.standing == .left else { return true }
         // Only a person can have let clients write at a candidate that is given up. So a crash there proves nothing.
-        return setStanding(.left, of: step.server, reason: "its commits have never waited for the cluster")
+        return setStanding(.left, of: step.server, reason: "its commits never waited for a semi-sync ACK from the cluster")
     }
 }
 

@@ -14,7 +14,7 @@ extension FailoverDecision {
     func end(_ bypasses: [BypassRecord]) -> Action { .change(.bypasses(bypasses.map { $0.at(.ended) })) }
 
     var waitForBypassed: Action {
-        reconcileReplicas() ?? .wait(for: "the server of the bypass, or for kingbus-ctl failover --to NAME --force")
+        reconcileReplicas() ?? .wait(for: "the server that is in bypass mode, or for kingbus-ctl failover --to NAME --force")
     }
 
     /// Nil if it is not registered.
@@ -38,14 +38,14 @@ extension FailoverDecision {
         for bypass in changed {
             guard let name = server(of: bypass)?.name, let facts = observed(name), facts.bypass?.record.id == bypass.id else { continue }
             guard bypass.step == .ended else {
-                return HistoryEvent(.bypass, "the commits of \(name) do not wait for the cluster \(bypass.summary)", subject: name)
+                return HistoryEvent(.bypass, "\(name) commits without waiting for the cluster \(bypass.summary)", subject: name)
             }
             let last = (try? SourceID(parsing: bypass.primaryUUID)).flatMap { facts.executed.lastNumber(source: $0) } ?? 0
             let gtids =
                 last < bypass.firstNumber
                 ? "none" : "\(bypass.primaryUUID):\(bypass.firstNumber)" + (last > bypass.firstNumber ? "-\(last)" : "")
             return HistoryEvent(
-                .bypass, "the bypass of \(name) has ended; the transactions that may not have waited: \(gtids)", subject: name)
+                .bypass, "the bypass on \(name) ended; transactions that may have committed without an ACK: \(gtids)", subject: name)
         }
         return nil
     }

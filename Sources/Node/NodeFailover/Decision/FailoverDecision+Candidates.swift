@@ -29,7 +29,7 @@ extension FailoverDecision {
     /// Why only a person may choose a server, as a clause; nil if its zone is no reason.
     package func zoneToStayIn(_ server: RegisteredServer) -> String? {
         guard !view.settings.policy.crossesZones, !primaryZone.isEmpty, server.zone != primaryZone else { return nil }
-        return "it is not in the zone \(primaryZone), so only a person may choose it"
+        return "it is not in zone \(primaryZone), so it can only be promoted manually"
     }
 
     /// The server of an adoption that is under way. Its clients may write while it does not answer Kingbus, so no other one may be chosen.
@@ -78,20 +78,20 @@ extension FailoverDecision {
         return nil
     }
 
-    private static let notBack = "it was the primary, and does not replicate again yet"
+    private static let notBack = "it is a former primary and has not rejoined as a replica yet"
 
     /// The reasons of ``reasonNotToChoose(_:isNamed:)`` that also stop a server which is chosen already.
     func reasonNotToOpen(_ server: RegisteredServer, isNamed: Bool = false) -> String? {
         guard server.priority > 0 else { return "its priority is 0" }
         guard view.maintenance(of: server.name) == nil else { return "it is in maintenance" }
-        guard !server.isLeaving else { return "it is being given back" }
+        guard !server.isLeaving else { return "it is being detached from Kingbus" }
         guard let facts = changeable(server.name) else {
-            return view[server.name].facts.flatMap(server.reasonToLeaveAlone) ?? "it does not answer"
+            return view[server.name].facts.flatMap(server.reasonToLeaveAlone) ?? "it does not respond"
         }
         if let reason = server.reasonToSuspect(facts) { return reason }
-        guard server.keptInReset == nil else { return "its binary log is being reset" }
+        guard server.keptInReset == nil else { return "its binlog is being reset" }
         if let obstacle = facts.obstacles.first { return obstacle.problem }
-        guard facts.areBinlogFiltersKnown else { return "its commits are slow, so its binlog filters are not known" }
+        guard facts.areBinlogFiltersKnown else { return "its binlog filters could not be checked because its commits are slow" }
         return isAdopted(server, facts, isNamed: isNamed)
             ? reasonNotToAdopt(server, facts) : reasonInTransactions(of: server, facts, isNamed: isNamed)
     }
@@ -99,11 +99,11 @@ extension FailoverDecision {
     /// Why a server that ``needsReset(_:)`` cannot become the primary; nil if it can.
     private func reasonNotToReset(_ server: RegisteredServer, _ facts: ObservedServer, isNamed: Bool) -> String? {
         guard facts.grants?.has("RELOAD") != false else {
-            return "its binary log has transactions that it has undone, and Kingbus lacks the privilege RELOAD to reset it"
+            return "its binlog contains rolled-back transactions, and resetting it requires the RELOAD privilege for the Kingbus account"
         }
         let isTarget = view.settings.openPrimary == nil && view.settings.primary?.target == server.name
         if isNamed || isTarget && server.isResetAllowed { return nil }
-        return "its binary log has transactions that it has undone, so only failover --force --to \(server.name) can choose it"
+        return "its binlog contains rolled-back transactions, so only failover --force --to \(server.name) can promote it"
     }
 
     /// Why the transactions of a server keep it from becoming the primary; nil if they do not.
@@ -117,13 +117,13 @@ extension FailoverDecision {
         let harmless = server.standing == .member ? view[server.name].evidence.expendable : nil
         let surplus = facts.executed.subtracting(view.log).subtracting(harmless ?? GTIDSet())
         guard surplus.isEmpty || canReturn(server, facts) else {
-            return "it has transactions that the cluster does not have: \(surplus.brief)"
+            return "it has errant transactions: \(surplus.brief)"
         }
         guard server.surplus.isSubset(of: view.log) else {
             // As the primary, it would use these GTIDs for other transactions.
-            return "the GTIDs of transactions that it has undone are not used yet: \(server.surplus.subtracting(view.log).brief)"
+            return "no empty transactions have been injected yet for its rolled-back GTIDs: \(server.surplus.subtracting(view.log).brief)"
         }
-        return server.standing == .held ? "it waits for a person" : nil
+        return server.standing == .held ? "it is held until an operator acts" : nil
     }
 
     /// Why a server could not get the transactions that it lacks; nil if it could.
@@ -133,7 +133,7 @@ extension FailoverDecision {
         if let twin = twin(of: server.name), let uuid = view.settings[twin]?.serverUUID,
             !view.required.subtracting(facts.executed).committed(at: uuid).isEmpty
         {
-            return "it has the server_id of \(twin), and skips its transactions"
+            return "it has the same server_id as \(twin) and skips that server's transactions"
         }
         return nil
     }
@@ -147,10 +147,10 @@ extension FailoverDecision {
 
     private func reasonNotToAdopt(_ server: RegisteredServer, _ facts: ObservedServer) -> String? {
         // It may lack rows, although it has their GTIDs.
-        guard server.standing != .held || server.isHeldForOwnTransactions else { return "it waits for a person" }
+        guard server.standing != .held || server.isHeldForOwnTransactions else { return "it is held until an operator acts" }
         guard view[server.name].progress.gap.isEmpty else { return "it has skipped transactions" }
         let purged = facts.purged.subtracting(view.log)
-        return purged.isEmpty ? nil : "its binary log no longer has transactions that the cluster needs: \(purged.brief)"
+        return purged.isEmpty ? nil : "it has purged binlogs with transactions that the cluster needs: \(purged.brief)"
     }
 
     /// Whether a former primary can become the primary again with transactions that only it has. The cluster then pulls them from it.

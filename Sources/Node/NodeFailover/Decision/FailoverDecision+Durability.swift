@@ -61,6 +61,6 @@ extension RegisteredServer {
     /// ``mayLackRows(_:)`` as a clause; nil if it does not.
     func reasonToSuspect(_ facts: ObservedServer?) -> String? {
         guard mayLackRows(facts) else { return nil }
-        return durability == .suspect ? Durability.suspicion : "it has restarted after a run without syncs, and may have crashed"
+        return durability == .suspect ? Durability.suspicion : "it restarted after running with non-durable settings, and may have crashed"
     }
 }

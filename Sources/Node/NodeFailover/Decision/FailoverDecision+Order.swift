@@ -22,23 +22,21 @@ extension FailoverDecision {
         let facts = changeable(server.name) ?? ObservedServer()
         let zone = primaryZone
         return [
-            Criterion(isWorse: server.name != view.settings.primary?.target, "it was asked for", "it was not asked for"),
-            Criterion(
-                isWorse: !facts.executed.isSubset(of: view.log), "it has only transactions of the cluster",
-                "it has transactions that the cluster does not have"),
+            Criterion(isWorse: server.name != view.settings.primary?.target, "it is the requested target", "it was not requested"),
+            Criterion(isWorse: !facts.executed.isSubset(of: view.log), "it has no errant transactions", "it has errant transactions"),
             // Writers would wait for it.
             Criterion(
-                isWorse: facts.isLocked || !isNear(server.name), "it can have everything within seconds",
-                facts.isLocked ? "it has a global read lock" : "it is more than \(Self.nearSeconds) s behind"),
+                isWorse: facts.isLocked || !isNear(server.name), "it can catch up within seconds",
+                facts.isLocked ? "it has a global read lock" : "it lags by more than \(Self.nearSeconds) s"),
             // Its backup would be ended.
-            Criterion(isWorse: facts.hasBackupLock, "no backup runs there", "a backup runs there"),
+            Criterion(isWorse: facts.hasBackupLock, "it is not running a backup", "it is running a backup"),
             // A server of an older release series may not be able to replicate from it.
             Criterion(isWorse: facts.releaseSeries > oldest, "it runs the oldest release series", "it runs a newer release series"),
             // The other one would skip its transactions.
-            Criterion(isWorse: twin(of: server.name) != nil, "its server_id is unique", "another server has its server_id"),
+            Criterion(isWorse: twin(of: server.name) != nil, "its server_id is unique", "another server has the same server_id"),
             Criterion(isWorse: wouldMissTargetLag(server.name), "it catches up much sooner", "it needs much longer to catch up"),
-            Criterion(isWorse: !zone.isEmpty && server.zone != zone, "it is in the zone \(zone)", "it is not in the zone \(zone)"),
-            Criterion(isWorse: isReturning(server), "it replicates", "it was the primary, and does not replicate again yet"),
+            Criterion(isWorse: !zone.isEmpty && server.zone != zone, "it is in zone \(zone)", "it is not in zone \(zone)"),
+            Criterion(isWorse: isReturning(server), "it is replicating", "it is a former primary and has not rejoined as a replica yet"),
             Criterion(.max - server.priority, "it has the highest priority", "it has a lower priority"),
             Criterion(view.required.subtracting(facts.executed).count, "it has the most transactions", "it has fewer transactions"),
         ]
@@ -59,22 +57,22 @@ extension FailoverDecision {
         guard let one = view.settings[first], let other = view.settings[second] else { return nil }
         guard let (own, others) = zip(criteria(of: one), criteria(of: other)).first(where: { $0.0.value != $0.1.value }) else {
             return first < second
-                ? ("it is as good as \(second), and its name comes first", "it is as good, and its name comes later") : nil
+                ? ("it ties with \(second), and its name sorts first", "it ranks equally, but its name sorts later") : nil
         }
         return own.value < others.value ? (own.better, others.worse) : nil
     }
 
     /// Why a server comes before all other candidates, as a clause.
     package func reasonToPrefer(_ name: String, besides excluded: Set<String>) -> String {
-        let lock = changeable(name)?.lock.map { "; a failover ends the session that has \($0) there" } ?? ""
-        if name == view.settings.primary?.target { return "it was asked for" + lock }
-        if changeable(name).map(isBypassed) == true { return "a bypass has let its commits go on" }
-        if name == wayBack { return "the planned change has not ended in time" }
+        let lock = changeable(name)?.lock.map { "; a failover kills the session that holds \($0) on it" } ?? ""
+        if name == view.settings.primary?.target { return "it is the requested target" + lock }
+        if changeable(name).map(isBypassed) == true { return "it has been committing in bypass mode" }
+        if name == wayBack { return "the switchover timed out" }
         guard let rival = candidates(besides: excluded.union([name])).first else {
             let slow = candidates(besides: [name]).first { $0 != view.settings.openPrimary?.name }
-            return (slow.map { "\($0) has failed, or is too slow" } ?? "no other server can become the primary") + lock
+            return (slow.map { "\($0) failed or is too slow" } ?? "no other server can be promoted") + lock
         }
-        return (reasons(for: name, before: rival)?.better ?? "writers would wait longer for \(rival)") + lock
+        return (reasons(for: name, before: rival)?.better ?? "promoting \(rival) would block writes for longer") + lock
     }
 
     /// The event for the history that only the leader can make; nil if the settings show everything about the change.
@@ -83,15 +81,16 @@ extension FailoverDecision {
         case .choose(let name): return event(forChoiceOf: name)
         case .bypasses(let bypasses): return event(forBypasses: bypasses)
         case .keep:
-            let wait = view.leavingWait.isEmpty ? "it has not ended in time" : "it has waited too long for \(view.leavingWait)"
-            let reason = !view.bypasses.isEmpty ? "a bypass has begun" : view.isOwnStep ? wait : "the leader has changed"
-            return HistoryEvent(.cancelled, "the change was given up, because \(reason)", subject: view.settings.primary?.server ?? "")
+            let wait = view.leavingWait.isEmpty ? "it timed out" : "it timed out waiting for \(view.leavingWait)"
+            let reason = !view.bypasses.isEmpty ? "a bypass started" : view.isOwnStep ? wait : "the leader changed"
+            return HistoryEvent(.cancelled, "the switchover was aborted because \(reason)", subject: view.settings.primary?.server ?? "")
         case .standing(.undoing, let name, _, let surplus, _):
             let readers = view[name].formerReaders
             guard !readers.isEmpty else { return nil }
             let names = readers.map(\.name).joined(separator: ", ")
             return HistoryEvent(
-                .server, "\(names) read from \(name), and may keep the transactions that are undone there: \(surplus)", subject: name)
+                .server, "\(names) replicated from \(name) and may retain the transactions being rolled back on it: \(surplus)",
+                subject: name)
         default: return nil
         }
     }
@@ -103,7 +102,7 @@ extension FailoverDecision {
         let fault = givenUp.compactMap { other in view.settings[other].flatMap { reasonNotToOpen($0) }.map { "; \(other): \($0)" } }
             .joined()
         return HistoryEvent(
-            .chosen, "\(name) is chosen\(givenUp.map { " instead of \($0)" }.joined()): \(reason)\(fault)", subject: name,
+            .chosen, "\(name) was chosen for promotion\(givenUp.map { " instead of \($0)" }.joined()): \(reason)\(fault)", subject: name,
             from: primary.former,
             to: name, cause: primary.cause)
     }

@@ -18,9 +18,9 @@ extension FailoverDecision {
         guard let facts = changeable(server.name) else { return nil }
         // The server would never get the missing transactions, and writers would wait for it.
         if let channel = facts.channel, !channel.isReceiving {
-            return "it does not receive transactions" + (channel.error.isEmpty ? "" : ": \(channel.error)")
+            return "its replication I/O thread is not running" + (channel.error.isEmpty ? "" : ": \(channel.error)")
         }
-        return view[server.name].refusesLogin ? "it does not let Kingbus log in" : facts.lock.map { "it has \($0)" }
+        return view[server.name].refusesLogin ? "it rejects the login of the Kingbus account" : facts.lock.map { "it has \($0)" }
     }
 
     func giveUp(at name: String, _ old: ObservedServer) -> Action {
@@ -29,7 +29,7 @@ extension FailoverDecision {
         if old.isReadOnly { return .perform(.open, on: name) }
         // A leader of release 0.5.0 holds no `TaskLock`. Its statement may still wait there, and make the server read-only later.
         let isSettled = view.isOwnStep || view.featureLevel >= .six || view.stepAge >= Self.lockTimeout
-        return isSettled ? .change(.keep) : .wait(for: "an earlier change to end")
+        return isSettled ? .change(.keep) : .wait(for: "an earlier switchover to finish")
     }
 
     /// The former primary, if a planned change has closed it and is overdue.

@@ -71,7 +71,7 @@ extension FailoverDecision {
             && server.surplus.isSubset(of: view.log)
     }
 
-    static let writtenToReplica = "somebody has written to this replica"
+    static let writtenToReplica = "a client wrote directly to this replica"
 
     /// Finds out whether the transactions that only a candidate has change no data. Then it can become the primary, and the cluster pulls them.
     ///

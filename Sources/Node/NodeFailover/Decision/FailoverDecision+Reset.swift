@@ -44,7 +44,7 @@ extension FailoverDecision {
         if facts.purged.isEmpty, evidence.reasonToHold == nil {
             return prove(others, at: server, unprovedReason: Self.writtenToReplica) ?? reset
         }
-        return holdForCopy(server, facts, "its data has changed during the reset of its binary log, before which it had \(kept)")
+        return holdForCopy(server, facts, "its data changed while its binlog was being reset; before the reset it had \(kept)")
     }
 }
 
@@ -80,7 +80,7 @@ extension ClusterSettings {
     /// ``FailoverSettings/undone``.
     mutating func endReset(of name: String) -> Bool {
         guard let server = failover[name], server.keptInReset != nil else { return false }
-        note(HistoryEvent(.server, "the binary log of \(name) is reset, and has empty transactions for \(server.surplus)", subject: name))
+        note(HistoryEvent(.server, "the binlog of \(name) was reset, with empty transactions for \(server.surplus)", subject: name))
         return setStanding(.member, of: name) && setStanding(.fenced, of: name)
     }
 }

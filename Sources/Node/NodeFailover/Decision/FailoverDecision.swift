@@ -53,7 +53,7 @@ package struct FailoverDecision {
     /// The ``observed(_:)`` facts of a server that Kingbus may change or choose.
     package func changeable(_ name: String) -> ObservedServer? { view.isLeftAlone(name) ? nil : observed(name) }
 
-    static let anyCandidate = "a server that can become the primary"
+    static let anyCandidate = "a server that can be promoted"
 
     /// Whether a primary is needed, and this node knows no server that can become it.
     var lacksCandidate: Bool {
@@ -65,7 +65,7 @@ package struct FailoverDecision {
 
     /// Nil unless an adoption is under way.
     var waitForAdopted: Action? {
-        adopted.map { .wait(for: "\($0), which was promoted by hand, or a person to name another server") }
+        adopted.map { .wait(for: "\($0), which was promoted manually, or for an operator to specify another server") }
     }
 
     /// Nil if no task is under way for the server.
@@ -83,18 +83,18 @@ package struct FailoverDecision {
 
     /// Why only a person may replace the primary; nil if Kingbus may do it. This does not depend on whether another server can take its place.
     package var reasonNotToReplace: String? {
-        if !view.settings.isAutomatic { return "automatic failover is off" }
+        if !view.settings.isAutomatic { return "automatic failover is disabled" }
         if let maintenance = view.settings.maintenanceOfPrimary(at: view.now) { return "\(maintenance.subject) is in maintenance" }
         guard view.settings.mayChangeAutomatically(at: view.now) else {
-            return "\(view.settings.policy.limitReached), so a person has to decide"
+            return "\(view.settings.policy.limitReached), so an operator must decide"
         }
-        if let obstacle = obstacleToOpening(nil) { return "\(obstacle), so a person has to decide" }
+        if let obstacle = obstacleToOpening(nil) { return "\(obstacle), so an operator must decide" }
         return reasonOfLoss
     }
 
     /// Why only `failover --force` may replace the primary while it does not answer; nil if no commit can be lost.
     package var reasonOfLoss: String? {
-        view.lossRisk.map { "commits that it has reported to clients can be lost (\($0)), so a person has to decide" }
+        view.lossRisk.map { "commits that it confirmed to clients could be lost (\($0)), so an operator must decide" }
     }
 
     /// The server of the present step, as a set.
@@ -129,7 +129,7 @@ package struct FailoverDecision {
     ///
     /// - Parameter name: nil for any server.
     package func obstacleToOpening(_ name: String?) -> String? {
-        writableServers(besides: primaryName).first { $0 != name && staysWritable($0) }.map { "\($0) accepts writes" }
+        writableServers(besides: primaryName).first { $0 != name && staysWritable($0) }.map { "\($0) is writable" }
     }
 
     /// What must happen before a server is opened; nil if no other one accepts writes.
@@ -147,7 +147,7 @@ package struct FailoverDecision {
 extension FailoverPolicy {
     /// Why automatic failover pauses, as a clause.
     package var limitReached: String {
-        maxPerHour == 1 ? "a primary was replaced within the last hour" : "primaries were replaced \(maxPerHour) times within an hour"
+        maxPerHour == 1 ? "a primary was replaced within the last hour" : "the primary was replaced \(maxPerHour) times within an hour"
     }
 }
 

@@ -32,7 +32,7 @@ package struct HealthCheck: Sendable {
         guard logAgeSeconds < Double(settings.policy.detectSeconds) || isPrimaryUnrivalled else {
             return "this node is cut off from the cluster, and another server may be the primary by now"
         }
-        guard let answer else { return isWritableForOthers() ? nil : "it does not answer" }
+        guard let answer else { return isWritableForOthers() ? nil : "it does not respond" }
         return server.reasonNotToWrite(answer)
     }
 
@@ -44,30 +44,31 @@ package struct HealthCheck: Sendable {
         if let reason = server.reasonToSuspect(answer?.facts) { return reason }
         // Its tables may have rows that no other server has. A replica with a filter is held, too, and its clients may rely on it.
         guard server.standing == .member || server.standing == .held && answer?.facts.filters.isEmpty == false else {
-            return server.standing == .held ? "it waits for a person" : "it was the primary, and does not replicate again yet"
+            return server.standing == .held
+                ? "it is held until an operator acts" : "it is a former primary and has not rejoined as a replica yet"
         }
-        guard let answer else { return "it does not answer" }
+        guard let answer else { return "it does not respond" }
         return server.reasonToLeaveAlone(answer.facts) ?? reasonInReplication(answer) ?? maxLag.flatMap { reasonInLag(answer, maxLag: $0) }
     }
 
     private func reasonInReplication(_ answer: ServerMonitor.Answer) -> String? {
         let facts = answer.facts
-        guard !facts.isOffline else { return "it does not accept clients" }
-        guard facts.isReadOnly else { return "it accepts writes" }
+        guard !facts.isOffline else { return "it has offline_mode=ON" }
+        guard facts.isReadOnly else { return "it is writable" }
         guard facts.executed.committed(at: facts.serverUUID).isSubset(of: log) else {
-            return "it has transactions that the cluster does not have"
+            return "it has errant transactions"
         }
-        guard facts.channel?.isApplying == true else { return "it does not replicate" }
+        guard facts.channel?.isApplying == true else { return "its replication SQL thread is not running" }
         return answer.progress.gap.isEmpty ? nil : "it has skipped transactions"
     }
 
     private func reasonInLag(_ answer: ServerMonitor.Answer, maxLag: UInt64) -> String? {
-        guard !settings.isAhead(of: log, allFacts) else { return "its lag is not known, because the primary commits without the cluster" }
-        guard let lag = answer.progress.lagSeconds(of: answer.facts, behind: log) else { return "its lag is not known" }
-        guard lag <= maxLag else { return "it is \(lag) s behind" }
+        guard !settings.isAhead(of: log, allFacts) else { return "its lag is unknown because the primary commits without the cluster" }
+        guard let lag = answer.progress.lagSeconds(of: answer.facts, behind: log) else { return "its lag is unknown" }
+        guard lag <= maxLag else { return "it lags by \(lag) s" }
         guard logAgeSeconds >= max(LogMoment.currentSeconds, Double(maxLag)) else { return nil }
         let isLogComplete = isPrimaryUnrivalled && settings.openPrimary.flatMap { allFacts[$0.name] }?.executed.isSubset(of: log) == true
-        return isLogComplete ? nil : "its lag is not known, because this node is cut off from the cluster"
+        return isLogComplete ? nil : "its lag is unknown because this node is cut off from the cluster"
     }
 
     /// Whether each server that could have replaced the primary is seen to be read-only, and to have committed nothing that the log lacks.
@@ -100,8 +101,8 @@ extension RegisteredServer {
     /// Why clients cannot commit there, if it is the primary; nil if they can.
     func reasonNotToWrite(_ answer: ServerMonitor.Answer) -> String? {
         guard answer.facts.serverUUID == serverUUID else { return reasonToLeaveAlone(answer.facts) }
-        if answer.facts.isReadOnly { return "it does not accept writes" }
+        if answer.facts.isReadOnly { return "it is read-only" }
         if isOpenedUnduly(answer.facts) { return reasonToSuspect(answer.facts) }
-        return answer.facts.isOffline ? "it does not accept clients" : answer.progress.reasonForWaiting
+        return answer.facts.isOffline ? "it has offline_mode=ON" : answer.progress.reasonForWaiting
     }
 }

@@ -86,12 +86,13 @@ struct HookSchedule: Sendable {
         let event: HistoryEvent =
             if step.step == .leaving {
                 HistoryEvent(
-                    .leaving, "\(step.server) is to be replaced", subject: step.server, from: step.server, to: step.target, cause: .request)
+                    .leaving, "\(step.server) is about to be replaced as the primary", subject: step.server, from: step.server,
+                    to: step.target, cause: .request)
             } else {
                 settings.history.events.last { $0.kind == .closed && $0.epoch == step.epoch }
                     ?? HistoryEvent(
-                        .closed, "\(step.former) is closed: \(step.cause.text)", subject: step.former, from: step.former, to: step.target,
-                        cause: step.cause)
+                        .closed, "Kingbus no longer acknowledges commits from \(step.former): \(step.cause.text)", subject: step.former,
+                        from: step.former, to: step.target, cause: step.cause)
             }
         let hasEnded = event.kind == .closed && event.hook != .due
         gate = Gate(call: HookCall(name, for: event, in: settings), isDue: step.step != .leaving, endedAt: hasEnded ? now : nil)
@@ -117,7 +118,7 @@ struct HookSchedule: Sendable {
 
     /// Why the planned change is to be given up; nil if it is not.
     var cancellation: String? {
-        gate.flatMap { $0.isCancelling ? $0.failure : nil }.map { "the hook \(HookCall.beforeChange) has cancelled the change: it \($0)" }
+        gate.flatMap { $0.isCancelling ? $0.failure : nil }.map { "the hook '\(HookCall.beforeChange)' canceled the switchover: it \($0)" }
     }
 
     /// Notes the ends of calls, and gives up a change that the hook has cancelled.

@@ -42,7 +42,7 @@ struct PrimaryRules: ServerRuleList {
         guard isClosed, server.mayLackRows(facts) else { return nil }
         guard server.durability == .suspect else { return .idle }
         return decision.replace(because: .loss) ?? decision.reconcileReplicas()
-            ?? .wait(for: "a person to replace or accept \(name), which may lack rows")
+            ?? .wait(for: "an operator to replace or accept \(name), which may be missing rows")
     }
 
     /// The primary has lost the end of its binlog in a crash, and would use these GTIDs again. Another server that has the transactions can
@@ -56,7 +56,7 @@ struct PrimaryRules: ServerRuleList {
         if facts.waitsForACK { return perform(.fence) }
         let lost = decision.lostTransactions(of: server, facts)
         if facts.canGetBack(lost) { return perform(.replicate(recovering: lost)) }
-        return decision.reconcileReplicas() ?? .wait(for: "a person to make another server the primary: \(name) has lost transactions")
+        return decision.reconcileReplicas() ?? .wait(for: "an operator to promote another server: \(name) has lost transactions")
     }
 
     /// After a restart, the primary may begin as a replica.

@@ -40,7 +40,7 @@ struct PromotionRules: ServerRuleList {
     /// A backup has begun at the target just after the old primary was closed.
     private var waitForLock: Action? {
         guard facts.isLocked, facts.isReadOnly, canGoBack, name != decision.wayBack else { return nil }
-        return .wait(for: "the global read lock at \(name) to end")
+        return .wait(for: "the global read lock on \(name) to be released")
     }
 
     private var catchUp: Action? {
@@ -68,9 +68,9 @@ struct PromotionRules: ServerRuleList {
     /// The operator's hook powers the former primary off, or moves an address away from it.
     private var waitForHook: Action? {
         if let failure = view.hookFailure {
-            return .wait(for: "the hook closed to succeed (it \(failure)), or for kingbus-ctl failover --to \(name) --force")
+            return .wait(for: "the hook 'closed' to succeed (it \(failure)), or for kingbus-ctl failover --to \(name) --force")
         }
-        return view.waitsForHook ? .wait(for: "the hook closed") : nil
+        return view.waitsForHook ? .wait(for: "the hook 'closed'") : nil
     }
 }
 
@@ -82,7 +82,7 @@ struct CatchUpRules: ServerRuleList {
         Rule("choose a server that catches up sooner", \.chooseFaster),
         Rule("kill the sessions that block the applier", \.endLocks),
         Rule("connect the chosen server to the leader", \.connect),
-        Rule("wait for the chosen server to catch up") { .wait(for: "\($0.name) to have everything") },
+        Rule("wait for the chosen server to catch up") { .wait(for: "\($0.name) to catch up") },
     ]
 
     /// After this time the server is connected to this node, in seconds.

@@ -81,7 +81,7 @@ struct RejoinRules: ServerRuleList {
     private var holdAfterReset: Action? {
         let forgotten = record.progress.forgotten
         guard isBeforeUndoing, !facts.isOpen, !forgotten.isEmpty else { return nil }
-        return holdForCopy("its GTIDs were reset, so they no longer show which rows it has: \(forgotten.brief)")
+        return holdForCopy("its GTIDs were reset, so gtid_executed no longer reflects its data: \(forgotten.brief)")
     }
 
     /// The former primary was only cut off, and its commits still wait. The fence lets them reach its tables, so the log notes that first.
@@ -103,14 +103,14 @@ struct RejoinRules: ServerRuleList {
         guard needsUndoing else { return nil }
         guard state == .fenced else { return decision.prove(surplus, at: server, unprovedReason: reasonToDoubtCrash) }
         guard server.reason.isEmpty else { return nil }
-        return decision.prove(surplus, at: server, unprovedReason: "Kingbus has not seen their commits wait")
+        return decision.prove(surplus, at: server, unprovedReason: "Kingbus did not see these commits waiting for an ACK")
     }
 
     /// Why the last commits before a restart may have been confirmed; nil if only the binlog can show that.
     private var reasonToDoubtCrash: String? {
         if !server.reason.isEmpty { return server.reason }
         if facts.wasBypassed { return ObservedServer.bypassRisk }
-        return facts.hasReportedWithoutACK ? "it was shut down while commits waited, or they have stopped waiting" : nil
+        return facts.hasReportedWithoutACK ? "it was shut down while commits waited for an ACK, or its commits stopped waiting" : nil
     }
 
     /// The proof is only in this leader's memory. The log gets the set that may be rolled back.

@@ -54,13 +54,13 @@ struct ReplicaRules: ServerRuleList {
     /// The replica had the `server_id` of a primary, and has ignored its transactions. If it got them now, they would overwrite newer rows.
     private var holdForGap: Action? {
         let gap = record.progress.gap
-        return gap.isEmpty ? nil : holdForCopy("it has skipped transactions, and applied later ones: \(gap.brief)")
+        return gap.isEmpty ? nil : holdForCopy("it has a GTID gap (it skipped transactions and applied later ones): \(gap.brief)")
     }
 
     /// With a replication filter, the replica gets all GTIDs, but not all rows. It must never become the primary.
     private var holdForFilter: Action? {
         guard server.priority > 0, case let filters = facts.filters, !filters.isEmpty else { return nil }
-        return decision.hold(server, facts, "it may have left out changes, because \(filters.problems). \(filters.hint(at: name))")
+        return decision.hold(server, facts, "it may have filtered out changes because \(filters.problems). \(filters.hint(at: name))")
     }
 
     /// Cron has run FLUSH PRIVILEGES, which gets a GTID in spite of `super_read_only`. Or somebody has written rows, and the replica is held.

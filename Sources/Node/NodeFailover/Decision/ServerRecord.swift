@@ -122,9 +122,9 @@ extension RegisteredServer {
     /// Why Kingbus must change nothing at the server that has given this answer, as a clause; nil if it may.
     package func reasonToLeaveAlone(_ facts: ObservedServer) -> String? {
         guard facts.serverUUID == serverUUID else {
-            return "it has the server_uuid \(facts.serverUUID), and was registered with \(serverUUID)"
+            return "its server_uuid is \(facts.serverUUID), but it was registered with \(serverUUID)"
         }
-        if facts.hasUnfinishedCopy { return "a copy of the data to it has not ended" }
+        if facts.hasUnfinishedCopy { return "a clone to it has not finished" }
         return facts.isGroupMember ? "it is a member of Group Replication" : nil
     }
 }

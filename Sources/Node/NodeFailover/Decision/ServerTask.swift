@@ -112,26 +112,26 @@ extension ServerTask {
     /// Completes "waiting for db1 to …".
     var goal: String {
         switch self {
-        case .endEarlierTask: "end the session of an earlier task"
-        case .endLocks: "end the sessions that lock it"
-        case .resetChannel: "forget its former source"
-        case .open, .openWithoutWaiting: "accept writes"
-        case .removeMark: "remove the mark of a bypass"
-        case .restoreWaiting: "make its commits wait for the cluster"
-        case .restorePrimary, .restoreReplica: "save the settings for its next start"
+        case .endEarlierTask: "kill the session of an earlier task"
+        case .endLocks: "kill the sessions that hold blocking locks"
+        case .resetChannel: "reset its former replication source"
+        case .open, .openWithoutWaiting: "become writable"
+        case .removeMark: "remove the bypass marker"
+        case .restoreWaiting: "restore its semi-sync settings"
+        case .restorePrimary, .restoreReplica: "persist its startup settings"
         case .makeReadOnly: "become read-only"
         case .receive: "receive transactions"
-        case .renewLogin: "get the present password for the nodes"
+        case .renewLogin: "switch to the current replication password"
         case .refetchRelayLog: "fetch its relay log again"
-        case .findCrash: "show whether it has crashed"
-        case .skip: "reserve the GTIDs that were cut from its binary log"
+        case .findCrash: "be checked for a crash"
+        case .skip: "reserve the GTIDs that were trimmed from its binlog"
         case .endReplication: "stop replicating"
-        case .fence: "end its clients' writes"
-        case .examine(let surplus, _): "send \(surplus.count) transactions that only it has"
-        case .undo(let surplus): "undo \(surplus.count) transactions that only it has"
-        case .cover: "use the GTIDs of transactions that were undone"
-        case .resetBinlog: "reset its binary log"
-        case .replicate: "replicate"
+        case .fence: "be fenced"
+        case .examine(let surplus, _): "send \(surplus.count) errant transactions for inspection"
+        case .undo(let surplus): "roll back \(surplus.count) errant transactions"
+        case .cover: "inject empty transactions for errant GTIDs"
+        case .resetBinlog: "reset its binlog"
+        case .replicate: "start replicating"
         case .enableEvents: "enable scheduled events"
         }
     }
@@ -175,11 +175,11 @@ extension ServerTask {
         case .endLocks:
             let ids = try session.endLocks()
             guard !ids.isEmpty else { return }
-            target.tools.logger.warning("\(target.name): sessions whose locks delay the failover are ended: \(ids.joined(separator: ", "))")
+            target.tools.logger.warning("\(target.name): killed sessions whose locks delayed the failover: \(ids.joined(separator: ", "))")
         case .receive(let address):
             let channel = try session.defaultChannel()
             if target.isReceiving, !channel.isReceiving, channel.error.isEmpty {
-                throw ServerTaskError(reason: "somebody has stopped its receiver", isOutdated: true)
+                throw ServerTaskError(reason: "its replication I/O thread was stopped manually", isOutdated: true)
             }
             try session.createChannel(target.login)
             try session.receive(from: address, target.login)

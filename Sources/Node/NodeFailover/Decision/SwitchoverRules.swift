@@ -7,7 +7,7 @@ struct SwitchoverRules: ServerRuleList {
     static let rules: [Rule<Self>] = [
         Rule("wait for the old primary's task") { $0.decision.waitForTask(of: $0.name) },
         Rule("give up the switchover", \.giveUp),
-        Rule("wait for the hook before-change") { $0.view.waitsForHook ? .wait(for: "the hook before-change") : nil },
+        Rule("wait for the hook before-change") { $0.view.waitsForHook ? .wait(for: "the hook 'before-change'") : nil },
         Rule("wait for a target of the switchover", \.waitForTarget),
         Rule("drain the proxies") { $0.view.waitsForProxies && !$0.facts.isSuperReadOnly ? waitForProxies : nil },
         Rule("make the old primary read-only") { $0.facts.isSuperReadOnly ? nil : $0.perform(.makeReadOnly) },
@@ -17,7 +17,7 @@ struct SwitchoverRules: ServerRuleList {
     ]
 
     /// See ``ProxyDrain``.
-    static let waitForProxies = FailoverDecision.Action.wait(for: "the proxies to hold back their writers")
+    static let waitForProxies = FailoverDecision.Action.wait(for: "the proxies to pause their write connections")
 
     let decision: FailoverDecision
     let primary: PrimaryStep
@@ -42,7 +42,7 @@ struct SwitchoverRules: ServerRuleList {
     private var waitForTarget: Action? {
         guard targets.isEmpty else { return nil }
         let reason = wanted.count == 1 ? decision.reasonNotToSwitch(to: wanted[0]) : decision.obstacleToOpening(nil)
-        let subject = primary.target.isEmpty ? FailoverDecision.anyCandidate : "\(primary.target), which cannot become the primary now"
+        let subject = primary.target.isEmpty ? FailoverDecision.anyCandidate : "\(primary.target), which cannot be promoted now"
         return .wait(for: subject + (reason.map { " (\($0))" } ?? ""))
     }
 
@@ -51,7 +51,7 @@ struct SwitchoverRules: ServerRuleList {
 
     /// While the target lags, the switchover can still be given up at once.
     private var waitForCatchUp: Action? {
-        targets.contains(where: decision.hasEverything) ? nil : .wait(for: "\(targets.joined(separator: " or ")) to have everything")
+        targets.contains(where: decision.hasEverything) ? nil : .wait(for: "\(targets.joined(separator: " or ")) to catch up")
     }
 
     /// An operator may have disabled a scheduled event just before, so the log gets their list first.

@@ -49,9 +49,10 @@ package struct Handback: Sendable {
             former[ServerInventory.timeoutVariable] = nil
             warnings.append(
                 isPrimary
-                    ? "its commits still wait for the cluster, until it restarts. To end that now, run there: SET GLOBAL \(switchName) = OFF. "
+                    ? "its commits still wait for an ACK from the cluster until it restarts. "
+                        + "To disable semi-sync now, run on it: SET GLOBAL \(switchName) = OFF. "
                         + "To keep it, run: SET PERSIST \(switchName) = ON, \(facts.name(of: "rpl_semi_sync_source_timeout")) = 4294967295"
-                    : "it still replicates from the nodes, and stays read-only until it restarts")
+                    : "it still replicates from the Kingbus nodes, and stays read-only until it restarts")
         } else if isPrimary {
             endWaiting(&former, otherReplicas: inventory.acknowledgers.subtracting([clusterUUID]).count)
         } else if let primary = cluster.failover.openPrimary {
@@ -71,7 +72,7 @@ package struct Handback: Sendable {
             // A primary whose commits still wait for the cluster needs its syncs. And a person may have set another value since.
             let isKept = keepsReplication && isPrimary || facts[name] != "1"
             if !isKept, variable.value != "1" {
-                changes.append("set \(name)=\(variable.value) again, with which a power cut can lose rows")
+                changes.append("restore \(name)=\(variable.value), which can lose rows in a power failure")
             }
             settings += isKept ? Self.statements(saving: name, as: variable.persisted, at: facts) : statements(name, variable)
         }
@@ -81,7 +82,7 @@ package struct Handback: Sendable {
         settings += ConnectErrors.setting.statements(revertingTo: own, at: facts)
         // It has restarted in the middle of this.
         if isPrimary, !keepsReplication, facts.isYetToBeOpened { settings.append("SET GLOBAL read_only = OFF") }
-        if !settings.isEmpty { changes.append("set its variables and its saved settings back") }
+        if !settings.isEmpty { changes.append("restore its global and persisted variables") }
         changes += plugins.map { "uninstall the plugin \($0)" }
     }
 
@@ -131,10 +132,10 @@ package struct Handback: Sendable {
         wanted[ServerInventory.timeoutVariable] =
             own?.variables[ServerInventory.timeoutVariable] ?? (isKingbusTimeout ? .init(value: "DEFAULT") : nil)
         if model == nil {
-            let rest = isPrimary ? "it gets MySQL's defaults" : "it goes on starting read-only"
-            warnings.append("no settings of a \(isPrimary ? "primary" : "replica") from before Kingbus are known, so \(rest)")
+            let rest = isPrimary ? "it gets MySQL's defaults" : "it will still start read-only"
+            warnings.append("no \(isPrimary ? "primary" : "replica") settings were recorded before Kingbus took over, so \(rest)")
         } else if own?.wasPrimary != isPrimary {
-            warnings.append("it had another role before Kingbus; check that its my.cnf fits a \(isPrimary ? "primary" : "replica")")
+            warnings.append("it had a different role before Kingbus; check that its my.cnf suits a \(isPrimary ? "primary" : "replica")")
         }
         return wanted.filter { facts[$0.key] != nil }
     }
@@ -168,12 +169,12 @@ package struct Handback: Sendable {
         settings += inventory.replica.statements(toList: [])
         guard facts.grants?.has("RELOAD") == false else {
             settings.append("RESET REPLICA ALL")
-            return changes.append("remove its settings for replication")
+            return changes.append("remove its replication configuration (RESET REPLICA ALL)")
         }
         former[ServerInventory.startVariable] = nil
         warnings.append(
-            "it keeps its settings for replication, because Kingbus's user lacks RELOAD. Run there: RESET REPLICA ALL; "
-                + "RESET PERSIST IF EXISTS skip_replica_start")
+            "it keeps its replication configuration because the Kingbus account does not have the RELOAD privilege. "
+                + "Run on it: RESET REPLICA ALL; RESET PERSIST IF EXISTS skip_replica_start")
     }
 
     private mutating func endWaiting(_ former: inout [String: FormerSettings.Variable], otherReplicas: Int) {
@@ -182,15 +183,15 @@ package struct Handback: Sendable {
         if former[Requirement.semiSyncSwitch]?.value == "ON" {
             guard otherReplicas < awaited else {
                 plugins.removeAll { $0 == ServerPlugin.semiSync.name }
-                return changes.append("let its commits wait for its own replicas, and no longer for the cluster")
+                return changes.append("wait for semi-sync ACKs from its own replicas instead of the cluster")
             }
             former[Requirement.semiSyncSwitch] = .init(value: "OFF", persisted: "OFF")
             warnings.append(
-                "semi-synchronous replication was on before Kingbus, and is off now, because too few replicas acknowledge commits. "
-                    + "Switch it on at the replicas, and then run there: SET PERSIST \(switchName) = ON")
+                "semi-sync was enabled before Kingbus, but is now disabled because too few replicas acknowledge commits. "
+                    + "Enable it on the replicas, then run on the primary: SET PERSIST \(switchName) = ON")
         }
         first = ["SET GLOBAL \(switchName) = OFF"]
-        changes.append("let its commits no longer wait for the cluster")
+        changes.append("disable semi-sync, so that commits no longer wait for the cluster")
     }
 
     // MARK: - A replica
@@ -201,11 +202,11 @@ package struct Handback: Sendable {
         staysSuperReadOnly = former["super_read_only"]?.value != "OFF" || !inventory.enabledEvents.isEmpty
         if !staysSuperReadOnly, facts.grants?.has("EVENT") == false {
             warnings.append(
-                "Kingbus's user cannot see its events; if it has been the primary, they may write there without super_read_only")
+                "the Kingbus account cannot see its scheduled events; if it was ever the primary, they may write without super_read_only")
         }
         if !staysSuperReadOnly, own?.wasPrimary == true {
             warnings.append(
-                "it was the primary, and gets no super_read_only; a client with ALL or SUPER that still uses it can write there")
+                "it was the primary and will have super_read_only=OFF; a client with ALL or SUPER that still connects to it can write")
         }
         guard !inventory.enabledEvents.isEmpty else { return }
         // Uninstalling switches super_read_only off for a moment.
@@ -213,8 +214,9 @@ package struct Handback: Sendable {
         guard let wanted = former["super_read_only"], wanted.persisted != "ON" else { return }
         for name in ["read_only", "super_read_only"] { former[name] = .init(value: "ON", persisted: "ON") }
         warnings.append(
-            "it keeps super_read_only, because events are enabled there and would write: \(inventory.enabledEvents.joined(separator: ", ")). "
-                + "Before you switch that off, stop its event_scheduler, and disable them with sql_log_bin = 0")
+            "it keeps super_read_only=ON because these events are enabled and would write: "
+                + "\(inventory.enabledEvents.joined(separator: ", ")). "
+                + "Before you disable super_read_only, stop its event_scheduler and disable the events with sql_log_bin = 0")
     }
 
     private mutating func replicate(from primary: RegisteredServer, as user: String?, needsTLS: Bool) {
@@ -238,8 +240,8 @@ package struct Handback: Sendable {
         if kept.isOn, kept.hasOptions || needsTLS { channel.options.removeAll { $0 == "SOURCE_SSL=0" } }
         let weaker =
             present.isOn && channel.options.contains("SOURCE_SSL=0")
-            ? ", without TLS as before Kingbus" : kept == present ? "" : ", and no longer check the certificate of its source"
+            ? ", without TLS as before Kingbus" : kept == present ? "" : ", and no longer verify the certificate of its source"
         source = channel
-        changes.append("let it replicate from \(primary.name) (\(channel.source)) as \(channel.user)\(weaker)")
+        changes.append("replicate from \(primary.name) (\(channel.source)) as \(channel.user)\(weaker)")
     }
 }

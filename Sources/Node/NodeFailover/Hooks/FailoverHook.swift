@@ -44,14 +44,14 @@ package struct FailoverHook: Hashable, Sendable {
             result.failure =
                 switch run.ending {
                 case .exited(0): nil
-                case .exited(let code): "ended with exit code \(code)\(lastWords)"
-                case .killed(let signal): "was ended by signal \(signal)"
-                case .timedOut: "was ended after \(timeoutSeconds) \(timeoutSeconds == 1 ? "second" : "seconds")"
+                case .exited(let code): "exited with code \(code)\(lastWords)"
+                case .killed(let signal): "was killed by signal \(signal)"
+                case .timedOut: "timed out after \(timeoutSeconds) \(timeoutSeconds == 1 ? "second" : "seconds")"
                 case .interrupted: "was interrupted"
                 }
         } catch { result.failure = "could not run: \(error)" }
         for line in result.lines { logger.notice("hook \(call.name): \(line)") }
-        logger.log(level: result.failure == nil ? .notice : .error, "the hook \(call.name) \(result.failure ?? "has succeeded")")
+        logger.log(level: result.failure == nil ? .notice : .error, "the hook '\(call.name)' \(result.failure ?? "succeeded")")
         return result
     }
 

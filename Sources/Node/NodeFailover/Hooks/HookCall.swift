@@ -20,7 +20,7 @@ struct HookCall: Hashable, Sendable {
 
     /// The call of ``HookTrial``. It is planned and has no old or next primary, so a hook that overlooks its name finds nothing to act on.
     static func test(in settings: ClusterSettings) -> HookCall {
-        let event = HistoryEvent(.leaving, "a person tests the hook", subject: settings.failover.openPrimary?.name ?? "", cause: .request)
+        let event = HistoryEvent(.leaving, "manual test of the hook", subject: settings.failover.openPrimary?.name ?? "", cause: .request)
         return HookCall("test", for: event, in: settings)
     }
 

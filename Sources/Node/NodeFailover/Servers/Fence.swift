@@ -91,8 +91,8 @@ struct Fence {
         }
         let waitsForDisk = try !session.run("SHOW PROCESSLIST").slowCommits.isEmpty
         throw ServerTaskError(
-            reason: "its clients are disconnected, and their "
-                + (waitsForDisk ? "commits wait for its disk" : "statements have not ended yet"))
+            reason: "its clients were disconnected, but their "
+                + (waitsForDisk ? "commits are waiting for its disk" : "statements have not finished yet"))
     }
 
     private static func connect(to target: ServerTarget, isLockedOut: inout Bool) throws(ServerTaskError) -> ServerSession {
@@ -131,7 +131,7 @@ struct Fence {
         // A rotation of the binlog waits for the commits, and blocks that question. A dump still works, but makes MySQL read the whole file.
         let (executed, reader) = (try session.gtidSet("gtid_executed"), try takeSpare())
         do throws(ClientError) { return try reader.connection.endOfDump(lacking: executed) } catch {
-            throw ServerTaskError(reason: "the end of its binary log cannot be read: \(error.reason)")
+            throw ServerTaskError(reason: "failed to read its current binlog position: \(error.reason)")
         }
     }
 }
@@ -167,14 +167,14 @@ extension ServerSession {
 
     func binlogEnd() throws(ServerTaskError) -> BinlogPosition {
         do throws(ClientError) { return try connection.binlogEnd() } catch {
-            throw ServerTaskError(reason: "the end of its binary log cannot be read: \(error.reason)")
+            throw ServerTaskError(reason: "failed to read its current binlog position: \(error.reason)")
         }
     }
 
     /// The session cannot be used after this.
     fileprivate func acknowledge(_ end: BinlogPosition) throws(ServerTaskError) {
         do throws(ClientError) { try connection.acknowledge(end) } catch {
-            throw ServerTaskError(reason: "its waiting commits cannot be ended: \(error.reason)")
+            throw ServerTaskError(reason: "failed to release its commits that are waiting for a semi-sync ACK: \(error.reason)")
         }
     }
 }

@@ -33,20 +33,20 @@ package struct LagCause: Codable, Hashable, Sendable {
         if !blockers.isEmpty { blockers.formIntersection(try column(ServerSession.applierBlockers)) }
         if let id = blockers.min() {
             return LagCause(
-                text: "its applier waits for a lock of the session \(id)",
+                text: "its applier is waiting for a lock held by session \(id)",
                 hint: "If that session is not needed, run on \(name): KILL \(id).")
         }
         for table in Set(tables).sorted() where 2 * tables.count(where: { $0 == table }) >= samples.count {
             guard let keyless = try column(keylessTable(table)).first.map({ TerminalText.escaped($0, upTo: 400) }) else { continue }
             return LagCause(
                 text: "the table \(keyless) has no primary key, so the applier scans it for each change",
-                hint: "Add a primary key to that table at the primary.")
+                hint: "Add a primary key to that table on the primary.")
         }
         if let gtid = try column(largeTransaction).first {
             guard try column(alteration).isEmpty else {
                 return LagCause(
                     text: "it is applying an ALTER TABLE, \(gtid)",
-                    hint: "Wait for its end. An online schema change would copy the table in small transactions.")
+                    hint: "Wait for it to finish. An online schema change would copy the table in small transactions.")
             }
             return LagCause(text: "it is applying one large transaction, \(gtid)", hint: "Split such transactions into smaller ones.")
         }
@@ -64,13 +64,13 @@ package struct LagCause: Codable, Hashable, Sendable {
             return LagCause(
                 text: "its transactions depend on each other, so its \(workers) applier workers cannot run in parallel",
                 hint: "Look for a row that most transactions change."
-                    + (hasWriteSets ? "" : " Or try at the primary: binlog_transaction_dependency_tracking = WRITESET."))
+                    + (hasWriteSets ? "" : " Or try binlog_transaction_dependency_tracking = WRITESET on the primary."))
         }
         guard workers <= 1 || isMostly("process their queues") else { return nil }
         let more = ["SET PERSIST replica_parallel_workers = \(max(16, 2 * min(workers, 512)))", "STOP REPLICA", "START REPLICA"]
         return LagCause(
             text: workers <= 1 ? "it has only one applier worker" : "all of its \(workers) applier workers are busy",
-            hint: "If its processors are not all busy, run on \(name): \(more.joined(separator: "; ")).")
+            hint: "If it has idle CPU cores, run on \(name): \(more.joined(separator: "; ")).")
     }
 
     // MARK: - Queries, without SELECT

@@ -24,7 +24,7 @@ final class LagCauses: Sendable {
         let lags = answer.progress.behindSeconds > 1 || answer.progress.catchUp.fullRate != nil
         if lags, let channel = answer.facts.channel, channel.isApplying, channel.delaySeconds == 0 {
             do throws(ClientError) { cause = try LagCause.find(at: name, over: connection) } catch {
-                logger.debug("the cause of the lag at \(name) cannot be found: \(error)")
+                logger.debug("failed to determine the cause of the lag on \(name): \(error)")
             }
         }
         found.withLock { $0[name] = cause.map { ($0, .now()) } }

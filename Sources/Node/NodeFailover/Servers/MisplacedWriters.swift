@@ -57,7 +57,7 @@ final class MisplacedWriters: Sendable {
                 count += 1
             }
             if count > 0 { log(count, at: name, user: sessions.text(row: 0, column: 1) ?? "") }
-        } catch { logger.debug("the sessions that try to write at the replica \(name) cannot be ended: \(error)") }
+        } catch { logger.debug("failed to kill the sessions that try to write to the replica \(name): \(error)") }
     }
 
     private func log(_ count: Int, at name: String, user: String) {
@@ -69,7 +69,7 @@ final class MisplacedWriters: Sendable {
         }
         guard isDue else { return }
         logger.notice(
-            "clients that try to write at the replica \(name) are disconnected, so that they look for the primary again",
+            "disconnected clients that tried to write to the replica \(name), so that they reconnect to the primary",
             metadata: ["sessions": "\(count)", "user": "\(TerminalText.escaped(user, upTo: 32))"])
     }
 }

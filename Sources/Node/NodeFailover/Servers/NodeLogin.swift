@@ -58,14 +58,14 @@ struct ChannelUpdate: Sendable {
         guard let channel = replica.facts.channel else { return }
         if let tls = wanted.tls.map(channel.tls.raised), tls != channel.tls {
             (options, formerOptions) = (tls.options(replacing: channel.tls), channel.tls.options(replacing: tls))
-            changes.append("let it replicate with TLS \(tls.link), and the files that the cluster names")
+            changes.append("replicate with TLS \(tls.link), using the TLS files configured for the cluster")
         }
         // A person who has attached a replica may know other addresses of the nodes.
         let listed = Set(replica.sources.map(\.address))
         guard channel.user == ClusterSettings.serverUser, !listed.isEmpty, let first = wanted.nodes.first, listed != Set(wanted.nodes)
         else { return }
         list = NodeChannel(of: replica, nodes: wanted.nodes).listStatements
-        changes.append("let its list of sources have the nodes \(wanted.nodes.map(\.description).sorted().joined(separator: ", "))")
+        changes.append("set its source list to the nodes \(wanted.nodes.map(\.description).sorted().joined(separator: ", "))")
         if listed.contains(channel.source), !wanted.nodes.contains(channel.source) {
             options += ["HOST=\(SQLText.quoted(first.host))", "PORT=\(first.port)"]
         }

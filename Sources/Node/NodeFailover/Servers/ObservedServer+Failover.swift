@@ -12,17 +12,17 @@ extension ObservedServer {
     package var isYetToBeOpened: Bool { isReadOnly && (!waitsForACK || hasSavedSwitch) }
 
     /// The lock that would delay its opening, with an article; nil if there is none.
-    var lock: String? { isLocked ? "a global read lock" : hasBackupLock ? "the lock of a running backup" : nil }
+    var lock: String? { isLocked ? "a global read lock" : hasBackupLock ? "a backup lock" : nil }
     var hasLock: Bool { isLocked || hasBackupLock }
 
     /// Why commits that it reports to its clients can be lost, if it is the primary.
     package var weaknesses: [String] {
         var weaknesses: [String] = []
-        if !isReadOnly, !waitsForACK { weaknesses.append("semi-synchronous replication is off, so commits do not wait for the cluster") }
+        if !isReadOnly, !waitsForACK { weaknesses.append("semi-sync is disabled, so commits do not wait for the cluster") }
         weaknesses += wrongSemiSyncSettings.map(\.problem)
-        if hasStoppedWaiting { weaknesses.append("its commits have stopped waiting for the cluster") }
+        if hasStoppedWaiting { weaknesses.append("semi-sync has fallen back to asynchronous, so commits no longer wait for the cluster") }
         if semiSyncReplicas > 1 {
-            weaknesses.append("another semi-synchronous replica is connected, and its confirmation is enough for a commit")
+            weaknesses.append("another semi-sync replica is connected, and its ACK alone is enough to confirm a commit")
         }
         return weaknesses
     }
@@ -36,7 +36,7 @@ extension ObservedServer {
     /// Whether it is or was the primary of a bypass, and still has the mark. Then a crash does not prove that its last commits were not reported.
     var wasBypassed: Bool { bypass?.record.primaryUUID == serverUUID }
 
-    static let bypassRisk = "a bypass has let its commits go on without the cluster"
+    static let bypassRisk = "a bypass allowed it to commit without an ACK from the cluster"
 
     package var wrongSemiSyncSettings: [Finding] {
         findings(for: .primary, .restored).filter { finding in Requirement.semiSyncSettings.contains { $0.name == finding.requirement } }

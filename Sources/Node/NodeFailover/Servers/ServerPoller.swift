@@ -254,7 +254,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             let scope = scope(in: log())
             let (facts, hasTask) = try question(scope)
             let hasNews = take(facts, hasTask: hasTask, askedAt: begin, scope)
-            if problem != nil { logger.notice("the MySQL server \(name) answers again") }
+            if problem != nil { logger.notice("the MySQL server \(name) is responding again") }
             problem = nil
             guard session != nil else { return (Self.interval, hasNews) }
             let (isUrgent, isClose) = monitor.locked { (shared.isHurried || shared.mayOpenSoon, shared.isCloselyPolled) }
@@ -274,7 +274,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
                 return shared.seenAt >= begin
             }
             if problem != error.reason, !login.stopper.isStopped {
-                logger.warning("the MySQL server \(name) cannot be asked: \(error)")
+                logger.warning("failed to poll the MySQL server \(name): \(error)")
             }
             problem = error.reason
             // Only a new connection shows whether the primary is gone.

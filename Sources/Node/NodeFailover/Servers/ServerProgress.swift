@@ -155,8 +155,8 @@ package struct ServerProgress: Hashable, Sendable {
 
     /// Why the commits of clients do not end there, as a clause; nil if they do.
     package var reasonForWaiting: String? {
-        if waitsForDisk { return "no commit has ended for \(diskSeconds) s, and none waits for the cluster or for a lock" }
-        if commitSeconds >= Self.stuckSeconds { return "a commit has not ended for \(commitSeconds) s" }
+        if waitsForDisk { return "no commit has completed for \(diskSeconds) s, although none is waiting for an ACK or a lock" }
+        if commitSeconds >= Self.stuckSeconds { return "a commit has been blocked for \(commitSeconds) s" }
         return lockSeconds >= Self.stuckSeconds ? "a global read lock has been held for \(lockSeconds) s" : nil
     }
 }

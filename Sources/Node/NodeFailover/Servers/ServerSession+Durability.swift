@@ -11,7 +11,7 @@ extension ServerSession {
         if !names.isEmpty { try run("SET " + names.map { "PERSIST \($0) = 1" }.joined(separator: ", ")) }
         // Without the privilege RELOAD, the next commit does the same.
         do throws(ClientError) { _ = try connection.permitted("FLUSH BINARY LOGS") } catch {
-            throw ServerTaskError(reason: "its binary log cannot be flushed: \(error.reason)")
+            throw ServerTaskError(reason: "FLUSH BINARY LOGS failed: \(error.reason)")
         }
     }
 
@@ -93,8 +93,8 @@ extension ServerSession {
             let order = try run("SELECT @@binlog_order_commits AND (@@replica_preserve_commit_order OR @@replica_parallel_workers < 2)")
             guard order.text(row: 0, column: 0) == "1" else {
                 throw ServerTaskError(
-                    reason: "it does not commit in order, so it may lack the rows of \(holes.brief). To go on without them, run there: "
-                        + "SET GLOBAL gtid_purged = '+\(holes)'")
+                    reason: "it does not preserve commit order, so it may be missing the rows of \(holes.brief). "
+                        + "To continue without them, run on it: SET GLOBAL gtid_purged = '+\(holes)'")
             }
             try skip(holes)
         }

@@ -44,7 +44,7 @@ extension ServerSession {
             guard wasConnected || .now < end && channel.isReceiving && !channel.isRefused && !(endsAtTLSError && channel.hasTLSError),
                 stopper.pause(milliseconds: Self.connectPollMilliseconds)
             else {
-                let cause = channel.receiverError.isEmpty ? "it gets no answer" : channel.receiverError
+                let cause = channel.receiverError.isEmpty ? "the source does not respond" : channel.receiverError
                 throw ServerTaskError(reason: "it cannot replicate from \(channel.source): \(cause)")
             }
         }
@@ -77,7 +77,7 @@ extension ServerSession {
     func renew(_ login: NodeLogin?) throws(ServerTaskError) {
         let channel = try defaultChannel()
         guard channel.user == ClusterSettings.serverUser else { return }
-        guard let login else { throw ServerTaskError(reason: "no node's MySQL port is known") }
+        guard let login else { throw ServerTaskError(reason: "the MySQL address of the Kingbus nodes is unknown") }
         try changeReceiver([login.passwordOption], starts: channel.isReceiving || channel.isRefused)
     }
 
@@ -89,7 +89,7 @@ extension ServerSession {
         guard isReceiving, !update.formerOptions.isEmpty else { return }
         do throws(ServerTaskError) { try waitUntilConnected() } catch {
             try changeReceiver(update.formerOptions, starts: true)
-            throw ServerTaskError(reason: "\(error.reason); it has its former options for TLS again")
+            throw ServerTaskError(reason: "\(error.reason); its previous TLS options were restored")
         }
     }
 

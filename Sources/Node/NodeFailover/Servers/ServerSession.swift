@@ -71,13 +71,13 @@ struct ServerSession {
             // The holder was there before this confirmation, so it does not belong to a later leader.
             try target.confirm()
             if holder == "0" { break }
-            guard .now < end else { throw ServerTaskError(reason: "the session \(holder ?? "") of an earlier task has not ended yet") }
+            guard .now < end else { throw ServerTaskError(reason: "session \(holder ?? "") of an earlier task is still running") }
             if let holder { kill(holder) }
             seconds = 1
         }
         guard let expected = target.bypassID, try bypassMark()?.record.id ?? 0 != expected else { return }
         releaseLock()
-        throw ServerTaskError(reason: "a bypass has begun in the meantime", isOutdated: true)
+        throw ServerTaskError(reason: "a bypass started in the meantime", isOutdated: true)
     }
 
     func bypassMark() throws(ServerTaskError) -> BypassMark? {
@@ -159,7 +159,7 @@ struct ServerSession {
     func makeReadOnly() throws(ServerTaskError) {
         try run("SET SESSION lock_wait_timeout = 3")
         do throws(ServerTaskError) { try run("SET GLOBAL super_read_only = ON") } catch {
-            throw ServerTaskError(reason: "a statement or a lock there lasts too long: \(error.reason)")
+            throw ServerTaskError(reason: "a long-running statement or a lock blocks super_read_only: \(error.reason)")
         }
     }
 
@@ -220,7 +220,7 @@ struct ServerSession {
     /// primary replicates, the ``Fence`` ends all its sessions.
     func cover(_ gtids: GTIDSet, within time: Duration = timeout.empties) throws(ServerTaskError) {
         let end = ContinuousClock.now + time
-        let failure = "empty transactions cannot be committed"
+        let failure = "failed to inject empty transactions"
         var batch = StatementBatch()
         // Each commit waits for the cluster, which can be far away. So a batch has only as many as the last one has done in a quarter of a second.
         var count = 0
@@ -276,7 +276,7 @@ struct ServerSession {
             else { continue }
             batch.append(Array("KILL \(other)".utf8).span.bytes)
         }
-        if !batch.isEmpty { try run(&batch, failure: "its clients cannot be disconnected", allowing: .noSuchThread) }
+        if !batch.isEmpty { try run(&batch, failure: "failed to kill its client sessions", allowing: .noSuchThread) }
     }
 
     /// The names that MySQL shows for its own threads, and for clients that have not logged in yet.
@@ -316,7 +316,7 @@ struct ServerSession {
         for sql in ["STOP REPLICA IO_THREAD", "CHANGE REPLICATION SOURCE TO \(source)", "START REPLICA"] {
             batch.append(Array(sql.utf8).span.bytes)
         }
-        try run(&batch, failure: "its source cannot be changed to \(address)")
+        try run(&batch, failure: "failed to change its replication source to \(address)")
     }
 
     /// - Parameters:
@@ -333,7 +333,7 @@ struct ServerSession {
         if !channel.isReceiving || !channel.isApplying { try startReplication() }
         try tryToVerifyNodes(with: authority)
         try wait(
-            for: required, seconds: Self.timeout.replicaSeconds, "it gets the transactions that it missed; clients can connect after that")
+            for: required, seconds: Self.timeout.replicaSeconds, "it is still catching up; clients can connect once it has caught up")
         try run("SET GLOBAL offline_mode = OFF")
     }
 
@@ -360,7 +360,7 @@ struct ServerSession {
         var failure: ServerTaskError?
         do throws(ServerTaskError) {
             try startReplication()
-            try wait(for: lost, seconds: Self.timeout.lostSeconds, "it gets back transactions that it had lost")
+            try wait(for: lost, seconds: Self.timeout.lostSeconds, "it is still recovering its lost transactions")
         } catch { failure = error }
         try run("STOP REPLICA")
         try run("SET GLOBAL server_id = \(serverID)")
@@ -373,7 +373,7 @@ struct ServerSession {
     private func wait(for wanted: GTIDSet, seconds: Double, _ reason: String) throws(ServerTaskError) {
         do throws(ToolError) { if try session.wait(for: wanted, seconds: seconds) { return } } catch { throw ServerTaskError(error) }
         let error = try defaultChannel().error
-        throw ServerTaskError(reason: error.isEmpty ? reason : "it does not replicate: \(error)")
+        throw ServerTaskError(reason: error.isEmpty ? reason : "its replication failed: \(error)")
     }
 
     /// A channel that does not run if there is none.
@@ -397,7 +397,7 @@ extension ServerTarget {
     /// - Parameter found: the `server_uuid` of the server that has answered.
     func checkIdentity(_ found: String, at endpoint: String) throws(ClientError) {
         guard serverUUID.isEmpty || found == serverUUID else {
-            throw ClientError(.unreachable, at: endpoint, "another server answers there, with the server_uuid \(found)")
+            throw ClientError(.unreachable, at: endpoint, "a different server responds at this address (server_uuid \(found))")
         }
     }
 }

@@ -11,6 +11,6 @@ struct ServerTools: Sendable {
     /// Ends a task early, because the node stops.
     var stopper = Stopper()
 
-    /// Completes "it is saved …".
-    func place(of path: String) -> String { "on the node \(node) in \(path)" }
+    /// Completes "they are saved …".
+    func place(of path: String) -> String { "on node \(node) in \(path)" }
 }

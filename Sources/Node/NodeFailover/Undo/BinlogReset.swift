@@ -21,7 +21,7 @@ enum BinlogReset {
             let words = ReplicationWords(of: ServerVersion(parsing: session.connection.serverVersion))
             let next = try nextFileNumber(session)
             guard try session.gtidSet("gtid_executed") == seen else {
-                throw ServerTaskError(reason: "its transactions have changed in the meantime", isOutdated: true)
+                throw ServerTaskError(reason: "its gtid_executed has changed in the meantime", isOutdated: true)
             }
             try session.run("\(words.resetBinlog) TO \(next)")
             try session.cover(undone, within: coverTime)
@@ -29,10 +29,10 @@ enum BinlogReset {
             // This comes last. Otherwise a write after a crash would get one of the undone GTIDs, and the next reset would hide it.
             if !kept.isEmpty { try session.skip(kept) }
             guard try session.gtidSet("gtid_executed") == kept.union(undone) else {
-                throw ServerTaskError(reason: "its GTIDs are not as expected after the reset of its binary log")
+                throw ServerTaskError(reason: "its gtid_executed has an unexpected value after the binlog reset")
             }
         }
-        target.tools.logger.warning("\(target.name): its binary log is reset, and has empty transactions for \(undone)")
+        target.tools.logger.warning("\(target.name): reset its binlog and injected empty transactions for \(undone)")
     }
 
     /// The numbers go on, so that a position in a deleted file cannot be taken for one in a new file.

@@ -88,7 +88,7 @@ extension ErrantTransactions {
             }
         } catch {
             guard !target.tools.stopper.isStopped else { return }
-            throw ServerTaskError(reason: "its binary log cannot be read: \((error as? ClientError)?.reason ?? "\(error)")")
+            throw ServerTaskError(reason: "its binlog cannot be read: \((error as? ClientError)?.reason ?? "\(error)")")
         }
     }
 }

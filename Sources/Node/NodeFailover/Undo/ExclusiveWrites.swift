@@ -96,6 +96,6 @@ package struct ExclusiveWrites {
             guard sessions.rows.indices.contains(where: { sessions.text(row: $0, column: column) == value }) else { return }
             try session.run("DO SLEEP(0.05)")
         }
-        throw ServerTaskError(reason: "sessions there have not ended yet; one may still roll back a large transaction")
+        throw ServerTaskError(reason: "some of its sessions have not exited yet; one may still be rolling back a large transaction")
     }
 }

@@ -119,7 +119,7 @@ struct SurplusCopy {
             while case let count = try binlog.read(into: buffer), count > 0 {
                 byteCount += count
                 guard byteCount <= Self.maxBytes else {
-                    throw HoldReason(server: target.name).needsCopy("it is larger than \(Self.maxBytes >> 30) GiB", savedAt: nil)
+                    throw HoldReason(server: target.name).needsCopy("they exceed \(Self.maxBytes >> 30) GiB", savedAt: nil)
                 }
                 try file.writeFully(Array(buffer[..<count]), at: offset)
                 offset += UInt64(count)
@@ -135,10 +135,10 @@ struct SurplusCopy {
         switch error {
         case let error as ServerTaskError: error
         case let error as ClientError where error.code == .server(.fatalErrorReadingBinlog):
-            HoldReason(server: target.name).failed("its binary log cannot be read: \(error.reason)", savedAt: nil)
-        case let error as ClientError: ServerTaskError(reason: "its binary log cannot be read: \(error.reason)")
-        case let error as CodecError: HoldReason(server: target.name).needsCopy("its binary log is damaged: \(error.reason)", savedAt: nil)
-        default: ServerTaskError(reason: "what only it has cannot be saved \(place): \(error)")
+            HoldReason(server: target.name).failed("its binlog cannot be read: \(error.reason)", savedAt: nil)
+        case let error as ClientError: ServerTaskError(reason: "its binlog cannot be read: \(error.reason)")
+        case let error as CodecError: HoldReason(server: target.name).needsCopy("its binlog is corrupt: \(error.reason)", savedAt: nil)
+        default: ServerTaskError(reason: "failed to save its errant transactions \(place): \(error)")
         }
     }
 }

@@ -62,15 +62,15 @@ struct SurplusExamination {
             isCurrentLate = lastAnswer?.covers(transaction) == false
             current = transaction.gtid.flatMap { surplus.contains($0) ? $0 : nil }
             if let current { seen.insert(current) }
-        case .stop: if firstFile == fileNumber { object("it was shut down while commits waited") }
-        case .rotate: if firstFile == fileNumber { object("their commits have ended there") }
+        case .stop: if firstFile == fileNumber { object("it was shut down while commits waited for an ACK") }
+        case .rotate: if firstFile == fileNumber { object("their commits completed on this server") }
         case .xid, .ignorable, .rowsQuery: break
         case .query, .transactionPayload:
             guard let current else { return }
             let statement = try StatementHead(of: event, checksum: checksum)
             if let statement { order.take(statement, of: current) }
-            if order.reported != nil { object("a client has committed again after one of them") }
-            if statement == nil { object("the connection of a compressed transaction is not known") }
+            if order.reported != nil { object("a client committed again after one of them") }
+            if statement == nil { object("the session of a compressed transaction cannot be identified") }
             if header.type == .transactionPayload || statement?.isHarmless != true { noteChange() }
         default: noteChange()
         }
@@ -83,7 +83,7 @@ struct SurplusExamination {
         changes.insert(current)
         hasLateChange = hasLateChange || isCurrentLate
         firstFile = firstFile ?? fileNumber
-        if firstFile != fileNumber || !fileHasShared { object("Kingbus has not seen its commits wait since it had started") }
+        if firstFile != fileNumber || !fileHasShared { object("Kingbus had not seen its commits wait for an ACK since it started") }
     }
 
     /// Why a person has to decide about the transactions; nil if no client can miss them.
@@ -92,11 +92,12 @@ struct SurplusExamination {
     func reasonToKeep(unprovedReason: String?) -> String? {
         let unseen = surplus.subtracting(seen)
         guard unseen.isEmpty else {
-            return "its binary log no longer has transactions that only it has: \(unseen.brief). \(Remedy(needsCopy: true).hint(at: nil))"
+            return "its binary log no longer has transactions that only it has (errant transactions): \(unseen.brief). "
+                + Remedy(needsCopy: true).hint(at: nil)
         }
         guard let firstFile else { return nil }
         let late = hasLateChange ? LastAnswer.objection : nil
-        let reason = unprovedReason ?? objection ?? (firstFile == fileNumber ? "their commits have ended there" : late)
+        let reason = unprovedReason ?? objection ?? (firstFile == fileNumber ? "their commits completed on this server" : late)
         return reason.map {
             "it has transactions that may have been reported to clients, and that no other server has (\($0)): \(changes.brief)"
         }
@@ -119,13 +120,13 @@ extension SurplusExamination {
                 while let event = try binlog.nextEvent() { try examination.take(event.span.bytes) }
             }
         } catch let error as ClientError where error.code != .server(.fatalErrorReadingBinlog) {
-            throw ServerTaskError(reason: "its binary log cannot be read: \(error.reason)")
+            throw ServerTaskError(reason: "its binlog cannot be read: \(error.reason)")
         } catch {
             // Later attempts would usually fail at the same event.
             let reason = (error as? ClientError)?.reason ?? "\(error)"
             throw ServerTaskError(
-                reason: "its binary log cannot be read: \(reason). Only it has \(surplus.brief), which may have been reported to clients, "
-                    + "and which a copy deletes. \(Remedy(needsCopy: true).hint(at: nil))", needsPerson: true)
+                reason: "its binlog cannot be read: \(reason). Its errant transactions \(surplus.brief) may have been confirmed to "
+                    + "clients, and a re-clone deletes them. \(Remedy(needsCopy: true).hint(at: nil))", needsPerson: true)
         }
         if let reason = examination.reasonToKeep(unprovedReason: unprovedReason) {
             throw ServerTaskError(reason: reason, needsPerson: true, holdCause: .ownTransactions)

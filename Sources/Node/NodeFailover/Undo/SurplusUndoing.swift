@@ -39,7 +39,7 @@ struct SurplusUndoing {
         let surplus = executed.intersection(wanted).subtracting(own)
         guard !surplus.isEmpty else { return }
         let purged = surplus.intersection(try session.gtidSet("gtid_purged"))
-        guard purged.isEmpty else { throw hold.needsCopy("its binary log no longer has \(purged)", savedAt: nil) }
+        guard purged.isEmpty else { throw hold.needsCopy("\(purged) has been purged from its binlog", savedAt: nil) }
         // No client may read what is about to disappear.
         try session.run("SET GLOBAL offline_mode = ON")
         let parts = try UndoProgress(session: session).parts()
@@ -47,7 +47,7 @@ struct SurplusUndoing {
         let known = surplus.union(begun).union(own)
         for part in parts where !part.isUndone {
             guard part.gtids.isSubset(of: surplus) else {
-                throw hold.needsCopy("the undoing of \(part.gtids) was begun there, and cannot be finished", savedAt: nil)
+                throw hold.needsCopy("an earlier rollback of \(part.gtids) was started and cannot be completed", savedAt: nil)
             }
             // What was written there since is a new surplus. But a person may also have let it apply transactions of the cluster.
             let uuid = try connect().run("SELECT @@GLOBAL.server_uuid").text(row: 0, column: 0) ?? ""
@@ -65,7 +65,7 @@ struct SurplusUndoing {
         }
         let now = try connect().gtidSet("gtid_executed")
         let written = now.subtracting(executed).subtracting(now.committed(at: "\(Self.ownSource)"))
-        if !written.isEmpty { target.tools.logger.warning("\(target.name): somebody wrote there during the undoing: \(written)") }
+        if !written.isEmpty { target.tools.logger.warning("\(target.name): a client wrote to it during the rollback: \(written)") }
     }
 
     /// A new session, which ends the one before. MySQL may close one that is idle, and the stopper interrupts only the newest connection.
@@ -80,11 +80,11 @@ struct SurplusUndoing {
     ///     order that succeeds leads to the same rows. This does not hold for XA statements.
     private func check(_ copy: SurplusCopy, besides known: GTIDSet, isLate: Bool) throws(ServerTaskError) {
         guard !isLate || !copy.outline.hasXA else {
-            throw hold.needsCopy("somebody ran XA statements there after the undoing had begun: \(copy.gtids)", savedAt: copy.place)
+            throw hold.needsCopy("a client ran XA statements after the rollback had started: \(copy.gtids)", savedAt: copy.place)
         }
         // A later transaction may have written the same values into the same row. Nothing in the rows would show that.
         if let later = try copy.laterChange(besides: known) {
-            throw hold.needsCopy("the transaction \(later) came after it there, and may depend on it", savedAt: copy.place)
+            throw hold.needsCopy("transaction \(later) was committed after them and may depend on them", savedAt: copy.place)
         }
     }
 
@@ -95,7 +95,7 @@ struct SurplusUndoing {
             let files = try connect().run("SHOW BINARY LOGS")
             if let xid = try copy.addPreparedXA(from: files.rows.indices.compactMap { files.text(row: $0, column: 0) }) {
                 throw hold.needsCopy(
-                    "it ends the XA transaction \(xid), and its binary log no longer has the XA PREPARE", savedAt: copy.place)
+                    "one of them completes XA transaction \(xid), whose XA PREPARE is no longer in the binlog", savedAt: copy.place)
             }
         }
         let refusal = try writingExclusively(logsCommits: copy.outline.hasXA) { [copy] session throws(ServerTaskError) in
@@ -122,7 +122,7 @@ struct SurplusUndoing {
             }
             throw failure
         }
-        target.tools.logger.notice("\(target.name): \(part.gtids.count) transactions that only it had are undone, and saved \(copy.place)")
+        target.tools.logger.notice("\(target.name): rolled back \(part.gtids.count) errant transactions; they are saved \(copy.place)")
     }
 
     /// Runs `body` with ``ExclusiveWrites``, and makes the server read-only again, also after a failure.
@@ -174,13 +174,13 @@ struct SurplusUndoing {
         guard result.ending != .exited(0) else { return nil }
         if let refusal = RewindRefusal(lines: printed) { return refusal }
         if case .exited(let code) = result.ending {
-            throw ServerTaskError(reason: "the undoing ended with exit code \(code): \(String(lines.last ?? "no reason").withoutValues)")
+            throw ServerTaskError(reason: "the rollback exited with code \(code): \(String(lines.last ?? "no reason").withoutValues)")
         }
         guard result.ending != .timedOut else {
             throw ServerTaskError(
-                reason: "the undoing of what only it has needs more than \(Self.flashbackMinutes) minutes. That is saved \(copy.place). To "
-                    + "continue, run kingbus-ctl servers rejoin \(target.name)", needsPerson: true)
+                reason: "rolling back its errant transactions timed out after \(Self.flashbackMinutes) minutes. "
+                    + "They are saved \(copy.place). To continue, run kingbus-ctl servers rejoin \(target.name)", needsPerson: true)
         }
-        throw ServerTaskError(reason: "the undoing was interrupted")
+        throw ServerTaskError(reason: "the rollback was interrupted")
     }
 }

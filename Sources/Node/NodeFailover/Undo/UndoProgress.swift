@@ -28,7 +28,7 @@ struct UndoProgress {
         return try rows.rows.indices.map { row throws(ServerTaskError) in
             guard let number = rows.text(row: row, column: 0).flatMap({ Int($0) }),
                 let gtids = try? GTIDSet(parsing: rows.text(row: row, column: 1) ?? "")
-            else { throw ServerTaskError(reason: "the table \(Self.table) there cannot be read") }
+            else { throw ServerTaskError(reason: "its table \(Self.table) cannot be read") }
             return Part(number: number, gtids: gtids, isUndone: rows.text(row: row, column: 2) == "1")
         }
     }
