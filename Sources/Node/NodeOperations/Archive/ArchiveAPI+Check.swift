@@ -19,11 +19,11 @@ extension ArchiveAPI {
         try await proposer.change { settings in
             guard settings.archive?.accept(holeAt: index) == true else {
                 throw AdminError(
-                    .conflict, code: .archiveNoHole, message: "the cluster has noted no hole that begins with entry \(index)",
-                    hint: "kingbus-ctl archive verify lists the holes. All members must run \(FeatureLevel.six.release) or newer.")
+                    .conflict, code: .archiveNoHole, message: "no recorded archive gap starts at entry \(index)",
+                    hint: "kingbus-ctl archive verify lists the gaps. All members must run \(FeatureLevel.six.release) or newer.")
             }
         }
-        logger.change("archive accept", from: "hole_at=\(index)", to: "its transactions are given up")
+        logger.change("archive accept", from: "hole_at=\(index)", to: "loss of its transactions accepted")
         return archiveAnswer()
     }
 }

@@ -106,7 +106,7 @@ extension ArchiveOrder {
             do { credentials = try StoreCredentials(accessKeyID: id, secretAccessKey: secret, sessionToken: token) } catch {
                 throw .badRequest(error.message)
             }
-        default: throw .badRequest("credentials need both \"access_key_id\" and \"secret_access_key\"")
+        default: throw .badRequest("credentials require both \"access_key_id\" and \"secret_access_key\"")
         }
         (keys, oldKeys) = (try Self.keys(change.keys, field: "keys"), try Self.keys(change.oldKeys, field: "old_keys"))
         (forgottenKey, isDryRun) = (change.forgetKey, change.dryRun ?? false)

@@ -44,8 +44,8 @@ struct ChangeForwarder: LeaderBackend {
         if role.isLeader { return nil }
         guard let leader = role.leader else {
             throw AdminError(
-                .serviceUnavailable, code: .noLeader, message: "there is no leader that could make the change",
-                hint: "Try again in a moment. GET /v1/status says which nodes are reachable.")
+                .serviceUnavailable, code: .noLeader, message: "the cluster has no leader to make the change",
+                hint: "Try again in a moment. GET /v1/status shows which nodes are reachable.")
         }
         change.origin?.node = identity.name
         // A leader of an older release refuses what it does not know. A node that has just started has no report of the leader yet.
@@ -59,12 +59,12 @@ struct ChangeForwarder: LeaderBackend {
             answer = try ForwardedAnswer.decode(try await peers.request(request, of: leader, timeout: Self.forwardTimeout))
         } catch let error as PeerError where error.code == .timeout {
             throw AdminError(
-                .gatewayTimeout, code: .leaderTimeout, message: "\(name) has not answered in time",
-                hint: "The change may still be made. Check that before you repeat it.")
+                .gatewayTimeout, code: .leaderTimeout, message: "\(name) did not respond in time",
+                hint: "The change may still be applied. Check before you retry.")
         } catch let error as PeerError where error.code == .overload && request.count > PeerFrame.maxRequestBytes {
             throw AdminError(
                 .contentTooLarge, code: .bodyTooLarge,
-                message: "the change is too large to be passed on to \(name): \(error.message)", hint: "Send it to the leader.")
+                message: "the change is too large to forward to \(name): \(error.message)", hint: "Send it directly to the leader.")
         } catch {
             // A leader that removes itself may stop before its answer arrives.
             if let answer = await answerToRemoval(change, from: members) { return try answer.get() }
@@ -76,7 +76,7 @@ struct ChangeForwarder: LeaderBackend {
         let failure = (try? JSON.decode(ErrorAnswer.self, from: Array(buffer: answer.body)))?.error
         let isOlder = observer.reports.all[leader].map { $0.report.supportedLevel < .supported } ?? false
         if let failure, answer.status == .badRequest, isOlder {
-            let hint = "\(name) runs an older release, which may not know this: upgrade it, or make an upgraded node the leader"
+            let hint = "\(name) runs an older release, which may not support this: upgrade it, or make an upgraded node the leader"
             throw AdminError(
                 .badRequest, relayedCode: failure.code, message: failure.message,
                 hint: failure.hint.isEmpty ? hint : "\(failure.hint); \(hint)")

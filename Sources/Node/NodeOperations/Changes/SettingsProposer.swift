@@ -51,7 +51,7 @@ package struct SettingsProposer: Sendable {
         if case .rejected = outcome, consensus.currentRole.isLeader {
             throw AdminError(
                 .conflict, code: .changeInProgress, message: "the servers have changed in the meantime",
-                hint: "Look at kingbus-ctl servers list, and try again.")
+                hint: "Check kingbus-ctl servers list, and try again.")
         }
         try AdminError.check(outcome)
     }
@@ -103,7 +103,7 @@ extension AdminError {
         hint: "Check whether the change was made, and try again in a moment.")
 
     static let undecided = AdminError(
-        .serviceUnavailable, code: .undecided, message: "no majority has stored the change in time; it may still be made, or be lost",
+        .serviceUnavailable, code: .undecided, message: "no quorum stored the change in time; it may still be applied, or it may be lost",
         hint: "kingbus-ctl status shows which members are reachable. Check whether the change was made before you try again.")
 
     /// Throws unless a change is committed.
@@ -120,14 +120,14 @@ extension AdminError {
         switch error {
         case .changeInProgress:
             self = AdminError(
-                .conflict, code: .changeInProgress, message: "another change of the members is in progress",
+                .conflict, code: .changeInProgress, message: "another membership change is in progress",
                 hint: "Try again in a moment."
             )
         case .notLeader, .isTransferring: self = .leadershipMoved
         case .illegalConfiguration, .notAVoter:
             self = AdminError(
-                .conflict, code: .illegalChange, message: "this change would leave no member that votes",
-                hint: "Add another member first, and wait until it votes.")
+                .conflict, code: .illegalChange, message: "this change would leave the cluster without a voting member",
+                hint: "Add another member first, and wait until it becomes a voter.")
         }
     }
 

@@ -40,7 +40,7 @@ final class SlowRequests<Request: Hashable & Sendable, Answer: Sendable>: Sendab
                 requests.withLock { $0[request] = .done(result, at: .now) }
             }.detach()
         }
-        return try await result(of: request, code: .archiveWorking, "the leader still waits for the archive's store")
+        return try await result(of: request, code: .archiveWorking, "the leader is still waiting for the archive storage")
     }
 
     /// Like ``perform(_:_:)``, for changes at MySQL servers. Only one runs at a time: a second one would end the session of the first, perhaps
@@ -56,7 +56,7 @@ final class SlowRequests<Request: Hashable & Sendable, Answer: Sendable>: Sendab
                 requests.withLock { $0[request] = .done(result, at: .now) }
             }
         }
-        return try await result(of: request, code: .handoverWorking, "the leader still changes a MySQL server")
+        return try await result(of: request, code: .handoverWorking, "the leader is still reconfiguring a MySQL server")
     }
 
     /// Whether a request is being carried out.
@@ -80,7 +80,8 @@ final class SlowRequests<Request: Hashable & Sendable, Answer: Sendable>: Sendab
             if isAlone { requests = [:] }
             guard requests.count < Self.maxRunning else {
                 throw AdminError(
-                    .tooManyRequests, code: .tooManyRequests, message: "\(requests.count) other requests wait for the archive's store",
+                    .tooManyRequests, code: .tooManyRequests,
+                    message: "\(requests.count) other requests are waiting for the archive storage",
                     hint: "Try again in a minute.")
             }
             requests[request] = .running

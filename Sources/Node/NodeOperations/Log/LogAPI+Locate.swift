@@ -28,18 +28,18 @@ extension LogAPI {
             throw error
         } catch is CutSearch.Interruption {
             throw AdminError(
-                .serviceUnavailable, code: .stillSearching, message: "the node is still making the time index of its log",
-                hint: "Ask again. The search continues where it has stopped.")
+                .serviceUnavailable, code: .stillSearching, message: "the node is still building the time index of its log",
+                hint: "Repeat the request. The search resumes where it stopped.")
         } catch let error as ArchiveError {
             archiveOpener.damage.note(error)
             throw AdminError(
                 .badGateway, code: .archiveUnreadable, message: "the archive cannot be searched: \(error)",
-                hint: "To search only the node's log for a time, give --after with the GTIDs before one of its segments.")
+                hint: "To search only the node's local log for a time, specify --after with the GTIDs that precede one of its segments.")
         } catch {
             log.catalog.suspect(error)
             throw AdminError(
                 .internalServerError, code: .unreadable, message: "the log cannot be searched: \(error)",
-                hint: "Ask another node. The alerts of kingbus-ctl status say what to do.")
+                hint: "Try another node. The alerts in kingbus-ctl status explain what to do.")
         }
     }
 }
@@ -56,13 +56,13 @@ extension LocateAnswer {
         case .gtid(let gtid):
             guard !search.purged.contains(gtid) else {
                 throw AdminError(
-                    .gone, code: .gtidPurged, message: "\(gtid) is purged, or is from before the log began",
-                    hint: "The status of the cluster shows all purged transactions.")
+                    .gone, code: .gtidPurged, message: "\(gtid) has been purged, or predates the cluster log",
+                    hint: "The cluster status shows all purged transactions.")
             }
             guard let found = try search.cut(before: gtid) else {
                 throw AdminError(
-                    .notFound, code: .gtidUnknown, message: "\(gtid) is not in the log",
-                    hint: "The status of the cluster shows the transactions that it has.")
+                    .notFound, code: .gtidUnknown, message: "\(gtid) is not in the cluster log",
+                    hint: "The cluster status shows which transactions the log contains.")
             }
             cut = found
         }

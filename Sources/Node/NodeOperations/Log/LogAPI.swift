@@ -57,13 +57,13 @@ extension SegmentCatalog {
     func entryAnswer(_ index: UInt64, applied: UInt64) throws(AdminError) -> EntryAnswer {
         guard index > 0, index <= applied else {
             throw AdminError(
-                .notFound, code: .noEntry, message: "entry \(index) is not committed here",
+                .notFound, code: .noEntry, message: "entry \(index) is not committed on this node",
                 hint: "This node has applied the entries up to \(applied).")
         }
         guard let segment = segment(holding: index) else {
             throw AdminError(
-                .gone, code: .purged, message: "entry \(index) is purged here",
-                hint: "The first entry that is left is \(segments().first?.firstIndex ?? 0).")
+                .gone, code: .purged, message: "entry \(index) has been purged on this node",
+                hint: "The oldest remaining entry is \(segments().first?.firstIndex ?? 0).")
         }
         let header: EntryHeader?
         do throws(LogError) { header = try segment.header(of: index) } catch {

@@ -27,13 +27,13 @@ package enum MemberChange {
                 return next == membership ? nil : next
             }
             throw AdminError(
-                .conflict, code: .nameTaken, message: "'\(name)' is a member already, with another data directory",
+                .conflict, code: .nameTaken, message: "'\(name)' is already a member, with a different data directory",
                 hint: "Remove it first: kingbus-ctl members remove \(name). Then add it again.")
         }
         // After --force-new-cluster, logs with one cluster id can have different entries with the same index and term. Raft cannot see that.
         guard hello.clusterID == nil else {
             throw AdminError(
-                .conflict, code: .notEmpty, message: "'\(name)' at \(peer) belongs to a cluster already",
+                .conflict, code: .notEmpty, message: "'\(name)' at \(peer) already belongs to a cluster",
                 hint: "Stop it, empty its data directory, and start it again.")
         }
         next.members.append(
@@ -56,8 +56,8 @@ package enum MemberChange {
         else { return nil }
         guard !isReachable(member) else {
             throw AdminError(
-                .conflict, code: .nameTaken, message: "'\(member.name)' has just reported to the leader with another data directory",
-                hint: "It is replaced once it has been silent for some seconds.")
+                .conflict, code: .nameTaken, message: "'\(member.name)' just reported to the leader with a different data directory",
+                hint: "That member is replaced once it has been unreachable for a few seconds.")
         }
         return try removing(member.name, from: membership, isReachable: isReachable, hasCaughtUp: { _ in false })
     }
@@ -76,7 +76,7 @@ package enum MemberChange {
         guard !voters.isEmpty else {
             throw AdminError(
                 .conflict, code: .lastVoter, message: "'\(name)' is the last voter, and the cluster cannot exist without one",
-                hint: "Add another member first, and wait until it votes.")
+                hint: "Add another member first, and wait until it becomes a voter.")
         }
         // An unreachable voter does not help to commit anything, so nothing is lost without it.
         guard isReachable(member) else { return next }
@@ -85,13 +85,13 @@ package enum MemberChange {
             let names = missing.map(\.name).joined(separator: ", ")
             throw AdminError(
                 .conflict, code: .noMajority,
-                message: "without '\(name)' there would be no majority of reachable voters: \(names) cannot be reached",
+                message: "removing '\(name)' would leave the cluster without a quorum: \(names) cannot be reached",
                 hint: "Start \(names), or remove them first.")
         }
         let behind = voters.filter { !hasCaughtUp($0) }
         guard 2 * (voters.count - behind.count) > voters.count else {
             throw notCaughtUp(
-                "without '\(name)' nothing could be committed until the log of \(behind.map(\.name).joined(separator: ", ")) is complete",
+                "without '\(name)', commits would block until these members catch up: \(behind.map(\.name).joined(separator: ", "))",
                 hint: "kingbus-ctl members list shows the state of their logs.")
         }
         return next
@@ -106,8 +106,8 @@ package enum MemberChange {
         if member.role == .voter { return nil }
         guard hasCaughtUp(member) else {
             throw notCaughtUp(
-                "'\(name)' does not have everything that is committed yet",
-                hint: "It will vote by itself as soon as it does. kingbus-ctl members list shows the state of its log.")
+                "'\(name)' has not caught up with the cluster log yet",
+                hint: "It becomes a voter automatically once it has caught up. kingbus-ctl members list shows its progress.")
         }
         var next = membership
         next.setRole(.voter, of: member)
@@ -130,13 +130,13 @@ package enum MemberChange {
         let member = try find(name, in: membership)
         guard member.role == .voter else {
             throw AdminError(
-                .conflict, code: .notAVoter, message: "'\(name)' does not vote, so it cannot lead",
-                hint: "It will vote by itself once its log is complete.")
+                .conflict, code: .notAVoter, message: "'\(name)' is not a voter, so it cannot become the leader",
+                hint: "It becomes a voter automatically once it has caught up.")
         }
         guard name == leader || isReachable(member) else {
             throw AdminError(
-                .conflict, code: .memberUnreachable, message: "'\(name)' is not reachable, so it cannot lead",
-                hint: "Check that kingbus-node runs there.")
+                .conflict, code: .memberUnreachable, message: "'\(name)' is unreachable, so it cannot become the leader",
+                hint: "Check that kingbus-node is running on its host.")
         }
         return member
     }
@@ -146,7 +146,7 @@ package enum MemberChange {
     }
 
     static let noSuccessor = AdminError(
-        .conflict, code: .notAVoter, message: "there is no other voter that could lead",
+        .conflict, code: .notAVoter, message: "there is no other voter that could become the leader",
         hint: "Add a node: kingbus-ctl members add.")
 
     private static func find(_ name: String, in membership: Membership) throws(AdminError) -> Member {

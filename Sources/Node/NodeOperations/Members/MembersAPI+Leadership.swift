@@ -42,8 +42,9 @@ extension MembersAPI {
         case .reverted:
             throw AdminError(
                 .gatewayTimeout, code: .transferFailed,
-                message: "\(target.map { "'\($0.name)'" } ?? "no other member") did not take over in time; '\(identity.name)' still leads",
-                hint: "kingbus-ctl members list shows which members are reachable, and how complete their logs are.")
+                message: "\(target.map { "'\($0.name)' did not take" } ?? "no other member took") over in time; "
+                    + "'\(identity.name)' is still the leader",
+                hint: "kingbus-ctl members list shows which members are reachable and up to date.")
         case .unknown: throw .leadershipMoved
         }
     }

@@ -30,10 +30,10 @@ struct MembersAPI: MembersBackend {
 
     func addMember(_ addition: MemberAddition) async throws(AdminError) -> MembersAnswer {
         guard (1...Self.maxNameBytes).contains(addition.name.utf8.count) else {
-            throw .badRequest("a member's name has 1 to \(Self.maxNameBytes) bytes")
+            throw .badRequest("a member name must be 1 to \(Self.maxNameBytes) bytes long")
         }
         guard let address = HostPort(parsing: addition.peer, defaultPort: MemberAddition.defaultPort) else {
-            throw .badRequest("peer is not an address", hint: "Write it as host:7707.")
+            throw .badRequest("peer is not a valid address", hint: "Specify it as host:7707.")
         }
         let hello = try await ask(addition.name, at: address)
         let rejoins = addition.rejoin == true && hello.name == addition.name
@@ -89,7 +89,7 @@ struct MembersAPI: MembersBackend {
         while !peers.reachable.contains(member), .now < end, !Task.isCancelled {
             if let refusal = peers.refusals.first(where: { $0.name == name && $0.code == PeerError.Code.notFounded.rawValue }) {
                 throw AdminError(
-                    .conflict, code: .nodeRefused, message: "'\(name)' is added, but refuses the cluster's log: \(refusal.message)",
+                    .conflict, code: .nodeRefused, message: "'\(name)' was added, but rejects the cluster log: \(refusal.message)",
                     hint: committed.snapshot.state.settings.featureLevel.beginningHint)
             }
             try? await Task.sleep(for: .milliseconds(20))
@@ -105,8 +105,8 @@ struct MembersAPI: MembersBackend {
             switch error.code {
             case .unreachable, .timeout, .foreign, .overload:
                 throw AdminError(
-                    .serviceUnavailable, code: .nodeUnreachable, message: "'\(name)' does not answer at \(address): \(error.message)",
-                    hint: "Start kingbus-node --name \(name) there with an empty data directory. With --join it adds itself.")
+                    .serviceUnavailable, code: .nodeUnreachable, message: "'\(name)' does not respond at \(address): \(error.message)",
+                    hint: "Start kingbus-node --name \(name) on that host with an empty data directory. With --join it adds itself.")
             default:
                 throw AdminError(
                     .conflict, code: .nodeRefused, message: "'\(name)' at \(address) cannot be added: \(error.message)",
@@ -182,7 +182,7 @@ extension Membership {
         guard let next, next.members.count > members.count, members.count >= Self.maxMembers else { return }
         throw AdminError(
             .conflict, code: .tooManyMembers,
-            message: "the cluster has \(members.count) members already, and at most \(Self.maxMembers) are possible",
+            message: "the cluster already has \(members.count) members, and the maximum is \(Self.maxMembers)",
             hint: "Remove one first: kingbus-ctl members remove NAME.")
     }
 }

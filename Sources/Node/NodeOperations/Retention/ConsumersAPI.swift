@@ -43,7 +43,7 @@ extension ClusterSettings {
         guard consumers.count < Self.maxConsumers else {
             throw AdminError(
                 .conflict, code: .tooManyConsumers,
-                message: "there are \(consumers.count) consumers already, and no more are possible",
+                message: "the limit of \(consumers.count) consumers has been reached",
                 hint: "Remove one with kingbus-ctl consumers remove.")
         }
         consumers.append(

@@ -40,8 +40,8 @@ struct DrillAPI: DrillBackend {
         let known = committed.snapshot.state.settings.drill.selections.map(\.name)
         guard known.contains(name) else {
             throw AdminError(
-                .notFound, code: .notFound, message: "no drill of \(name) is recorded",
-                hint: "Name the tables as kingbus-ctl status does, or none to forget all drills.")
+                .notFound, code: .notFound, message: "no restore drill is recorded for \(name)",
+                hint: "Specify the tables as kingbus-ctl status shows them, or omit them to forget all drills.")
         }
         try await proposer.change { $0.drill.forget(name) }
         return drillAnswer()
@@ -60,7 +60,7 @@ struct DrillAPI: DrillBackend {
         try await proposer.change { settings in
             settings.recoveryHolds.removeAll { $0.name == name || $0.until <= now }
             guard settings.recoveryHolds.count < RecoveryHold.maxCount else {
-                throw AdminError.badRequest("\(RecoveryHold.maxCount) recoveries hold the log already")
+                throw AdminError.badRequest("\(RecoveryHold.maxCount) recoveries are already holding back purges of the cluster log")
             }
             settings.recoveryHolds.append(hold)
         }
@@ -100,12 +100,12 @@ extension DrillRecord {
         for case (let time?, let field) in times { self[selection][keyPath: field] = time.seconds == 0 ? nil : time.seconds }
         if report.passed {
             guard let backup, let restored, let seconds = report.seconds?.value else {
-                throw .badRequest("a drill that has passed needs \"backup_gtid_set\", \"restored_gtid_set\" and \"seconds\"")
+                throw .badRequest("a passed restore drill requires \"backup_gtid_set\", \"restored_gtid_set\" and \"seconds\"")
             }
             guard backup.isSubset(of: restored) else { throw .badRequest("\"restored_gtid_set\" must contain \"backup_gtid_set\"") }
             // An empty set would fit any cluster.
             guard !restored.isEmpty || executed.isEmpty else {
-                throw Self.otherCluster("\"restored_gtid_set\" has none of its transactions")
+                throw Self.otherCluster("\"restored_gtid_set\" contains none of the cluster's transactions")
             }
             let time = report.backupTime.flatMap { $0.value <= now ? $0.value : nil }
             var passed = Passed(
@@ -114,12 +114,12 @@ extension DrillRecord {
             note(passed, of: selection)
         } else {
             let reason = Self.line(report.reason ?? "", maxBytes: Self.maxReasonBytes)
-            guard !reason.isEmpty else { throw .badRequest("a drill that has failed needs \"reason\"") }
+            guard !reason.isEmpty else { throw .badRequest("a failed restore drill requires \"reason\"") }
             self[selection].failed = Failed(time: now, backup: name, reason: reason)
         }
         guard selections.count <= Self.maxSelections, encodedByteCount <= Self.maxBytes else {
             throw .badRequest(
-                "the record of drills would have more than \(Self.maxSelections) selections, or more than \(Self.maxBytes) bytes in the log"
+                "the restore drill record would exceed \(Self.maxSelections) table selections or \(Self.maxBytes) bytes in the cluster log"
             )
         }
     }
@@ -132,13 +132,13 @@ extension DrillRecord {
             throw .badRequest("\"\(key)\" is not a GTID set: \(error.reason)")
         }
         let foreign = set.subtracting(executed ?? set)
-        guard foreign.isEmpty else { throw otherCluster("\"\(key)\" has \(foreign.brief), which its log never had") }
+        guard foreign.isEmpty else { throw otherCluster("\"\(key)\" contains \(foreign.brief), which was never in the cluster log") }
         return set
     }
 
     private static func otherCluster(_ reason: String) -> AdminError {
         AdminError(
-            .conflict, code: .otherCluster, message: "the drill is not about this cluster: \(reason)",
+            .conflict, code: .otherCluster, message: "the restore drill does not belong to this cluster: \(reason)",
             hint: "Check that the backup is from this cluster's primary, or from a replica without errant transactions.")
     }
 

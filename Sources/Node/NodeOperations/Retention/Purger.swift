@@ -59,7 +59,7 @@ package struct Purger: Sendable {
                 try await makeRoom(settings)
             }
         } catch {
-            logger.debug("nothing is purged: \(error.message)")
+            logger.debug("nothing was purged: \(error.message)")
         }
     }
 
@@ -134,9 +134,9 @@ package struct Purger: Sendable {
     /// Disconnects readers that are stuck. Their purged files stay on the disk as long as they are being read.
     private func endStuckReaders() {
         for reader in mysql.registry.closeDumps(holdingMoreThan: diskGuard.space.isLow ? 0 : LogHolder.defaultMaxBytes) {
-            let reason = "it reads too slowly, and keeps purged files on the disk"
+            let reason = "it reads too slowly and keeps purged segments on disk"
             logger.warning(
-                "a replica's connection is closed: \(reason)",
+                "closed the connection of a binlog client: \(reason)",
                 metadata: ["connection": "\(reader.id)", "user": "\(reader.user)", "address": "\(reader.address)"])
             mysql.refusals.note(Refusals.Reader(reader), code: .writeTimeout, reason: reason)
         }
@@ -274,7 +274,7 @@ package struct Purger: Sendable {
         if let gap { logger.warning("segments were purged before they were archived", metadata: ["bytes": "\(gap.byteCount)"]) }
         for hold in plan.exceeded where hold.holder.kind == .consumer {
             logger.warning(
-                "the log that a consumer needs was purged: the consumer is behind by more than its hold_bytes",
+                "purged segments that a consumer still needs: the consumer lags by more than its hold_bytes",
                 metadata: ["consumer": "\(hold.holder.name)", "hold_bytes": "\(hold.holder.maxBytes)", "bytes": "\(hold.byteCount)"])
         }
     }

@@ -40,19 +40,19 @@ extension ControlsAPI {
         if let maintenance = view.settings.maintenanceOfPrimary(at: view.now) {
             throw AdminError(
                 .conflict, code: .maintenanceExists,
-                message: "\(maintenance.subject) is in maintenance, so Kingbus changes nothing at the primary",
-                hint: "End that first with kingbus-ctl maintenance off\(maintenance.server.isEmpty ? "" : " \(maintenance.server)").")
+                message: "\(maintenance.subject) is in maintenance, so Kingbus makes no changes on the primary",
+                hint: "End it first with kingbus-ctl maintenance off\(maintenance.server.isEmpty ? "" : " \(maintenance.server)").")
         }
         let ending = view.bypasses.map { $0.at(.ending) }
         let name = FailoverDecision(view).server(of: newest)?.name ?? primary.server
         try await proposer.change { settings in
             settings.note(bypasses: ending)
             guard newest.step != .ending else { return }
-            settings.note(HistoryEvent(.bypass, "the bypass of \(name) \(newest.summary) is to end", subject: name))
+            settings.note(HistoryEvent(.bypass, "ending the bypass on \(name), active \(newest.summary)", subject: name))
         }
         failover.remember(ending)
         var answer = BypassAnswer()
-        (answer.server, answer.changes) = (name, ["\(name): let its commits wait again when the cluster has caught up"])
+        (answer.server, answer.changes) = (name, ["\(name): re-enable semi-sync once the cluster has caught up"])
         return answer
     }
 }

@@ -36,9 +36,9 @@ struct ControlsAPI: ControlsBackend {
         guard let server = request.server.flatMap({ view.settings[$0] }) else { return answer }
         do throws(NodeError) {
             if try await failover.allowPackageUpdate(at: server) {
-                answer.note = "until the end, \(server.name) starts without super_read_only, so that its package can be updated"
+                answer.note = "until maintenance ends, \(server.name) starts without super_read_only, so that its package can be upgraded"
             }
-        } catch { answer.note = "an update of Debian's package at \(server.name) may wait forever: \(error)" }
+        } catch { answer.note = "an upgrade of the Debian package on \(server.name) may hang: \(error)" }
         return answer
     }
 
@@ -82,7 +82,7 @@ extension FailoverSettings {
     ///   shorten the maintenance of another person.
     mutating func begin(_ request: MaintenanceRequest, at now: UInt64, by author: String, completeEpoch: UInt64) throws(AdminError) {
         let seconds = try Self.check(
-            request.duration.seconds, "duration", in: 1...Maintenance.maxSeconds, unit: " seconds, which is 7 days")
+            request.duration.seconds, "duration", in: 1...Maintenance.maxSeconds, unit: " seconds (7 days)")
         guard request.reason.utf8.count <= Maintenance.maxReasonBytes, request.reason.contains(where: { !$0.isWhitespace }) else {
             throw .badRequest("\"reason\" must have 1 to \(Maintenance.maxReasonBytes) bytes")
         }
@@ -94,7 +94,7 @@ extension FailoverSettings {
                 .conflict, code: .maintenanceExists,
                 message:
                     "\(present.subject) is in maintenance until \(UnixTime.text(present.until)) by \(present.author): \(present.reason)",
-                hint: "To shorten the maintenance of another person, end it first with kingbus-ctl maintenance off.")
+                hint: "To shorten another operator's maintenance window, end it first with kingbus-ctl maintenance off.")
         }
         // Another end must not let Kingbus open a primary that has restarted in the meantime.
         let epoch = maintenance(of: server, at: now)?.epoch ?? completeEpoch

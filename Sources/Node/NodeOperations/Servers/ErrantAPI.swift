@@ -43,11 +43,11 @@ struct ErrantAPI: ErrantBackend {
         var covered = GTIDSet()
         do throws(NodeError) { if !errant.gtids.isEmpty { covered = try await failover.cover(errant.gtids, at: primary) } } catch {
             throw AdminError(
-                .conflict, code: .serverRefuses, message: "\(primary.name) has not committed all empty transactions: \(error)",
-                hint: "kingbus-ctl servers errant \(name) shows what is left.")
+                .conflict, code: .serverRefuses, message: "not all empty transactions were injected on \(primary.name): \(error)",
+                hint: "kingbus-ctl servers errant \(name) shows the remaining errant transactions.")
         }
         if !covered.isEmpty {
-            logger.change("errant transactions of \(name)", to: "covered \(covered.brief)\(isForced ? " by force" : "")")
+            logger.change("errant transactions of \(name)", to: "empty transactions for \(covered.brief)\(isForced ? " (forced)" : "")")
         }
         // A leader may have died after the transactions were covered. The server is then let go by the next request.
         let isAccepted = try await isForced ? errantTransactions(of: server, among: nil, readingTime: nil).gtids.isEmpty : false
@@ -71,7 +71,7 @@ struct ErrantAPI: ErrantBackend {
         let settings = committed.snapshot.state.settings.failover
         guard let server = settings[name] else { throw .unknownServer(name) }
         guard settings.openPrimary?.name != name else {
-            throw AdminError(.conflict, code: .isPrimary, message: "'\(name)' is the primary, so all servers get its transactions")
+            throw AdminError(.conflict, code: .isPrimary, message: "'\(name)' is the primary, so its transactions replicate to all servers")
         }
         return server
     }
@@ -81,7 +81,7 @@ struct ErrantAPI: ErrantBackend {
     ) async throws(AdminError) -> ErrantTransactions {
         do throws(NodeError) { return try await failover.errantTransactions(of: server, among: among, readingTime: readingTime) } catch {
             throw AdminError(
-                .conflict, code: .serverUnreachable, message: "\(server.name) cannot be asked for its transactions: \(error)",
+                .conflict, code: .serverUnreachable, message: "failed to query the transactions of \(server.name): \(error)",
                 hint: "kingbus-ctl servers list shows its problems.")
         }
     }
@@ -89,14 +89,14 @@ struct ErrantAPI: ErrantBackend {
     private static func checkHarmless(_ errant: ErrantTransactions, at name: String) throws(AdminError) {
         let reasons = [
             errant.changing.isEmpty ? nil : "\(errant.changing.brief) changed rows or tables",
-            errant.unread.isEmpty ? nil : "\(errant.unread.brief) cannot be read from its binary log",
+            errant.unread.isEmpty ? nil : "\(errant.unread.brief) cannot be read from its binlog",
         ].compactMap(\.self)
         guard !reasons.isEmpty else { return }
         throw AdminError(
             .conflict, code: .changesData,
             message: "the data of \(name) may differ from that of the primary: \(reasons.joined(separator: "; "))",
-            hint: "Add --force to accept the difference, also if \(name) becomes the primary. "
-                + "If \(name) has applied nothing since, Kingbus can undo the transactions: kingbus-ctl servers rejoin \(name).")
+            hint: "Add --force to accept the difference, even if \(name) later becomes the primary. "
+                + "If \(name) has applied nothing since, Kingbus can roll back the transactions: kingbus-ctl servers rejoin \(name).")
     }
 }
 
@@ -108,21 +108,22 @@ extension ServerOverview {
         let name = server.name
         guard [.member, .held].contains(server.standing) else {
             throw AdminError(
-                .conflict, code: .changeInProgress, message: "\(name) was the primary, and Kingbus undoes what only it has",
-                hint: "kingbus-ctl servers list shows how far that is.")
+                .conflict, code: .changeInProgress,
+                message: "\(name) is a former primary, and Kingbus is rolling back its errant transactions",
+                hint: "kingbus-ctl servers list shows the progress.")
         }
         // Its clients may take it for the primary. An adoption would then leave out the covered transactions.
         guard view[name].facts?.isReadOnly != false else {
             throw AdminError(
-                .conflict, code: .serverWritable, message: "\(name) accepts writes",
-                hint: "If it is meant to be the primary, make it so with kingbus-ctl servers adopt \(name). "
-                    + "Run on \(name): SET GLOBAL super_read_only = ON.")
+                .conflict, code: .serverWritable, message: "\(name) is writable",
+                hint: "If it is meant to be the primary, run kingbus-ctl servers adopt \(name). "
+                    + "Otherwise run on \(name): SET GLOBAL super_read_only = ON.")
         }
         guard let primary = settings.openPrimary, settings.primary?.step == .open, view[primary.name].facts?.isReadOnly == false,
             view.isPulling
         else {
             throw AdminError(
-                .conflict, code: .noPrimary, message: "no primary can commit the empty transactions now",
+                .conflict, code: .noPrimary, message: "no primary is available to inject the empty transactions",
                 hint: "kingbus-ctl status shows why.")
         }
         return primary
@@ -133,7 +134,7 @@ extension ClusterSettings {
     /// - Parameter releases: whether a person has accepted all transactions that only the server had.
     mutating func noteCover(of covered: GTIDSet, at name: String, isForced: Bool, releases: Bool) {
         if !covered.isEmpty {
-            let text = "the GTIDs that only \(name) had are covered\(isForced ? " by force" : ""): \(covered.brief)"
+            let text = "empty transactions were injected for the errant GTIDs of \(name)\(isForced ? " (forced)" : ""): \(covered.brief)"
             note(HistoryEvent(.covered, text, subject: name))
         }
         guard releases, let server = failover[name], server.isHeldForOwnTransactions else { return }

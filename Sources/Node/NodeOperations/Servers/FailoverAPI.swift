@@ -37,8 +37,8 @@ struct FailoverAPI: FailoverBackend {
         if let epoch = request.epoch?.value, epoch != primary.epoch {
             guard epoch &+ 1 == primary.epoch else {
                 throw AdminError(
-                    .conflict, code: .versionMismatch, message: "the primary has the epoch \(primary.epoch), not \(epoch)",
-                    hint: "It was replaced in the meantime. Check whether it has to be replaced again.")
+                    .conflict, code: .versionMismatch, message: "the primary's epoch is \(primary.epoch), not \(epoch)",
+                    hint: "The primary changed in the meantime. Check whether another change is still needed.")
             }
             return FailoverAnswer(epoch: epoch)
         }
@@ -103,7 +103,7 @@ struct FailoverAPI: FailoverBackend {
                 let time = view[name].progress.catchUp.seconds.map { "\(($0 * 10).rounded() / 10) s" } ?? "more time"
                 throw AdminError(
                     .conflict, code: .serverBehind, message: "\(name) needs \(time) to apply its backlog",
-                    hint: "Repeat the request at once. Flow control slows the writers meanwhile.")
+                    hint: "Repeat the request immediately. Flow control throttles writes in the meantime.")
             }
             try? await Task.sleep(for: .milliseconds(50))
         }
@@ -121,7 +121,8 @@ struct FailoverAPI: FailoverBackend {
                 let gtids = "\(last.primaryUUID):\(last.firstNumber) and later ones"
                 settings.note(
                     HistoryEvent(
-                        .bypass, "the bypass of \(name) is overruled, and \(gtids) may be lost; it ran \(last.summary)", subject: name))
+                        .bypass, "the bypass on \(name) was overridden, and \(gtids) may be lost; it had been active \(last.summary)",
+                        subject: name))
             }
             return change(&settings)
         }
@@ -146,7 +147,7 @@ struct FailoverAPI: FailoverBackend {
                 plan.writes = try await failover.runningWrites(at: primary).map {
                     LongWrite(id: $0.id, user: $0.user, seconds: $0.seconds, rows: $0.rows, statement: $0.statement)
                 }
-            } catch { plan.warning = plan.warning ?? "the writes at the primary are not known: \(error)" }
+            } catch { plan.warning = plan.warning ?? "failed to check for long-running writes on the primary: \(error)" }
         }
         var answer = FailoverAnswer(epoch: overview.settings.primary?.epoch ?? 0)
         answer.plan = plan

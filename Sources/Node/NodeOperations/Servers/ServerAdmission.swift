@@ -48,7 +48,7 @@ struct ServerAdmission: Sendable {
         }
         let url: MySQLURL
         do throws(CodecError) { url = try MySQLURL(ofServer: addition.url) } catch {
-            throw .badRequest("the URL cannot be used: \(error.reason)")
+            throw .badRequest("invalid URL: \(error.reason)")
         }
         let known = settings.failover[addition.name]
         var sealed: [UInt8] = []
@@ -86,7 +86,7 @@ struct ServerAdmission: Sendable {
             throw .notAdded(.mariaDB, "it is a MariaDB server", hint: "Only MySQL servers can be registered.")
         }
         guard version >= minVersion else {
-            throw .notAdded(.serverVersion, "it runs MySQL \(text)", hint: "MySQL 8.0.26 or newer is needed.")
+            throw .notAdded(.serverVersion, "it runs MySQL \(text)", hint: "MySQL 8.0.26 or newer is required.")
         }
     }
 
@@ -102,9 +102,9 @@ struct ServerAdmission: Sendable {
         if let channel = facts.channel, !channel.sourceUUID.isEmpty, channel.sourceUUID != clusterUUID {
             let hint =
                 !settings.failover.servers.isEmpty
-                ? "Let it replicate from the cluster: kingbus-ctl servers add does that with --yes."
+                ? "Point its replication at the cluster: kingbus-ctl servers add does that with --yes."
                 : "Add the primary first. If this is the primary, remove its replication: STOP REPLICA; RESET REPLICA ALL."
-            throw .notAdded(.otherSource, "it replicates from \(channel.source), and not from the cluster", hint: hint)
+            throw .notAdded(.otherSource, "it replicates from \(channel.source), not from the cluster", hint: hint)
         }
         // The primary's newest transactions are still on their way.
         guard known == nil, !settings.failover.servers.isEmpty else { return }
@@ -117,12 +117,12 @@ struct ServerAdmission: Sendable {
         guard !surplus.isEmpty else { return }
         let isOwn = !surplus.committed(at: facts.serverUUID).isEmpty
         throw .notAdded(
-            .ownTransactions, "it has transactions that the cluster does not have: \(surplus.brief)",
+            .ownTransactions, "it has transactions that are not in the cluster log: \(surplus.brief)",
             hint: isOwn
-                ? "All servers would get them when it becomes the primary. Give it a new copy of the primary's data. The option --clone does that. "
-                    + "If they change no data, an empty transaction with each of these GTIDs at the primary is enough instead."
-                : "The cluster may be behind, or may not read from the primary: see kingbus-ctl status, and try again. "
-                    + "If the primary lacks them as well, give it a new copy of the primary's data.")
+                ? "If it were promoted, these errant transactions would reach all servers. Re-clone it from the primary with --clone. "
+                    + "If they change no data, it is enough to inject an empty transaction for each of these GTIDs on the primary."
+                : "The cluster may be lagging, or may not be replicating from the primary: check kingbus-ctl status, and try again. "
+                    + "If the primary does not have these transactions either, re-clone this server from the primary.")
     }
 
     /// Checks whether the server's settings fit its role.
@@ -136,14 +136,14 @@ struct ServerAdmission: Sendable {
             throw .notAdded(.otherChannel, other.problem, hint: other.remedy.hint(at: nil))
         }
         if known == nil, let twin = serverIDs.filter({ $0.value == facts.serverID && $0.key != server.name }).keys.min() {
-            obstacles.append(Finding("server_id", "it has the server_id of \(twin)", facts.newServerID))
+            obstacles.append(Finding("server_id", "it has the same server_id as \(twin)", facts.newServerID))
         }
         guard obstacles.isEmpty else {
             let isFit =
                 facts.findings(for: .registered, .obstacle).isEmpty && !isFirst && !facts.obstacles.isEmpty
             throw .notAdded(
-                .serverSettings, "it could not become the primary: \(obstacles.problems)",
-                hint: obstacles.hint(at: nil) + (isFit ? " If it is never to be the primary, add it with --priority 0." : ""))
+                .serverSettings, "it would not be eligible for promotion: \(obstacles.problems)",
+                hint: obstacles.hint(at: nil) + (isFit ? " If it should never become the primary, add it with --priority 0." : ""))
         }
     }
 
@@ -154,28 +154,29 @@ struct ServerAdmission: Sendable {
         let failover = settings.failover
         if let known = failover[server.name], known.serverUUID != serverUUID {
             throw .notAdded(
-                .serverExists, "'\(server.name)' is another server, with the server_uuid \(known.serverUUID)",
-                hint: "Choose another name, or remove that one first: kingbus-ctl servers remove \(server.name). "
-                    + "With --clone, this server takes its place.")
+                .serverExists, "the name '\(server.name)' belongs to a different server (server_uuid \(known.serverUUID))",
+                hint: "Choose another name, or remove the registered server first: kingbus-ctl servers remove \(server.name). "
+                    + "With --clone, this server replaces it.")
         }
         for other in failover.servers where other.name != server.name {
             guard other.serverUUID != serverUUID, other.address != server.address else {
                 throw .notAdded(
-                    .serverExists, "it is registered as '\(other.name)' already",
-                    hint: "If it is another server, it must have its own address and server_uuid (the file auto.cnf in its data directory)."
+                    .serverExists, "it is already registered as '\(other.name)'",
+                    hint: "If it is a different server, it needs its own address and server_uuid (auto.cnf in its data directory)."
                 )
             }
         }
         guard failover[server.name] != nil || failover.servers.count < FailoverSettings.maxServers else {
             throw .notAdded(
-                .tooManyServers, "there are \(failover.servers.count) already", hint: "Remove one with kingbus-ctl servers remove.")
+                .tooManyServers, "the limit of \(failover.servers.count) servers has been reached",
+                hint: "Remove one with kingbus-ctl servers remove.")
         }
         guard failover.servers.isEmpty, !settings.upstream.urls.isEmpty else { return }
         let addresses = settings.upstream.urls.compactMap { (try? MySQLURL(parsing: $0))?.address }
         guard sourceUUID.isEmpty ? addresses.contains(server.address) : sourceUUID == serverUUID else {
             throw .notAdded(
-                .notUpstream, "the first server must be the one that the cluster reads from now (\(addresses.joined(separator: ", ")))",
-                hint: "Add that one first. If this is the right one, read from it first: kingbus-ctl upstream switch URL")
+                .notUpstream, "the first server must be the cluster's current upstream (\(addresses.joined(separator: ", ")))",
+                hint: "Add the upstream first. If this server is the primary, make it the upstream first: kingbus-ctl upstream switch URL")
         }
     }
 
@@ -269,11 +270,11 @@ extension AdminError {
     fileprivate init(_ error: ClientError) {
         let reason = "\(error.endpoint): \(error.reason)"
         switch error.code {
-        case .refused(.accessDenied): self = .notAdded(.accessDenied, reason, hint: "Give the right password with --password-file.")
+        case .refused(.accessDenied): self = .notAdded(.accessDenied, reason, hint: "Specify the correct password with --password-file.")
         case .unreachable, .closed, .silent:
-            self = .notAdded(.serverUnreachable, reason, hint: "The leader must reach the server. Check that it runs, and its address.")
+            self = .notAdded(.serverUnreachable, reason, hint: "Check that the server is running and reachable from the leader.")
         case .refused, .tls, .server, .malformed, .unsupported, .interrupted:
-            self = .notAdded(.serverRefuses, reason, hint: error.hint ?? "Read the server's error log.")
+            self = .notAdded(.serverRefuses, reason, hint: error.hint ?? "Check the server's error log.")
         }
     }
 }

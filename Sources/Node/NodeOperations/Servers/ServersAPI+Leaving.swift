@@ -58,12 +58,12 @@ extension ServersAPI {
             }
             if isPrimary, !keepsReplication { settings.formerSettings = [] }
         }
-        logger.notice("a MySQL server was given back", metadata: ["name": "\(name)", "address": "\(server.address)"])
+        logger.notice("a MySQL server was detached from Kingbus", metadata: ["name": "\(name)", "address": "\(server.address)"])
         return answer
     }
 
     private static func removeHint(_ name: String) -> String {
-        "Try again when that is corrected. To go on without it, run kingbus-ctl servers remove \(name)."
+        "Fix the problem and try again. To continue without this server, run kingbus-ctl servers remove \(name)."
     }
 
     private func check(_ server: RegisteredServer, _ facts: ObservedServer, keepsReplication: Bool, _ state: LogState)
@@ -73,16 +73,16 @@ extension ServersAPI {
         // It must go on starting read-only: it may have rows that no other server has, and clients that take it for the primary.
         guard server.standing == .member else {
             throw .notGivenBack(
-                name, "it is \(server.standing), and not a replica again", code: .notReplicating, hint: Self.removeHint(name))
+                name, "it has not rejoined as a replica (state: \(server.standing))", code: .notReplicating, hint: Self.removeHint(name))
         }
         // Nothing would keep its clients away afterwards.
         guard server.durability != .suspect else {
             throw .notGivenBack(
-                name, Durability.suspicion, hint: "kingbus-ctl status shows how to give it a new copy of the data, or to accept that.")
+                name, Durability.suspicion, hint: "kingbus-ctl status shows how to re-clone it, or how to accept the risk.")
         }
         guard !keepsReplication else { return }
         guard settings.primary?.step == .open, let primary = settings.openPrimary else {
-            throw .notGivenBack(name, "the primary is being replaced", code: .changeInProgress, hint: "Try again when that has ended.")
+            throw .notGivenBack(name, "a primary change is in progress", code: .changeInProgress, hint: "Try again when it has finished.")
         }
         if primary.name == name {
             let lost = state.executed.subtracting(state.lost).subtracting(state.settings.upstream.acceptedLoss).subtracting(facts.executed)
@@ -90,11 +90,11 @@ extension ServersAPI {
                 throw .notGivenBack(name, "it has lost transactions: \(lost.brief)", hint: "See kingbus-ctl status.")
             }
         } else if !server.isLeaving, facts.channel?.isApplying != true {
-            throw .notGivenBack(name, "it does not apply transactions", code: .notReplicating, hint: Self.removeHint(name))
+            throw .notGivenBack(name, "its replication SQL thread is not running", code: .notReplicating, hint: Self.removeHint(name))
         } else if let purged = try? await failover.inventory(primary).facts.purged.subtracting(facts.executed), !purged.isEmpty {
             // It loses its relay log with its source.
             throw .notGivenBack(
-                name, "\(primary.name) has purged transactions that it has not applied yet: \(purged.brief)", code: .lacksTransactions,
+                name, "\(primary.name) has purged transactions that \(name) has not applied yet: \(purged.brief)", code: .lacksTransactions,
                 hint: Self.removeHint(name))
         }
     }
@@ -114,7 +114,7 @@ extension ServersAPI {
             // An earlier attempt may have made the cluster a listener.
             try await proposer.change { if $0.setLeaving(false, of: server.name), isPrimary { $0.upstream.setAcknowledging(.on) } }
             let hint =
-                isPrimary ? "See kingbus-ctl status." : "Check --replica-user, its password, and that it may log in from that server."
+                isPrimary ? "See kingbus-ctl status." : "Check --replica-user, its password, and that it can log in from that server."
             throw .notGivenBack(server.name, refusal, hint: hint)
         }
         try await proposer.change { settings in
@@ -132,7 +132,7 @@ extension AdminError {
     }
 
     fileprivate static func notGivenBack(
-        _ name: String, _ reason: String, code: APIErrorCode = .serverRefuses, hint: String = "Try again when that is corrected."
+        _ name: String, _ reason: String, code: APIErrorCode = .serverRefuses, hint: String = "Fix the problem and try again."
     ) -> AdminError {
         AdminError(.conflict, code: code, message: "\(name) was not given back: \(reason)", hint: hint)
     }

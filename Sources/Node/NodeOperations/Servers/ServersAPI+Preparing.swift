@@ -24,7 +24,7 @@ extension ServersAPI: HandoverBackend {
 
     private func prepare(_ name: String, _ preparation: ServerPreparation) async throws(AdminError) -> HandoverAnswer {
         let (isCopy, isDryRun) = (preparation.copied == true, preparation.dryRun == true)
-        guard isDryRun || preparation.asReplica != true else { throw .badRequest("\"as_replica\" needs \"dry_run\"") }
+        guard isDryRun || preparation.asReplica != true else { throw .badRequest("\"as_replica\" requires \"dry_run\"") }
         var wanted = failover.wantedChannel
         if let options = preparation.replicationTLS {
             do throws(CodecError) { wanted.tls = try LinkTLS(options: options) } catch {
@@ -36,7 +36,7 @@ extension ServersAPI: HandoverBackend {
             of: ServerAddition(name: name, url: preparation.url, password: preparation.password, priority: preparation.priority?.value))
         let passwordChange = admission.changesPassword ? ["store its new password"] : []
         guard let inventory = try await inventory(admission) else {
-            guard !isCopy else { throw .notAdded(.serverUnreachable, "it does not answer", hint: "Start it, and try again.") }
+            guard !isCopy else { throw .notAdded(.serverUnreachable, "it does not respond", hint: "Start it, and try again.") }
             var answer = HandoverAnswer()
             answer.changes = passwordChange
             return answer
@@ -53,7 +53,7 @@ extension ServersAPI: HandoverBackend {
             mayTune: admission.known == nil && isReversible)
         guard preparation.replicationTLS == nil || !takeover.leavesTLSUntested else {
             throw .notAdded(
-                .serverRefuses, "its replication is stopped, so it cannot try the new options for TLS", hint: "Run there: START REPLICA")
+                .serverRefuses, "its replication is stopped, so the new TLS options cannot be tested", hint: "Run on it: START REPLICA")
         }
         var answer = HandoverAnswer(inventory)
         answer.readers = inventory.readers.besides(committed.snapshot.state).map {
@@ -62,7 +62,7 @@ extension ServersAPI: HandoverBackend {
         answer.changes = takeover.changes(isNew: admission.known == nil) + passwordChange
         answer.warnings = takeover.warnings.map { "\(name): \($0)" }
         answer.warningCodes = takeover.warnings.map { _ in HandoverAnswer.WarningCode.serverSettings.rawValue }
-        if admission.known?.isLeaving == true { answer.changes.append("look after it again") }
+        if admission.known?.isLeaving == true { answer.changes.append("resume managing it") }
         if role == .replica, settings.failover.servers.isEmpty {
             try admission.checkSettings(takeover.expected, isFirst: false, serverIDs: [:])
             if let errant = try preparation.errantGTIDSet.map({ (text) throws(AdminError) in
@@ -87,7 +87,7 @@ extension ServersAPI: HandoverBackend {
         try await remember(inventory, admission, isCopy: role == .copy)
         admission.identify(inventory.facts)
         guard committed.snapshot.state.settings.failover.primary == settings.failover.primary else {
-            throw .notAdded(.changeInProgress, "the primary is being replaced", hint: "Try again when that has ended.")
+            throw .notAdded(.changeInProgress, "a primary change is in progress", hint: "Try again when it has finished.")
         }
         if !takeover.tuning.isEmpty {
             try await proposer.change { $0.remember(inventory.record(of: takeover.tuning.map(\.name)), of: inventory.facts.serverUUID) }
@@ -100,8 +100,8 @@ extension ServersAPI: HandoverBackend {
         do throws(NodeError) { answer.failure = try await failover.perform(takeover, at: admission.server) } catch {
             throw .notAdded(
                 .serverRefuses, "\(error)",
-                hint:
-                    "If it does not reach the nodes, check the network, and their --mysql-advertise. Its SOURCE_SSL_CA must have their CA.")
+                hint: "If it cannot reach the Kingbus nodes, check the network and their --mysql-advertise. "
+                    + "Its SOURCE_SSL_CA must contain their CA.")
         }
         if role == .copy { try await replace(with: admission.server) }
         // A dump that began without the plugin cannot acknowledge commits.
@@ -135,7 +135,7 @@ extension ServersAPI: HandoverBackend {
     private func warnings(_ settings: ClusterSettings) -> [(code: HandoverAnswer.WarningCode, text: String)] {
         let voters = observer.clusterView().membership.members.count { $0.role != .learner }
         let few =
-            "the cluster has only \(voters) voting member\(voters == 1 ? "" : "s"), so all commits wait while one node is down; use three"
+            "the cluster has only \(voters) voting member\(voters == 1 ? "" : "s"), so all commits block while one node is down; use three"
         var warnings: [(code: HandoverAnswer.WarningCode, text: String)] = []
         if voters < 3 { warnings.append((.fewVoters, few)) }
         if let text = settings.retentionWarning { warnings.append((.noRetention, text)) }
@@ -149,8 +149,8 @@ extension ServersAPI: HandoverBackend {
         let state = committed.snapshot.state
         guard state.epoch > 0, case let purged = primary.purged.subtracting(state.executed), !purged.isEmpty else { return }
         throw .notAdded(
-            .lacksTransactions, "it has purged transactions that the cluster does not have: \(purged.brief)",
-            hint: "Go on without them with kingbus-ctl upstream skip, or begin with a new cluster.")
+            .lacksTransactions, "it has purged transactions that are not in the cluster log: \(purged.brief)",
+            hint: "Skip them with kingbus-ctl upstream skip, or start with a new cluster.")
     }
 
     /// Those transactions of a replica itself whose events show that they change no data.
@@ -168,14 +168,14 @@ extension ServersAPI: HandoverBackend {
                 return errant.gtids.subtracting(errant.changing).subtracting(errant.unread)
             } catch {
                 throw AdminError.notAdded(
-                    .serverUnreachable, "\(server.name) cannot be asked for its own transactions \(own.brief): \(error)",
-                    hint: "Try again. If that stays, give it a new copy of the primary's data. The option --clone does that.")
+                    .serverUnreachable, "failed to read the errant transactions \(own.brief) from \(server.name): \(error)",
+                    hint: "Try again. If the error persists, re-clone it from the primary with --clone.")
             }
         }
     }
 
     private static func covering(_ harmless: GTIDSet) -> [String] {
-        harmless.isEmpty ? [] : ["commit empty transactions at the primary for its own ones, which change no data: \(harmless.brief)"]
+        harmless.isEmpty ? [] : ["inject empty transactions on the primary for its errant GTIDs, which change no data: \(harmless.brief)"]
     }
 
     /// Checks a server against the log.
@@ -200,16 +200,16 @@ extension ServersAPI: HandoverBackend {
             !facts.executed.subtracting(executed).committed(at: facts.serverUUID).isEmpty
         {
             try admission.checkPlace(settings, serverUUID: facts.serverUUID)
-            throw .notAdded(.ownTransactions, inventory.replica.otherPrimaryReason, hint: "Check the address, and the cluster.")
+            throw .notAdded(.ownTransactions, inventory.replica.otherPrimaryReason, hint: "Check the address and the selected cluster.")
         }
         try admission.check(facts, settings, log: executed, serverIDs: serverIDs.filter { settings.failover[$0.key] != nil })
         guard isNewReplica else { return harmless }
-        let copy = "Give it a new copy of the primary's data. The option --clone does that."
+        let copy = "Re-clone it from the primary with --clone."
         let purged = snapshot.purged.subtracting(facts.executed)
         // A replica of the cluster has its own alert, and may still have them in its relay log.
         guard purged.isEmpty || inventory.facts.channel?.sourceUUID == "\(snapshot.state.serverUUID)" else {
             throw .notAdded(
-                .lacksTransactions, "it lacks transactions that the cluster does not have any more: \(purged.brief)", hint: copy)
+                .lacksTransactions, "it is missing transactions that are no longer in the cluster log: \(purged.brief)", hint: copy)
         }
         var missing = executed.subtracting(facts.executed).subtracting(purged)
         // The server_id of the primary is checked already.
@@ -225,7 +225,7 @@ extension ServersAPI: HandoverBackend {
         guard skipped.isEmpty else {
             throw .notAdded(
                 .lacksTransactions,
-                "it lacks transactions that carry its server_id \(facts.serverID), so it skips them: \(skipped.brief)",
+                "it is missing transactions that it skips because they carry its own server_id \(facts.serverID): \(skipped.brief)",
                 hint: copy)
         }
         return harmless
@@ -243,7 +243,7 @@ extension ServersAPI: HandoverBackend {
         var server = admission.server
         server.serverUUID = uuid
         do throws(NodeError) { try await failover.startSyncing(names, at: server) } catch {
-            throw .notAdded(.serverRefuses, "its syncs cannot be switched on: \(error)", hint: "Try again when that is corrected.")
+            throw .notAdded(.serverRefuses, "failed to enable durable settings: \(error)", hint: "Fix the problem and try again.")
         }
     }
 

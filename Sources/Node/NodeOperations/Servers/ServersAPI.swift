@@ -57,7 +57,7 @@ struct ServersAPI: ServersBackend {
     func addServer(_ addition: ServerAddition) async throws(AdminError) -> ServersAnswer {
         var admission = try await admission(of: addition)
         guard admission.known?.isLeaving != true || !handovers.isWorking else {
-            throw .notAdded(.changeInProgress, "it is being given back", hint: "Try again when that has ended.")
+            throw .notAdded(.changeInProgress, "it is being detached from Kingbus", hint: "Try again when that has finished.")
         }
         var harmless = GTIDSet()
         if admission.known == nil, let inventory = try await inventory(admission) {
@@ -118,10 +118,9 @@ struct ServersAPI: ServersBackend {
         if server.standing == .held, server.isHeldForOwnTransactions, let later = await failover.transactionAfterSurplus(of: server) {
             throw AdminError(
                 .conflict, code: .notUndoable,
-                message: "what only \(name) has cannot be undone: the transaction \(later) came after it there, and may depend on it",
-                hint:
-                    "Give it a new copy of another server's data with kingbus-ctl servers add \(name) \(ShellText.word(server.url)) --clone. If the changes may stay only there, run "
-                    + "kingbus-ctl servers errant \(name) --cover --force.")
+                message: "the errant transactions of \(name) cannot be rolled back: \(later) was committed later and may depend on them",
+                hint: "Re-clone it with kingbus-ctl servers add \(name) \(ShellText.word(server.url)) --clone. "
+                    + "To keep the changes on this server only, run kingbus-ctl servers errant \(name) --cover --force.")
         }
         if server.durability == .suspect { try await accept(suspect: server) }
         if server.standing == .held {
@@ -139,8 +138,8 @@ struct ServersAPI: ServersBackend {
         let durability: Durability
         do throws(NodeError) { durability = try await failover.accept(suspect: server) } catch {
             throw AdminError(
-                .conflict, code: .serverRefuses, message: "\(server.name) stays suspect: \(error)",
-                hint: "Try again when that is corrected, or give it a new copy of the data with servers add --clone.")
+                .conflict, code: .serverRefuses, message: "\(server.name) remains suspect: \(error)",
+                hint: "Fix the problem and try again, or re-clone it with servers add --clone.")
         }
         try await proposer.commitStep(of: failover) { $0.changeDurability(of: server.name, from: .suspect, to: durability) }
     }
@@ -167,7 +166,7 @@ extension AdminError {
     static func isPrimary(_ name: String) -> AdminError {
         AdminError(
             .conflict, code: .isPrimary, message: "'\(name)' is the primary, or about to become it",
-            hint: "Make another server the primary first: kingbus-ctl failover")
+            hint: "Make another server the primary first: kingbus-ctl switchover (or kingbus-ctl failover, if it is down)")
     }
 }
 
@@ -194,22 +193,22 @@ extension ClusterSettings {
         guard let server = failover[name] else { throw .unknownServer(name) }
         func refuse(_ reason: String) -> AdminError {
             AdminError(
-                .conflict, code: .notTrimmed, message: "'\(name)' keeps all transactions in its binary log: \(reason)")
+                .conflict, code: .notTrimmed, message: "the binlog of '\(name)' cannot be trimmed: \(reason)")
         }
-        guard failover.openPrimary?.name != name else { throw refuse("it is the primary, and Kingbus reads what it has in addition") }
+        guard failover.openPrimary?.name != name else { throw refuse("it is the primary, so Kingbus will read its remaining transactions") }
         switch server.standing {
         case .left:
             // After a crash, MySQL rolls back what is not in its binary log, also if it has reported the commit.
-            guard server.reason.isEmpty else { throw refuse("it may have reported them to clients: \(server.reason)") }
-        case .member: throw refuse("it was not the primary, or has replicated since")
+            guard server.reason.isEmpty else { throw refuse("it may have confirmed the commits to clients: \(server.reason)") }
+        case .member: throw refuse("it is not a former primary, or has already rejoined as a replica")
         // Its tables may have the transactions already.
-        case .fenced: throw refuse("its waiting commits were ended, so they may be in its tables")
-        case .undoing, .undone: throw refuse("its transactions are undone already")
-        case .held: throw refuse("a person has to decide about it: \(server.reason)")
+        case .fenced: throw refuse("fencing released its blocked commits, so their changes may be in its tables")
+        case .undoing, .undone: throw refuse("the rollback of its errant transactions has already started or finished")
+        case .held: throw refuse("it is held until an operator acts: \(server.reason)")
         }
-        guard failover.openPrimary != nil else { throw refuse("no server is the primary, so this one may have to become it again") }
+        guard failover.openPrimary != nil else { throw refuse("there is no primary, so this server may have to be promoted again") }
         guard earlier.isEmpty else {
-            throw refuse("transactions that the cluster does not have are also in an earlier file: \(earlier.brief)")
+            throw refuse("an earlier binlog file also contains errant transactions: \(earlier.brief)")
         }
         if !surplus.isEmpty { _ = setStanding(.left, of: name, surplus: surplus) }
     }

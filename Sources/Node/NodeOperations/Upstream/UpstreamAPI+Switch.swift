@@ -108,33 +108,33 @@ extension HistoryDifference {
         if isBehind, !isForced {
             return AdminError(
                 .gatewayTimeout, code: .serverBehind,
-                message: "\(server) replicates, but still lacks transactions of the log: \(missing)",
-                hint: "Try again once it has them. Kingbus continues with the current upstream.")
+                message: "\(server) is replicating, but is still missing transactions from the cluster log: \(missing)",
+                hint: "Try again once it has caught up. Kingbus continues with the current upstream.")
         }
         // These two are refused in any case: replicas would leave out new transactions, or stop because of the gap.
         guard forgotten.isEmpty else {
             return .notChanged(
                 .lostTransactions, "\(server) has lost transactions that it committed itself: \(forgotten)",
-                hint: "It was restored or reset, and will use their GTIDs again. Use another server.")
+                hint: "It was restored or reset, and will reuse their GTIDs. Use another server.")
         }
         guard purged.isEmpty else {
             return .notChanged(
-                .purgedTransactions, "\(server) has purged transactions that the log lacks: \(purged)",
+                .purgedTransactions, "\(server) has purged transactions that are not in the cluster log: \(purged)",
                 hint:
-                    "Use another server. If the cluster has an archive and kingbus-ctl archive resume --dry-run names them, the archive has "
-                    + "them: restore the cluster with kingbus-ctl recover --from-archive. Otherwise accept the gap first: "
+                    "Use another server. If the cluster has an archive and kingbus-ctl archive resume --dry-run lists them, the archive "
+                    + "has them: restore the cluster with kingbus-ctl recover --from-archive. Otherwise accept the gap first: "
                     + "kingbus-ctl upstream skip --force --gtid \(purged)")
         }
         guard !isForced, !missing.isEmpty || !extra.isEmpty else { return nil }
         var problems: [String] = []
         var hints: [String] = []
         if !missing.isEmpty {
-            problems.append("lacks transactions of the log: \(missing)")
-            hints.append("Let it replicate what it lacks.")
+            problems.append("is missing transactions from the cluster log: \(missing)")
+            hints.append("Let it replicate the missing transactions.")
         }
         if !extra.isEmpty {
-            problems.append("has transactions that neither the log nor the current upstream has: \(extra)")
-            hints.append("All replicas would get what only it has.")
+            problems.append("has transactions that neither the cluster log nor the current upstream has: \(extra)")
+            hints.append("Its errant transactions would replicate to all replicas.")
         }
         return .notChanged(
             .otherHistory, "\(server) \(problems.joined(separator: ", and "))",

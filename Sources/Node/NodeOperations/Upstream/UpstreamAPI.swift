@@ -60,8 +60,8 @@ struct UpstreamAPI: UpstreamBackend {
         try await proposer.change { settings in
             guard change.enabled || settings.failover.primary == nil else {
                 throw AdminError(
-                    .conflict, code: .serversRegistered, message: "the commits of a registered primary wait for the cluster",
-                    hint: "Give the servers back with kingbus-ctl leave.")
+                    .conflict, code: .serversRegistered, message: "semi-sync cannot be disabled while a primary is registered",
+                    hint: "Detach the servers from Kingbus with kingbus-ctl leave.")
             }
             settings.upstream.setAcknowledging(change.enabled ? .on : .off)
         }
@@ -98,8 +98,8 @@ struct UpstreamAPI: UpstreamBackend {
         let state = committed.snapshot.state
         guard state.epoch > 0 else {
             throw AdminError(
-                .conflict, code: .logEmpty, message: "the log has no events from an upstream yet",
-                hint: "To begin after certain transactions, start the first node with --start-gtid-set.")
+                .conflict, code: .logEmpty, message: "the cluster log has no events from an upstream yet",
+                hint: "To start after certain transactions, start the first node with --start-gtid-set.")
         }
         let missing = transactions.subtracting(state.executed)
         guard !missing.isEmpty else { return upstreamAnswer() }
@@ -141,7 +141,7 @@ extension UpstreamSkip {
             do throws(CodecError) { set = try GTIDSet(parsing: gtidSet) } catch {
                 throw .badRequest("\"gtid_set\" is not a GTID set: \(error.reason)")
             }
-            guard !set.isEmpty else { throw .badRequest("\"gtid_set\" is empty", hint: "name the transactions, as uuid:1-50") }
+            guard !set.isEmpty else { throw .badRequest("\"gtid_set\" is empty", hint: "specify the transactions, for example uuid:1-50") }
             return set
         }
     }
@@ -153,10 +153,10 @@ extension ClusterSettings {
         guard let primary = failover.primary else { return }
         throw AdminError(
             .conflict, code: .serversRegistered,
-            message: "the upstream is the primary among the registered servers, \(primary.server)",
+            message: "with registered servers, the upstream is always the primary (\(primary.server))",
             hint: """
-                Make another server the primary with kingbus-ctl failover --to NAME. To change an address or a password, run \
-                kingbus-ctl servers add again.
+                Make another server the primary with kingbus-ctl switchover --to NAME (or kingbus-ctl failover --to NAME, if the \
+                primary is down). To change an address or a password, run kingbus-ctl servers add again.
                 """)
     }
 
@@ -165,7 +165,7 @@ extension ClusterSettings {
     func checkPrimaryIsOpen() throws(AdminError) {
         guard let primary = failover.primary, primary.step != .open else { return }
         throw AdminError(
-            .conflict, code: .changeInProgress, message: "the primary is being replaced, which starts the upstream by itself",
-            hint: "kingbus-ctl servers list shows what that waits for.")
+            .conflict, code: .changeInProgress, message: "a primary change is in progress, and will start the upstream automatically",
+            hint: "kingbus-ctl servers list shows what the change is waiting for.")
     }
 }

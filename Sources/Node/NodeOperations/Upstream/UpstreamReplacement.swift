@@ -22,9 +22,9 @@ struct UpstreamReplacement: Sendable {
     /// - Parameter password: nil means the password in the URLs, if they have one, or else the stored one.
     /// - Throws: 400 if a URL cannot be used.
     init(by urls: [String], password: String?, version: UInt64?, sealer: Sealer) throws(AdminError) {
-        guard !urls.isEmpty else { throw .badRequest("urls is empty", hint: "name at least one, as mysql://user@host:3306") }
+        guard !urls.isEmpty else { throw .badRequest("urls is empty", hint: "specify at least one, for example mysql://user@host:3306") }
         guard urls.count <= Self.maxServers else {
-            throw .badRequest("urls has \(urls.count) servers; at most \(Self.maxServers) are possible")
+            throw .badRequest("urls has \(urls.count) servers; the maximum is \(Self.maxServers)")
         }
         var servers: [MySQLURL] = []
         var password = password
@@ -34,7 +34,7 @@ struct UpstreamReplacement: Sendable {
                 password = password ?? url.password
                 servers.append(url)
             } catch {
-                throw .badRequest("a URL cannot be used: \(error.reason)")
+                throw .badRequest("invalid URL: \(error.reason)")
             }
         }
         self.servers = servers
@@ -74,7 +74,7 @@ struct UpstreamReplacement: Sendable {
             if version &+ 1 == upstream.version, upstream.urls == urls, hasPassword { return false }
             throw AdminError(
                 .conflict, code: .versionMismatch, message: "the upstream is at version \(upstream.version), not \(version)",
-                hint: "Somebody else has changed it. Read it again, and decide whether to change it.")
+                hint: "It was changed in the meantime. Read it again, and decide whether your change is still needed.")
         }
         // Never send the stored password to a server that it was not meant for.
         if sealedPassword == nil, !urls.allSatisfy(upstream.urls.contains) { upstream.sealedPassword = [] }
@@ -96,7 +96,7 @@ extension MySQLURL {
     /// - Throws: ``CodecError`` also if it has no user, or would take too much room in the log.
     init(ofServer text: String) throws(CodecError) {
         try self.init(parsing: text)
-        guard !user.isEmpty else { throw CodecError(.invalid, at: 0, "it has no user, as in mysql://user@host:3306") }
+        guard !user.isEmpty else { throw CodecError(.invalid, at: 0, "the user is missing; expected mysql://user@host:3306") }
         guard withoutPassword.utf8.count <= Self.maxStoredBytes else {
             throw CodecError(.invalid, at: 0, "it is longer than \(Self.maxStoredBytes) bytes")
         }
@@ -136,7 +136,7 @@ extension AdminError {
     static func notChanged(_ reasons: [UpstreamFailure], advice: String? = nil) -> AdminError {
         var hints = reasons.filter(\.needsPerson).map(\.hint)
         if reasons.contains(where: { $0.alert == .upstreamAccessDenied }) {
-            hints.append("Give the password of the user there with --password-file (\"password\").")
+            hints.append("Specify the account's password on that server with --password-file (\"password\").")
         }
         hints += ["Kingbus continues with the current upstream."] + (advice.map { [$0] } ?? [])
         return .notChanged(

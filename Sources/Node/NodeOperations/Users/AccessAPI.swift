@@ -70,7 +70,7 @@ struct AccessAPI: AccessBackend {
             guard change.dryRun != true else { return RotationAnswer(accounts: accounts, behind: lacking(password, primary).map(\.name)) }
             if password != present, await !failover.accepts(password, at: primary) {
                 // MySQL keeps only two passwords.
-                if let late = lacking(present, primary).first { throw NodeError("\(late.name) does not have the last new password yet") }
+                if let late = lacking(present, primary).first { throw NodeError("the previous rotation has not reached \(late.name) yet") }
                 try requireDump()
                 try await failover.addPassword(password, at: primary)
             }
@@ -93,14 +93,14 @@ struct AccessAPI: AccessBackend {
 
     private static func advice(for reason: String) -> String {
         if reason.contains("password history") {
-            return "Kingbus sets its password twice, so its user needs PASSWORD HISTORY 0 PASSWORD REUSE INTERVAL 0 DAY. "
+            return "Kingbus sets its password twice, so its account requires PASSWORD HISTORY 0 PASSWORD REUSE INTERVAL 0 DAY. "
         }
-        return reason.contains("denied") ? "Kingbus's user needs SELECT and UPDATE on mysql.*. " : ""
+        return reason.contains("denied") ? "The Kingbus account requires SELECT and UPDATE on mysql.*. " : ""
     }
 
     /// Nobody can log in while an ALTER USER waits for its ACK, so a dump that does not run by then never would.
     private func requireDump() throws(NodeError) {
-        guard upstream.status.state == .running else { throw NodeError("the leader does not read from the primary now") }
+        guard upstream.status.state == .running else { throw NodeError("the leader is not currently replicating from the primary") }
     }
 
     private func storedPassword(of server: RegisteredServer) -> String? {
@@ -138,7 +138,7 @@ struct AccessAPI: AccessBackend {
         try await proposer.change { [sealer] settings in
             settings.sealedServerLogin = []
             try sealer.makeServerLogin(in: &settings)
-            settings.note(HistoryEvent(.settings, "the password of the replicas at the nodes is rotated"))
+            settings.note(HistoryEvent(.settings, "the password that the replicas use to connect to the nodes was rotated"))
         }
         let view = failover.view()
         let others = settings.failover.servers.filter { $0.name != primary.name }
@@ -156,7 +156,7 @@ struct AccessAPI: AccessBackend {
         let failover = settings.failover
         guard failover.primary != nil else { throw .noServers }
         guard failover.primary?.step == .open, let primary = failover.openPrimary else {
-            throw Self.busy("the primary is being replaced")
+            throw Self.busy("a primary change is in progress")
         }
         return primary
     }
@@ -172,7 +172,7 @@ struct AccessAPI: AccessBackend {
     }
 
     private static func busy(_ reason: String) -> AdminError {
-        AdminError(.conflict, code: .changeInProgress, message: reason, hint: "Try again afterwards.")
+        AdminError(.conflict, code: .changeInProgress, message: reason, hint: "Try again later.")
     }
 
     private static func refusal(_ reason: String, hint: String) -> AdminError {
@@ -193,6 +193,6 @@ extension ClusterSettings {
             try sealer.register(server, in: &self, at: now)
         }
         let list = servers.map(\.name).joined(separator: ", ")
-        note(HistoryEvent(.settings, "the password of Kingbus at \(list) is rotated; a bypass without nodes needs the new one"))
+        note(HistoryEvent(.settings, "the Kingbus account password on \(list) was rotated; a bypass without nodes requires the new one"))
     }
 }

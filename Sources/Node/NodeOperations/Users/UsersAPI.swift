@@ -105,14 +105,14 @@ extension ClusterSettings {
         if let user = users.first(where: { $0.name == name }) {
             guard (try? sealer.openVerifier(user.sealedVerifier, of: name)) != password else { return }
             throw AdminError(
-                .conflict, code: .userExists, message: "the user '\(name)' exists already, with another password",
+                .conflict, code: .userExists, message: "the user '\(name)' already exists with a different password",
                 hint: "Change its password with kingbus-ctl users passwd \(ShellText.word(name)).")
         }
         guard name != Self.serverUser else { throw Self.reservedUser }
         try Self.checkNew(name: name, of: "user")
         guard users.count < Self.maxUsers else {
             throw AdminError(
-                .conflict, code: .tooManyUsers, message: "there are \(users.count) users already, and no more are possible",
+                .conflict, code: .tooManyUsers, message: "the limit of \(users.count) users has been reached",
                 hint: "Remove one with kingbus-ctl users remove.")
         }
         users.append(User(name: name, sealedVerifier: try sealer.seal(password, of: name)))
@@ -152,7 +152,7 @@ extension ClusterSettings {
     mutating func disconnect(_ name: String) throws { users[try index(ofUser: name)].generation += 1 }
 
     private static let reservedUser = AdminError(
-        .conflict, code: .reservedUser, message: "'\(serverUser)' is the user that the cluster makes for its registered servers",
+        .conflict, code: .reservedUser, message: "'\(serverUser)' is the replication user that the cluster creates for registered servers",
         hint: "Change its password with kingbus-ctl rotate replicas. kingbus-ctl leave removes it.")
 
     private func index(ofUser name: String) throws -> Int {
