@@ -37,7 +37,7 @@ enum AbortedRun {
                 let count = try reader.fillPayload(atLeast: TransactionBoundary.headByteCount)
                 let header = try EventHeader(decoding: reader.payload(count))
                 guard UInt64(header.eventLength) <= reader.payloadRemaining else {
-                    throw LogError(.corruption, file: segment.path, offset: reader.offset, "an event does not fit its entry")
+                    throw LogError(.corruption, file: segment.path, offset: reader.offset, "an event extends past the end of its entry")
                 }
                 _ = try boundary.consume(header, head: reader.payload(min(count, Int(header.eventLength))), checksum: checksum)
                 reader.consumePayload(Int(header.eventLength))

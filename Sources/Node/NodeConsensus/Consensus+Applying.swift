@@ -67,7 +67,7 @@ extension Consensus {
         guard let first = log.catalog.segments().first, first.firstIndex > raft.log.firstIndex else { return }
         raft.purged(through: first.firstIndex - 1)
         committed.update { $0.purged = log.catalog.purgedSet(state) }
-        logger.debug("segments are purged", metadata: ["log_begins_at": "\(first.firstIndex)"])
+        logger.debug("purged segments", metadata: ["log_begins_at": "\(first.firstIndex)"])
     }
 
     /// Applies entries that an earlier process appended.

@@ -63,12 +63,13 @@ extension Consensus {
         switch error {
         case .contradictsCommitted(let position):
             fatal(
-                "the log of the leader '\(name(of: member) ?? "\(member)")' differs from this node's committed log at entry \(position.index): one of them has lost or changed what was committed"
+                "the log of the leader '\(name(of: member) ?? "\(member)")' differs from this node's committed log at entry "
+                    + "\(position.index): one of them has lost or altered committed entries"
             )
         case .secondLeader(let other, let term):
-            fatal("'\(name(of: other) ?? "\(other)")' says it leads in term \(term), in which another leads: votes were forgotten")
+            fatal("'\(name(of: other) ?? "\(other)")' claims to be the leader of term \(term), which has another leader: votes were lost")
         case .notForThisMember, .malformed, .impossibleIndex:
-            logger.warning("a message of a member is refused", metadata: ["member": "\(member)", "reason": "\(error)"])
+            logger.warning("rejected a message from a member", metadata: ["member": "\(member)", "reason": "\(error)"])
         }
     }
 
@@ -79,12 +80,12 @@ extension Consensus {
     /// - Throws: ``CodecError`` if this cluster's log cannot begin with the entry at that position.
     private func state(ofSnapshot append: Append, _ entries: [LogEntry]) throws(CodecError) -> LogState {
         guard entries.count == 1, case .bytes(let payload) = entries[0].payload else {
-            throw CodecError(.invalid, at: 0, "a snapshot is one entry with a payload")
+            throw CodecError(.invalid, at: 0, "a snapshot must be a single entry with a payload")
         }
         let before = try LogState(decoding: payload.span.bytes)
         guard before.clusterID == factory.state.clusterID,
             LogPosition(index: before.index, term: before.term) == append.previous
-        else { throw CodecError(.invalid, at: 0, "the snapshot is of another place or another cluster") }
+        else { throw CodecError(.invalid, at: 0, "the snapshot belongs to a different log position or cluster") }
         return try LogState(beginningWith: entries[0].header, payload: payload.span.bytes)
     }
 
@@ -92,7 +93,7 @@ extension Consensus {
     /// entries between this node's old log and the snapshot.
     private func installSnapshot(with entry: LogEntry, _ state: LogState) {
         logger.notice(
-            "the cluster has purged what this node lacks: its log begins anew",
+            "the cluster has purged entries that this node is missing: its log restarts from a snapshot",
             metadata: ["was_at": "\(factory.state.index)", "begins_at": "\(entry.header.index)"])
         // This node cannot find out any more whether its earlier proposals were committed.
         for completion in tail.takeCompletions() { completion(.unknown) }
@@ -142,7 +143,7 @@ extension Consensus {
                 tail.append(entry, completion: nil)
             }
         } catch {
-            fatal("the leader's log does not continue this node's: \(error)")
+            fatal("the leader's log is inconsistent with this node's log: \(error)")
         }
     }
 

@@ -95,7 +95,7 @@ extension Consensus {
         append(settings) { [logger] outcome in
             guard case .committed = outcome else { return }
             logger.notice(
-                "all members run release \(level.release) or newer, and older ones cannot read the log from now on",
+                "all members run release \(level.release) or newer; older releases can no longer read the cluster log",
                 metadata: ["feature_level": "\(level.rawValue)"])
         }
         pump()
@@ -236,12 +236,12 @@ extension Consensus {
                         of: run, in: log.catalog, through: appliedIndex, serverID: factory.state.serverID,
                         checksum: factory.state.checksum)
                 } catch {
-                    fatal("the transaction that the log holds half of cannot be read: \(error)")
+                    fatal("the incomplete transaction at the end of the cluster log cannot be read: \(error)")
                     return
                 }
                 let term = raft.term
                 logger.notice(
-                    "a transaction was left incomplete by its upstream connection and is aborted",
+                    "aborted a transaction that its upstream connection left incomplete",
                     metadata: ["gtid": "\(run.gtid.map(String.init(describing:)) ?? "-")"])
                 try append(size: events.count, completion: nil) { factory, commitIndex throws(CodecError) in
                     try factory.abort(events: events, term: term, commitIndex: commitIndex)

@@ -15,13 +15,13 @@ extension Consensus {
         do throws(NodeError) {
             // What is in the log already, committed or not, is not proposed again.
             guard try sealer.sealAgain(&settings) else { return }
-        } catch { return logger.error("the passwords in the log cannot be encrypted with the new secret: \(error)") }
+        } catch { return logger.error("failed to encrypt the passwords in the cluster log with the new secret: \(error)") }
         append(settings) { [logger, isLost = sealer.report.lacksClusterSecret] outcome in
             guard case .committed = outcome else { return }
             logger.notice(
                 isLost
-                    ? "from now on, passwords are encrypted with the secret in the secret file, because no node has the former one"
-                    : "the passwords in the log are encrypted again, with the secret in the first line of the secret file")
+                    ? "from now on, passwords are encrypted with the secret in the secret file, because no node has the previous secret"
+                    : "re-encrypted the passwords in the cluster log with the secret in the first line of the secret file")
         }
         pump()
     }

@@ -268,7 +268,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     /// Runs a step that must not fail. If an entry that this node has created does not fit the state, this is a bug, and the node must not store the
     /// entry.
     func perform(_ body: () throws(CodecError) -> Void) {
-        do throws(CodecError) { try body() } catch { fatal("the log's next entry contradicts its state: \(error)") }
+        do throws(CodecError) { try body() } catch { fatal("the next entry is inconsistent with the state of the cluster log: \(error)") }
     }
 
     func fatal(_ reason: String) {

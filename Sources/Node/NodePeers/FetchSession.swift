@@ -49,10 +49,10 @@ struct FetchSession {
                 guard let part = try parser.next() else { return nil }
                 guard case .frame(.segment, _, var body) = part, let size: UInt64 = body.readInteger(endianness: .little) else {
                     try refuse(part)
-                    throw CodecError(.invalid, at: 0, "an answer where a file was to begin")
+                    throw CodecError(.invalid, at: 0, "expected the start of a file, but received a response")
                 }
                 guard size == byteCount else {
-                    throw PeerError(.noSegment, "the file of \(name) has \(size) bytes and not \(byteCount)")
+                    throw PeerError(.noSegment, "the file on \(name) has \(size) bytes instead of \(byteCount)")
                 }
                 state = .bytes(remaining: byteCount - offset)
                 parser.maxBodyBytes = PeerFrame.maxBodyBytes
@@ -62,7 +62,7 @@ struct FetchSession {
                 switch part {
                 case .data(let bytes):
                     guard bytes.readableBytes <= remaining else {
-                        throw CodecError(.invalid, at: 0, "more bytes than the file has")
+                        throw CodecError(.invalid, at: 0, "the data exceeds the file size")
                     }
                     state = .bytes(remaining: remaining - UInt64(bytes.readableBytes))
                     return .bytes(bytes)
@@ -75,7 +75,7 @@ struct FetchSession {
 
     /// Throws the refusal if the answer is one, and an error if there is no answer.
     private func refuse(_ part: PeerFrameParser.Part) throws {
-        guard case .frame(.answer, _, let body) = part else { throw CodecError(.invalid, at: 0, "no answer came") }
+        guard case .frame(.answer, _, let body) = part else { throw CodecError(.invalid, at: 0, "expected a response frame") }
         if let refusal = try PeerAnswer(decoding: body).refusal { throw refusal }
     }
 }

@@ -27,7 +27,7 @@ final class InboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touche
     private var prober: MemberID?
     /// The hello of the other node.
     private(set) var hello: PeerHello?
-    private var name: String { hello?.name ?? "a stranger" }
+    private var name: String { hello?.name ?? "an unidentified client" }
     private var openRequests = 0
     private var isAnswered = false
     private var hasEnded = false
@@ -167,7 +167,7 @@ final class InboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touche
         let loop = owner.loop
         Task {
             var refusal: PeerError?
-            do { try await handler(entry) } catch { refusal = PeerError(.notFounded, "the first entry was not taken: \(error)") }
+            do { try await handler(entry) } catch { refusal = PeerError(.notFounded, "the first log entry was rejected: \(error)") }
             let outcome = refusal
             loop.execute {
                 self.send(PeerAnswer(refusal: outcome, hello: PeerHello(self.owner.local)))
@@ -184,7 +184,7 @@ final class InboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touche
             let sender = try owner.segmentSender(for: prober, index: index, offset: offset, channel: context.channel)
             Task { [owner, name] in
                 do { try await sender.run() } catch {
-                    owner.logger.warning("the rest of a segment cannot be sent to \(name): \(ConnectionReason.describe(error))")
+                    owner.logger.warning("failed to send the rest of a segment to \(name): \(ConnectionReason.describe(error))")
                 }
                 owner.onLoop { self.end() }
             }
@@ -203,16 +203,16 @@ final class InboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touche
     private func watchSilence() {
         silenceCheck = context?.eventLoop.scheduleRepeatedTask(initialDelay: .seconds(5), delay: .seconds(5)) { [self] _ in
             guard let now = context?.eventLoop.now, now - lastRead > owner.silence else { return }
-            fail("it has sent nothing for too long")
+            fail("idle timeout")
         }
     }
 
     private func fail(_ reason: String) {
         guard !hasEnded else { return }
         if member == nil {
-            owner.noteStranger(context?.remoteAddress, "is refused: \(reason)")
+            owner.noteStranger(context?.remoteAddress, "was rejected: \(reason)")
         } else {
-            owner.logger.warning("the connection from \(name) is closed: \(reason)")
+            owner.logger.warning("closed the connection from \(name): \(reason)")
         }
         end()
     }

@@ -84,7 +84,7 @@ struct InboundSession {
             return try next()
         case .hello:
             guard let part = try parser.next() else { return nil }
-            guard case .frame(.hello, _, let body) = part else { throw CodecError(.invalid, at: 0, "no hello came first") }
+            guard case .frame(.hello, _, let body) = part else { throw CodecError(.invalid, at: 0, "the first frame is not a hello") }
             state = .waiting
             return .hello(try PeerHello(decoding: body))
         case .waiting:
@@ -105,7 +105,7 @@ struct InboundSession {
         case .prober:
             guard let part = try parser.next() else { return nil }
             guard case .frame(.fetch, _, let body) = part, body.readableBytes == 16 else {
-                throw CodecError(.invalid, at: 0, "a visitor may only ask for a file of the log")
+                throw CodecError(.invalid, at: 0, "a probe connection may only request a log segment")
             }
             state = .waiting
             return body.withUnsafeReadableBytes { bytes in
@@ -139,10 +139,10 @@ struct InboundSession {
             case .request: return try pieces.take(kind, flags, body).map { .request($0.id, $0.bytes) }
             case .report: return try pieces.take(kind, flags, body).map { .report($0.bytes) }
             case .hello, .answer, .data, .response, .found, .fetch, .segment:
-                throw CodecError(.invalid, at: 0, "a frame of kind \(kind) is impossible here")
+                throw CodecError(.invalid, at: 0, "unexpected frame of kind \(kind)")
             }
         case .data(let piece):
-            guard append != nil else { throw CodecError(.invalid, at: 0, "bytes of a payload without an append") }
+            guard append != nil else { throw CodecError(.invalid, at: 0, "payload data without an append") }
             try append?.take(piece)
             return .bytes
         case .dataEnd: return delivered(try append?.endOfData())
@@ -157,8 +157,8 @@ struct InboundSession {
     }
 
     private func check(_ from: MemberID, _ member: MemberID, _ to: MemberID, _ local: MemberID) throws(CodecError) {
-        guard from == member else { throw CodecError(.invalid, at: 0, "a message from another member than the one that said hello") }
-        guard to == local else { throw CodecError(.invalid, at: 8, "a message to another member than this one") }
+        guard from == member else { throw CodecError(.invalid, at: 0, "the sender of a message does not match the hello") }
+        guard to == local else { throw CodecError(.invalid, at: 8, "a message is addressed to a different member") }
     }
 
     private mutating func receiveFounding(_ part: PeerFrameParser.Part) throws -> Action? {
@@ -168,12 +168,12 @@ struct InboundSession {
             let entry = try IncomingEntry(
                 decoding: body, sharing: nil, spoolDirectory: spoolDirectory, limit: PeerFrame.maxFoundingBytes)
             guard entry.header.kind == .segment else {
-                throw CodecError(.invalid, at: 4, "no log begins with such an entry")
+                throw CodecError(.invalid, at: 4, "invalid kind for the first log entry")
             }
             founding = entry
-        case .frame(let kind, _, _): throw CodecError(.invalid, at: 0, "a frame of kind \(kind) is impossible here")
+        case .frame(let kind, _, _): throw CodecError(.invalid, at: 0, "unexpected frame of kind \(kind)")
         case .data(let piece):
-            guard founding != nil else { throw CodecError(.invalid, at: 0, "bytes of a payload without an entry") }
+            guard founding != nil else { throw CodecError(.invalid, at: 0, "payload data without an entry") }
             try founding?.append(piece)
             return nil
         case .dataEnd: break

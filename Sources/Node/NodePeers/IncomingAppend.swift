@@ -40,13 +40,13 @@ struct IncomingAppend {
         let entry = try IncomingEntry(decoding: body, sharing: before, spoolDirectory: spoolDirectory)
         let header = entry.header
         guard header.index == append.previous.index + UInt64(entries.count) + 1 else {
-            throw CodecError(.invalid, at: 16, "entry \(header.index) stands where another belongs")
+            throw CodecError(.invalid, at: 16, "entry \(header.index) is out of sequence")
         }
         guard header.term >= max(1, before?.term ?? append.previous.term), header.term <= message.term else {
-            throw CodecError(.invalid, at: 8, "entry \(header.index) has the impossible term \(header.term)")
+            throw CodecError(.invalid, at: 8, "entry \(header.index) has the invalid term \(header.term)")
         }
         if let previous = before?.chain, header.chain(after: previous) != header.chain {
-            throw CodecError(.invalid, at: 60 + header.file.count, "entry \(header.index) does not continue the chain")
+            throw CodecError(.invalid, at: 60 + header.file.count, "entry \(header.index) breaks the checksum chain")
         }
         current = entry
         guard !entries.isEmpty, header.payloadLength > 0, byteCount + header.payloadLength > PeerFrame.maxAppendBytes else {
@@ -58,7 +58,7 @@ struct IncomingAppend {
     }
 
     mutating func take(_ piece: ByteBuffer) throws {
-        guard current != nil else { throw CodecError(.invalid, at: 0, "bytes of a payload without an entry") }
+        guard current != nil else { throw CodecError(.invalid, at: 0, "payload data without an entry") }
         try current?.append(piece)
     }
 

@@ -31,7 +31,7 @@ struct IncomingEntry {
             throw CodecError(.invalid, at: 48, "a payload of \(header.payloadLength) bytes is too large here")
         }
         guard header.kind != .noop || header.payloadLength == 0 else {
-            throw CodecError(.invalid, at: 48, "an entry of kind \(header.kind) has no payload")
+            throw CodecError(.invalid, at: 48, "an entry of kind \(header.kind) must not have a payload")
         }
         self.header = header
         remaining = header.payloadLength
@@ -52,7 +52,7 @@ struct IncomingEntry {
     /// Takes the next bytes of the payload.
     mutating func append(_ piece: ByteBuffer) throws {
         guard UInt64(piece.readableBytes) <= remaining else {
-            throw CodecError(.invalid, at: 0, "entry \(header.index) has more bytes than its header says")
+            throw CodecError(.invalid, at: 0, "entry \(header.index) exceeds the length in its header")
         }
         remaining -= UInt64(piece.readableBytes)
         switch sink {

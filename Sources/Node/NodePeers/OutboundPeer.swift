@@ -65,7 +65,7 @@ final class OutboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touch
         guard !isGreeted else { return }
         isGreeted = true
         deadline = context.eventLoop.assumeIsolated().scheduleTask(in: Self.handshakeTimeout) { [self] in
-            if !isAccepted { end(PeerError(.timeout, "\(address) does not answer")) }
+            if !isAccepted { end(PeerError(.timeout, "\(address) does not respond")) }
         }
         var body: [UInt8] = []
         hello.encode(into: &body)
@@ -89,7 +89,7 @@ final class OutboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touch
         } catch let error as PeerError {
             end(error)
         } catch {
-            end(PeerError(.foreign, "the answer of \(address) is wrong: \(error)"))
+            end(PeerError(.foreign, "invalid response from \(address): \(error)"))
         }
     }
 
@@ -184,12 +184,12 @@ final class OutboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touch
         guard let context, isAccepted, !hasEnded else { return promise.fail(PeerError(.unreachable, "\(address) is not connected")) }
         let id = nextRequest
         guard requests.count < Self.maxOpenRequests, outbox.put(frames: PeerFrame.frames(.request, id: id, body)) else {
-            return promise.fail(PeerError(.overload, "too many bytes wait to be sent to \(address)"))
+            return promise.fail(PeerError(.overload, "the send queue for \(address) is full"))
         }
         nextRequest += 1
         let deadline = context.eventLoop.assumeIsolated().scheduleTask(in: timeout) { [self] in
             guard let request = requests.removeValue(forKey: id) else { return }
-            request.promise.fail(PeerError(.timeout, "\(address) does not answer in time"))
+            request.promise.fail(PeerError(.timeout, "\(address) did not respond in time"))
         }
         requests[id] = (promise, deadline)
         pump()
@@ -200,7 +200,7 @@ final class OutboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touch
         guard let request = requests.removeValue(forKey: id) else { return }
         request.deadline.cancel()
         if isRefused {
-            request.promise.fail(PeerError(.overload, "\(address) has no answer: there are too many requests, or the answer is too large"))
+            request.promise.fail(PeerError(.overload, "\(address) rejected the request: too many requests, or the response is too large"))
         } else {
             request.promise.succeed(bytes)
         }
@@ -223,7 +223,7 @@ final class OutboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touch
         let closed =
             isAccepted
             ? "\(address) has closed the connection"
-            : "\(address) closed the connection before it answered: does one side use TLS and the other not, or another CA?"
+            : "\(address) closed the connection before responding: does only one side use TLS, or do they use different CAs?"
         let reason = failure ?? PeerError(.unreachable, closed)
         let open = requests
         requests = [:]

@@ -35,7 +35,7 @@ struct OutboundSession {
             let known = min(beginning.count, PeerPreface.magic.count)
             guard beginning.prefix(known).elementsEqual(PeerPreface.magic.prefix(known)) else {
                 guard let stranger = ForeignProtocol(answering: beginning) else { return nil }
-                throw PeerError(.foreign, "the server there uses \(stranger.description): is this the peer address of a node?")
+                throw PeerError(.foreign, "the remote end uses \(stranger.description): is this the peer address of a node?")
             }
             guard let preface = parser.bytes(PeerPreface.byteCount) else { return nil }
             // A node with another protocol version also answers, and its answer gives the reason.
@@ -44,7 +44,7 @@ struct OutboundSession {
             return try next()
         case .answer:
             guard let part = try parser.next() else { return nil }
-            guard case .frame(.answer, _, let body) = part else { throw CodecError(.invalid, at: 0, "no answer came first") }
+            guard case .frame(.answer, _, let body) = part else { throw CodecError(.invalid, at: 0, "the first frame is not a response") }
             state = .open
             parser.maxBodyBytes = PeerFrame.maxBodyBytes
             return .answer(try PeerAnswer(decoding: body))
@@ -55,7 +55,7 @@ struct OutboundSession {
                 case .frame(.response, let flags, let body):
                     guard let (id, bytes) = try pieces.take(.response, flags, body) else { continue }
                     return .response(id, bytes, isRefused: flags.contains(.failed))
-                default: throw CodecError(.invalid, at: 0, "a frame that a listener does not send")
+                default: throw CodecError(.invalid, at: 0, "unexpected frame on an outbound connection")
                 }
             }
             return nil

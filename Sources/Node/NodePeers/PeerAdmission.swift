@@ -29,7 +29,7 @@ package struct PeerAdmission: Hashable, Sendable {
         guard theirs == clusterID else {
             return .refused(
                 PeerError(
-                    .otherCluster, "\(local.name) belongs to cluster \(clusterID), and \(hello.name) belongs to cluster \(theirs)"))
+                    .otherCluster, "\(local.name) belongs to cluster \(clusterID), but \(hello.name) belongs to cluster \(theirs)"))
         }
         guard hello.expected == nil || hello.expected == identity else {
             return .refused(isFormerMember(hello) ? formerMember(hello) : otherMember(hello))
@@ -38,7 +38,7 @@ package struct PeerAdmission: Hashable, Sendable {
         if hello.isProbe { return .prober }
         guard takesPart else {
             return .refused(
-                PeerError(.wait, "\(local.name) does not take part in the cluster before it has replaced a damaged file of its log"))
+                PeerError(.wait, "\(local.name) cannot take part in the cluster until it has replaced a corrupt log segment"))
         }
         return .member
     }
@@ -47,7 +47,7 @@ package struct PeerAdmission: Hashable, Sendable {
     static func otherVersion(_ version: UInt16, _ local: Peers.Local) -> PeerError {
         PeerError(
             .version,
-            "\(local.name) uses version \(PeerHello.currentVersion) of the peer protocol, and not version \(version): "
+            "\(local.name) uses version \(PeerHello.currentVersion) of the peer protocol, not version \(version): "
                 + "run the same release of kingbus-node on all members")
     }
 
@@ -61,11 +61,11 @@ package struct PeerAdmission: Hashable, Sendable {
         let address = hello.peer.isEmpty ? "<peer address>" : hello.peer
         guard members.contains(where: { $0.name == hello.name }) else {
             return PeerError(
-                .clusterExists, "this cluster exists already; add the node by kingbus-ctl members add \(hello.name) \(address)")
+                .clusterExists, "this cluster already exists; add the node with kingbus-ctl members add \(hello.name) \(address)")
         }
         return PeerError(
             .clusterExists,
-            "\(hello.name) is a member of this cluster with another data directory; this one is empty: "
+            "\(hello.name) is already a member of this cluster, but its data directory is now empty: "
                 + Self.wayBack(name: hello.name, address: address))
     }
 
@@ -73,22 +73,23 @@ package struct PeerAdmission: Hashable, Sendable {
         let address = hello.peer.isEmpty ? "<peer address>" : hello.peer
         return PeerError(
             .olderCopy,
-            "the data directory of \(hello.name) is an older copy: it ends with entry \(hello.run.lastIndex) and knows "
-                + "\(Self.shown(hello.run.ballot)), but \(hello.name) has reported to \(local.name) entry \(memory.keptIndex) and "
-                + "\(Self.shown(memory.ballot)); it must not vote. " + Self.newBeginning(name: hello.name, address: address))
+            "the data directory of \(hello.name) is an outdated copy: it ends at entry \(hello.run.lastIndex) with "
+                + "\(Self.shown(hello.run.ballot)), but \(hello.name) previously reported entry \(memory.keptIndex) and "
+                + "\(Self.shown(memory.ballot)) to \(local.name); it must not vote. "
+                + Self.newBeginning(name: hello.name, address: address))
     }
 
     private static func shown(_ ballot: UInt64) -> String { (ballot & 1 == 1 ? "its vote in term " : "term ") + "\(ballot >> 1)" }
 
     /// How the user can replace a data directory that cannot be used any more.
     package static func newBeginning(name: String, address: String) -> String {
-        "To bring the node back: move its data directory away and start it, then kingbus-ctl members remove \(name) and "
-            + "kingbus-ctl members add \(name) \(address), while the node runs"
+        "To rejoin the node: move its data directory aside and start it, then run kingbus-ctl members remove \(name) and "
+            + "kingbus-ctl members add \(name) \(address) while the node is running"
     }
 
     private static func wayBack(name: String, address: String) -> String {
-        "it has forgotten its vote and its log. To bring the node back: kingbus-ctl members remove \(name), "
-            + "then kingbus-ctl members add \(name) \(address), while the node runs"
+        "it has lost its vote and its log. To rejoin the node: run kingbus-ctl members remove \(name), "
+            + "then kingbus-ctl members add \(name) \(address) while the node is running"
     }
 
     /// Whether the other node is still in the cluster that this one has left. A new member may also expect this node's former data directory, while
@@ -102,8 +103,9 @@ package struct PeerAdmission: Hashable, Sendable {
         PeerError(
             .olderCopy,
             "\(local.name) has left the cluster of \(hello.name) with --force-new-cluster, after most members were lost, and continues "
-                + "without \(hello.name). To add \(hello.name) to the new cluster: move its data directory away, and start it with --join and "
-                + "the URL of \(local.name)'s admin port\(local.admin.isEmpty ? "" : ", http://\(local.admin) or https://\(local.admin)")")
+                + "without \(hello.name). To add \(hello.name) to the new cluster: move its data directory aside, and start it with --join "
+                + "and the URL of \(local.name)'s admin port"
+                + (local.admin.isEmpty ? "" : ", http://\(local.admin) or https://\(local.admin)"))
     }
 
     private func checkAsEmpty(_ hello: PeerHello) -> Verdict {
@@ -117,7 +119,7 @@ package struct PeerAdmission: Hashable, Sendable {
     private func otherMember(_ hello: PeerHello) -> PeerError {
         let found = "\(local.name) with data directory \(Self.hexadecimal(local.incarnation))"
         let wanted = hello.expected.map { "\($0.name) with data directory \(Self.hexadecimal($0.incarnation))" } ?? "a member"
-        var message = "\(hello.name) expects \(wanted) here, and this is \(found)"
+        var message = "\(hello.name) expects \(wanted) at this address, but this is \(found)"
         if local.clusterID == nil {
             message += ", which is empty"
             if hello.expected == nil || hello.expected?.name == local.name {

@@ -57,7 +57,7 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
     var unreached: Peers.Unreached? {
         guard let downSince, refusal == nil else { return nil }
         return Peers.Unreached(
-            id: id, address: member.peerAddress, since: downSince, reason: logged[address]?.reason ?? "it has not answered yet")
+            id: id, address: member.peerAddress, since: downSince, reason: logged[address]?.reason ?? "it has not responded yet")
     }
 
     /// The member's new address, and since when it is used; nil if the member is at the address that the cluster knows.
@@ -85,7 +85,7 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
         isStopped = true
         isUp = false
         retry?.cancel()
-        connection?.end(PeerError(.unreachable, "this node does not connect to \(member.name) any more"))
+        connection?.end(PeerError(.unreachable, "this node no longer connects to \(member.name)"))
         connection = nil
     }
 
@@ -145,8 +145,8 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
     /// Sends the cluster's first entry to a member with an empty data directory. The member then starts, and gets a new connection.
     private func sendFirstEntry(to peer: OutboundPeer) {
         guard !isSendingFirstEntry else {
-            owner.logger.info("\(member.name) has taken the cluster's first entry")
-            let reason = PeerError(.wait, "\(member.name) starts")
+            owner.logger.info("\(member.name) accepted the first entry of the cluster log")
+            let reason = PeerError(.wait, "\(member.name) is starting")
             logged[target] = (reason.message, .warning)
             return peer.end(reason)
         }

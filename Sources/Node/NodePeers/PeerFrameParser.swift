@@ -100,7 +100,7 @@ struct PeerFrameParser {
         let flags = PeerFrame.Flags(rawValue: flagsByte)
         let allowed: PeerFrame.Flags = kind == .response ? [.continues, .failed] : kind.isDivisible ? .continues : []
         guard allowed.isSuperset(of: flags) else {
-            throw CodecError(.invalid, at: 1, "frame flags \(flagsByte) are impossible for \(kind)")
+            throw CodecError(.invalid, at: 1, "frame flags \(flagsByte) are invalid for \(kind)")
         }
         guard count <= maxBodyBytes else { throw CodecError(.invalid, at: 2, "a frame of \(count) bytes is too long") }
         if kind == .data {

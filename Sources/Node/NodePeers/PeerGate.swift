@@ -79,7 +79,7 @@ final class PeerGate: ChannelInboundHandler, RemovableChannelHandler {
     private func open(_ context: ChannelHandlerContext, tls: NIOSSLContext?) {
         if tls == nil, owner.tls != nil {
             owner.noteStranger(
-                context.remoteAddress, "speaks without TLS, which this node's peer port needs: give every node --peer-tls-cert")
+                context.remoteAddress, "does not use TLS, which this node's peer port requires: use --peer-tls-cert on every node")
             return end(context)
         }
         isDecided = true
@@ -107,7 +107,7 @@ final class PeerGate: ChannelInboundHandler, RemovableChannelHandler {
     private func answerHTTP(_ context: ChannelHandlerContext) {
         let admin = owner.currentLocal.admin
         let place = admin.isEmpty ? "" : " at \(admin)"
-        let text = "this is the peer port of kingbus-node; HTTP clients want the admin port\(place)\n"
+        let text = "this is the peer port of kingbus-node; HTTP clients must use the admin port\(place)\n"
         let head =
             "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: \(text.utf8.count)\r\n"
             + "Connection: close\r\n\r\n"

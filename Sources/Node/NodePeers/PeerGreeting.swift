@@ -93,7 +93,7 @@ struct PeerAnswer: Sendable, Hashable {
     init(decoding span: RawSpan) throws(CodecError) {
         var reader = ByteReader(span)
         let flags = try reader.uint8()
-        guard flags < 4 else { throw CodecError(.invalid, at: 0, "answer flags \(flags) are unknown") }
+        guard flags < 4 else { throw CodecError(.invalid, at: 0, "response flags \(flags) are unknown") }
         refusal = nil
         if flags & 1 != 0 {
             let code = PeerError.Code(rawValue: try reader.string(atMost: PeerHello.maxNameBytes))
@@ -102,7 +102,7 @@ struct PeerAnswer: Sendable, Hashable {
         hello = flags & 2 == 0 ? nil : try PeerHello(from: &reader)
         // A newer release can also read everything that this one writes.
         if reader.remaining >= 8 { hello?.supportedLevel = FeatureLevel(rawValue: try reader.uint64()) ?? .supported }
-        guard refusal != nil || hello != nil else { throw CodecError(.invalid, at: 0, "an answer with neither a refusal nor a hello") }
+        guard refusal != nil || hello != nil else { throw CodecError(.invalid, at: 0, "a response with neither a refusal nor a hello") }
     }
 }
 
@@ -117,7 +117,7 @@ extension ByteReader {
     fileprivate mutating func string(atMost limit: Int) throws(CodecError) -> String {
         let at = offset
         let count = Int(try uint16())
-        guard count <= limit else { throw CodecError(.invalid, at: at, "a text of \(count) bytes is too long") }
+        guard count <= limit else { throw CodecError(.invalid, at: at, "a string of \(count) bytes is too long") }
         return try bytes(count).string
     }
 }

@@ -155,7 +155,7 @@ enum PeerMessageCodec {
 
     private static func envelope(_ reader: inout ByteReader) throws(CodecError) -> (from: MemberID, to: MemberID, term: Term) {
         guard let from = MemberID(rawValue: try reader.uint64()), let to = MemberID(rawValue: try reader.uint64()) else {
-            throw CodecError(.invalid, at: 0, "a message from or to nobody")
+            throw CodecError(.invalid, at: 0, "a message without a sender or recipient")
         }
         return (from, to, try reader.uint64())
     }

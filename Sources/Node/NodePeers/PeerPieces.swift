@@ -23,7 +23,7 @@ struct PeerPieces {
             id = read
         }
         if let begun = self.kind {
-            guard begun == kind, self.id == id else { throw CodecError(.invalid, at: 0, "a \(kind) stands inside a \(begun)") }
+            guard begun == kind, self.id == id else { throw CodecError(.invalid, at: 0, "a \(kind) starts inside a \(begun)") }
         }
         guard bytes.count + body.readableBytes <= PeerFrame.maxRequestBytes else {
             throw CodecError(.invalid, at: 0, "a \(kind) of more than \(PeerFrame.maxRequestBytes) bytes")
@@ -31,7 +31,7 @@ struct PeerPieces {
         bytes += body.readableBytesView
         guard !flags.contains(.continues) else {
             // Refuse empty pieces: an endless number of them would never exceed the limit.
-            guard body.readableBytes > 0 else { throw CodecError(.invalid, at: 0, "an empty piece of a \(kind)") }
+            guard body.readableBytes > 0 else { throw CodecError(.invalid, at: 0, "an empty fragment of a \(kind)") }
             self.kind = kind
             self.id = id
             return nil

@@ -23,10 +23,10 @@ package struct PeerTLS: Sendable {
             throw NodeError("the key \(key) cannot be used: \(ConnectionReason.describe(error)); check --peer-tls-key")
         }
         do { roots = try NIOSSLCertificate.fromPEMFile(authority) } catch {
-            throw NodeError("the CA's certificate \(authority) cannot be used: \(ConnectionReason.describe(error)); check --peer-tls-ca")
+            throw NodeError("the CA certificate \(authority) cannot be used: \(ConnectionReason.describe(error)); check --peer-tls-ca")
         }
         guard !chain.isEmpty, !roots.isEmpty else {
-            throw NodeError("\(chain.isEmpty ? certificate : authority) holds no certificate; check --peer-tls-cert and --peer-tls-ca")
+            throw NodeError("\(chain.isEmpty ? certificate : authority) contains no certificate; check --peer-tls-cert and --peer-tls-ca")
         }
         var client = TLSConfiguration.makeClientConfiguration()
         client.certificateChain = chain
@@ -42,7 +42,7 @@ package struct PeerTLS: Sendable {
             self.client = try NIOSSLContext(configuration: client)
             self.server = try NIOSSLContext(configuration: server)
         } catch {
-            throw NodeError("the key \(key) does not belong to the certificate \(certificate); check --peer-tls-cert and --peer-tls-key")
+            throw NodeError("the key \(key) does not match the certificate \(certificate); check --peer-tls-cert and --peer-tls-key")
         }
     }
 }

@@ -9,13 +9,13 @@ extension Peers {
         // members out. Choose it at random: if it were always the oldest, many new connections could close a member's before its hello
         // arrives.
         if accepted.count >= Self.maxConnections || strangers.count >= Self.maxStrangers, let stranger = strangers.randomElement() {
-            noteStranger(stranger.remoteAddress, "is disconnected to make room for another: \(accepted.count) connections are open")
+            noteStranger(stranger.remoteAddress, "was disconnected to make room for another: \(accepted.count) connections are open")
             forgetStranger(stranger)
             stranger.close(promise: nil)
             handlers.crowded()
         }
         guard !isClosed, accepted.count < Self.maxConnections else {
-            noteStranger(channel.remoteAddress, "is refused: \(accepted.count) connections are open")
+            noteStranger(channel.remoteAddress, "was rejected: \(accepted.count) connections are open")
             handlers.crowded()
             return channel.close(promise: nil)
         }

@@ -28,7 +28,7 @@ extension Peers {
                 } else if let address = HostPort(parsing: member.peerAddress) {
                     kept[id] = PeerDialer(member: member, address: address, owner: self)
                 } else if !member.peerAddress.isEmpty {
-                    self.logger.error("\(member.name) cannot be reached: \(member.peerAddress) is not an address")
+                    self.logger.error("\(member.name) cannot be reached: \(member.peerAddress) is not a valid address")
                 }
             }
             self.guests = self.guests.filter { !ids.contains($0) }
@@ -76,7 +76,7 @@ extension Peers {
         }
         let payload = try reader.restOfPayload()
         guard CRC32C.checksum(of: payload.span.bytes) == header.payloadChecksum else {
-            throw LogError(.corruption, file: segment.path, index: header.index, "the payload is not what was written")
+            throw LogError(.corruption, file: segment.path, index: header.index, "the payload does not match its checksum")
         }
         return LogEntry(header: header, payload: .bytes(payload))
     }

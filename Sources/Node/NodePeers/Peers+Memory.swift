@@ -32,7 +32,7 @@ extension Peers {
         let memories = memories
         savedMemories = memories
         return NIOThreadPool.singleton.runIfActive(eventLoop: loop) { try memoryFile.write(memories) }.recover { error in
-            self.logger.warning("the members' reports about their data directories cannot be saved: \(error)")
+            self.logger.warning("failed to save the state that the members reported for their data directories: \(error)")
         }
     }
 }

@@ -24,7 +24,7 @@ extension Peers {
             let (wanted, found) = (String(expecting.incarnation, radix: 16), String(hello.incarnation, radix: 16))
             throw PeerError(
                 .otherMember,
-                "at \(address) is \(hello.name) with data directory \(found), and not \(expecting.name) with data directory \(wanted)")
+                "the node at \(address) is \(hello.name) with data directory \(found), not \(expecting.name) with data directory \(wanted)")
         }
         return hello
     }
@@ -44,7 +44,7 @@ extension Peers {
                 switch $0 {
                 case .success: break
                 case .failure(let error as PeerError) where error.code != .olderCopy:
-                    self.logger.debug("\(member.name) was not asked about this node's data directory: \(error)")
+                    self.logger.debug("failed to query \(member.name) about this node's data directory: \(error)")
                 case .failure(let error): end.fail(error)
                 }
             }
@@ -77,7 +77,7 @@ extension Peers {
         return loop.flatSubmit { () -> EventLoopFuture<PeerHello> in
             let promise = self.loop.makePromise(of: PeerHello.self)
             guard !self.isClosed else {
-                promise.fail(PeerError(.unreachable, "this node stops"))
+                promise.fail(PeerError(.unreachable, "this node is shutting down"))
                 return promise.futureResult
             }
             let peer = OutboundPeer(
@@ -87,12 +87,12 @@ extension Peers {
             let finish: (Result<PeerHello, any Error>) -> Void = { result in
                 guard let peer = self.probes.removeValue(forKey: key) else { return }
                 promise.completeWith(result)
-                peer.end(PeerError(.unreachable, "the visit is over"))
+                peer.end(PeerError(.unreachable, "the probe is complete"))
             }
             peer.onAnswer = { [weak peer] answer in
                 if let refusal = answer.refusal { return finish(.failure(refusal)) }
                 guard let peer, let hello = answer.hello else {
-                    return finish(.failure(PeerError(.foreign, "\(address) does not send its name")))
+                    return finish(.failure(PeerError(.foreign, "\(address) did not send its name")))
                 }
                 if onAccepted(peer) { finish(.success(hello)) }
             }
@@ -101,7 +101,7 @@ extension Peers {
                 if case .failure(let error) = result {
                     return finish(.failure(PeerError(.unreachable, "\(address) cannot be reached: \(ConnectionReason.describe(error))")))
                 }
-                let deadline = self.loop.scheduleTask(in: timeout) { peer.end(PeerError(.timeout, "\(address) does not answer in time")) }
+                let deadline = self.loop.scheduleTask(in: timeout) { peer.end(PeerError(.timeout, "\(address) did not respond in time")) }
                 promise.futureResult.whenComplete { _ in deadline.cancel() }
             }
             return promise.futureResult

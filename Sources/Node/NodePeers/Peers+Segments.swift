@@ -15,10 +15,10 @@ extension Peers {
         }
         guard index >= handlers.purgeFloor() else { throw PeerError(.purged, "the cluster has purged the segment of entry \(index)") }
         guard let segment = handlers.segment(index), offset <= segment.byteCount else {
-            throw PeerError(.noSegment, "\(local.name) does not have an intact file with the segment of entry \(index)")
+            throw PeerError(.noSegment, "\(local.name) has no intact copy of the segment that contains entry \(index)")
         }
         guard fetching < SegmentSender.maxFetching else {
-            throw PeerError(.overload, "\(local.name) already sends files of its log to \(fetching) members")
+            throw PeerError(.overload, "\(local.name) is already sending log segments to \(fetching) members")
         }
         fetching += 1
         channel.closeFuture.whenComplete { _ in self.fetching -= 1 }

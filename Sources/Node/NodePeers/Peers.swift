@@ -250,7 +250,7 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
             for dialer in self.dialers.values { dialer.stop() }
             self.dialers = [:]
             self.handlers = Handlers()
-            for connectOnce in self.probes.values { connectOnce.end(PeerError(.unreachable, "this node stops")) }
+            for connectOnce in self.probes.values { connectOnce.end(PeerError(.unreachable, "this node is shutting down")) }
             let channels = self.accepted.values + [self.serverChannel].compactMap { $0 }
             for channel in channels { channel.close(promise: nil) }
             self.publish()
@@ -284,7 +284,7 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
     /// - Parameter report: at most ``PeerFrame/maxRequestBytes``. A longer one is not sent.
     package func broadcast(report: [UInt8]) {
         guard report.count <= PeerFrame.maxRequestBytes else {
-            return logger.error("a report of \(report.count) bytes is too long for other nodes")
+            return logger.error("a report of \(report.count) bytes is too large to send to other nodes")
         }
         onLoop {
             let frames = PeerFrame.frames(.report, id: nil, report)
@@ -301,7 +301,7 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
     /// - Throws: ``PeerError`` if the member cannot be reached, does not answer in time, or has no answer.
     package func request(_ body: [UInt8], of member: MemberID, timeout: TimeAmount) async throws -> [UInt8] {
         guard body.count <= PeerFrame.maxRequestBytes else {
-            throw PeerError(.overload, "a request of \(body.count) bytes is too long for other nodes")
+            throw PeerError(.overload, "a request of \(body.count) bytes is too large to send to other nodes")
         }
         return try await loop.flatSubmit { () -> EventLoopFuture<[UInt8]> in
             let promise = self.loop.makePromise(of: [UInt8].self)

@@ -47,10 +47,10 @@ package struct SegmentFetch: Sendable {
                 try await receive(inbound, outbound, incoming)
             }
         } catch let error as CodecError {
-            throw PeerError(.foreign, "what \(member.name) answers is wrong: \(error)")
+            throw PeerError(.foreign, "invalid response from \(member.name): \(error)")
         } catch {
             if error is LogError || error is PeerError || error is CancellationError { throw error }
-            throw PeerError(.unreachable, "the connection to \(member.name) broke: \(TLSFailure.describe(error))")
+            throw PeerError(.unreachable, "the connection to \(member.name) was lost: \(TLSFailure.describe(error))")
         }
         guard incoming.remainingBytes == 0 else {
             throw PeerError(.unreachable, "\(member.name) has closed the connection before the end of the file")

@@ -33,7 +33,7 @@ struct StoredEntries: ~Copyable {
         let entry = try read(index)
         guard entry.header.term == term else {
             throw LogError(
-                .io, file: entry.payload.segment.path, index: index, "the entry is of term \(entry.header.term) and not of term \(term)")
+                .io, file: entry.payload.segment.path, index: index, "the entry has term \(entry.header.term) instead of \(term)")
         }
         return entry
     }

@@ -22,9 +22,9 @@ enum TLSFailure {
         case "PEER_DID_NOT_RETURN_A_CERTIFICATE": return "it has no certificate: use --peer-tls-cert on every node"
         case "WRONG_VERSION_NUMBER", "HTTP_REQUEST", "HTTPS_PROXY_REQUEST": return "it does not use TLS: use --peer-tls-cert on every node"
         case _ where ["UNKNOWN_CA", "BAD_CERTIFICATE", "CERTIFICATE_UNKNOWN"].contains { name.hasSuffix("ALERT_" + $0) }:
-            return "it refuses this node (\(name)): is this node's --peer-tls-cert signed by a CA in its --peer-tls-ca?"
+            return "it rejects this node (\(name)): is this node's --peer-tls-cert signed by a CA in the other node's --peer-tls-ca?"
         // The TLS alert that the other side sends before it closes the connection.
-        case _ where name.contains("ALERT"): return "it refuses this node (\(name))"
+        case _ where name.contains("ALERT"): return "it rejects this node (\(name))"
         default: return "TLS failed: \(name)"
         }
     }

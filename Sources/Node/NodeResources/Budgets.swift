@@ -35,7 +35,7 @@ package final class Budgets: Sendable {
     package init(files: OpenFileBudget, otherFiles: Int, userConnections: Int?, logger: Logger) {
         let reached = ReachedLimits(logger: logger)
         let connections = ConnectionBudget(limit: files.mysqlConnections(otherFiles: otherFiles)) { outcome, limit in
-            let effect = outcome == .refused ? "new clients are refused" : "the oldest that have not logged in are closed"
+            let effect = outcome == .refused ? "new clients are refused" : "the oldest unauthenticated connections are closed"
             reached.note(.mysqlConnections, "all \(limit) connections of the MySQL port are in use: \(effect)")
         }
         self.files = files
@@ -48,13 +48,16 @@ package final class Budgets: Sendable {
         }
         if connections.limit < ServingBudget.maxConnections || admin.limit < AdminLimits.maxConnections {
             logger.warning(
-                "the process may open only \(files.limit) files, so it accepts \(connections.limit) connections at the MySQL port and \(admin.limit) at the admin port",
+                """
+                the open files limit is only \(files.limit), so the node accepts \(connections.limit) connections on the MySQL port \
+                and \(admin.limit) on the admin port
+                """,
                 metadata: ["hint": "\(ReachedLimits.Limit.openFiles.hint)"])
         }
     }
 
     package func notePeerLimit() {
-        reached.note(.peerConnections, "the peer port has too many connections: those that have not shown to be a node are closed")
+        reached.note(.peerConnections, "the peer port has too many connections: connections not identified as a node are closed")
     }
 
     /// Call this about once a second.
@@ -74,7 +77,8 @@ package final class Budgets: Sendable {
         guard limit < ServingBudget.maxConnections, limit - count < Self.margin else { return }
         reached.note(
             .openFiles,
-            "the process may open only \(files.limit) files and needs \(otherFiles) itself, so the MySQL port is limited to \(limit) connections; it has \(count)"
+            "the open files limit is only \(files.limit) and the node itself needs \(otherFiles), "
+                + "so the MySQL port is limited to \(limit) connections; \(count) are in use"
         )
     }
 
@@ -87,7 +91,7 @@ package final class Budgets: Sendable {
         guard let since, now - since >= Self.busyTime else { return }
         reached.note(
             .readerMemory,
-            "\(LargeBuffers.maxDumps) readers are behind and use all large buffers: further ones are served with small buffers, more slowly",
+            "\(LargeBuffers.maxDumps) lagging binlog clients are using all large buffers: other clients get small buffers, which is slower",
             at: now)
     }
 

@@ -15,7 +15,7 @@ package final class DiskGuard: @unchecked Sendable {  // Only `loop` uses the va
 
         /// The free and the required space as text, if there is too little.
         package var shortage: String {
-            "\(freeBytes) bytes free, less than the \(minimumBytes) that --min-free and events in progress need"
+            "\(freeBytes) bytes free, less than the \(minimumBytes) required for --min-free and events in progress"
         }
 
         /// Whether there is enough space for another file of this size.
@@ -111,9 +111,9 @@ package final class DiskGuard: @unchecked Sendable {  // Only `loop` uses the va
         if isStalled != (stalled > Self.alertNanoseconds) {
             isStalled.toggle()
             if isStalled {
-                logger.warning("the disk of \(log.directory) does not finish a write")
+                logger.warning("a disk write to \(log.directory) is stalled")
             } else {
-                logger.info("the disk of \(log.directory) has finished the write")
+                logger.info("the stalled disk write to \(log.directory) has completed")
             }
         }
         guard isSlow != (stalled > Self.slowNanoseconds) else { return }
@@ -128,7 +128,7 @@ package final class DiskGuard: @unchecked Sendable {  // Only `loop` uses the va
             loop.scheduleTask(in: .nanoseconds(Int64(Self.alertNanoseconds))) { [log, onStall] in
                 let stalled = log.stalledNanoseconds
                 guard stalled > Self.maxStallNanoseconds else { return }
-                onStall("the disk of \(log.directory) has not finished a write for \(stalled / 1_000_000_000) s")
+                onStall("a disk write to \(log.directory) has been stalled for \(stalled / 1_000_000_000) s")
             }
         }
         note(stalled: stalled)

@@ -27,13 +27,14 @@ package final class ReachedLimits: Sendable {
         var hint: String {
             switch self {
             case .mysqlConnections:
-                "Find the clients with SHOW PROCESSLIST at this node, or with ss -tn. End those that are not needed, or move replicas to another node."
-            case .userConnections: "End connections of this user, move some to another node, or raise --max-user-connections."
-            case .adminConnections: "Find the clients with ss -tn, and let only operators, monitoring and load balancers reach the port."
-            case .peerConnections: "Find the clients in the node's log, and let only the other nodes reach the port."
+                "Find the clients with SHOW PROCESSLIST on this node, or with ss -tn. "
+                    + "Close unneeded connections, or move replicas to another node."
+            case .userConnections: "Close connections of this user, move some to another node, or raise --max-user-connections."
+            case .adminConnections: "Find the clients with ss -tn, and restrict the port to operators, monitoring and load balancers."
+            case .peerConnections: "Find the clients in the node's log messages, and restrict the port to the other nodes."
             case .openFiles:
                 "Raise the limit (LimitNOFILE, ulimit -n) and restart the node. Each segment needs one file, so a lower retention helps, too."
-            case .readerMemory: "kingbus-ctl replicas shows which readers are behind. Check them, or move some to another node."
+            case .readerMemory: "kingbus-ctl replicas shows which binlog clients are lagging. Check them, or move some to another node."
             }
         }
     }
