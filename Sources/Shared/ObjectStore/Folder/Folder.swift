@@ -35,7 +35,7 @@ struct Folder: Sendable {
     /// - Throws: `unavailable` if the root is another directory now, in which no object was found yet.
     private func checkRoot() throws(StoreError) {
         guard let seen = known.identity.withLock({ $0 }), let identity, identity != seen else { return }
-        throw StoreError(.unavailable, "the folder \(root) was unmounted or replaced since its last object was read")
+        throw StoreError(.unavailable, "the directory \(root) was unmounted or replaced since its last object was read")
     }
 
     func read(_ name: String, _ range: ObjectRange) throws(StoreError) -> ObjectPart {
@@ -56,7 +56,7 @@ struct Folder: Sendable {
             let count = bytes.withUnsafeMutableBytes {
                 pread(descriptor, $0.baseAddress?.advanced(by: done), $0.count - done, Int(offsets.lowerBound) + done)
             }
-            guard count != 0 else { throw StoreError(.changed, "\(path) became shorter while it was read") }
+            guard count != 0 else { throw StoreError(.changed, "\(path) was truncated while it was being read") }
             if count > 0 { done += count } else if errno != EINTR { throw failure("read", path) }
         }
         known.identity.withLock { $0 = identity }
@@ -199,9 +199,9 @@ struct Folder: Sendable {
         let message = "cannot \(verb) \(path): \(String(cString: strerror(number)).lowercased())"
         switch number {
         case ENOENT, ENOTDIR:
-            guard Self.isFolder(root) else { return StoreError(.noBucket, "the folder \(root) does not exist; create it, or mount it") }
+            guard Self.isFolder(root) else { return StoreError(.noBucket, "the directory \(root) does not exist; create or mount it") }
             return StoreError(.notFound, "\(path) does not exist")
-        case EROFS: return StoreError(.denied, message + "; a service of systemd needs the folder in ReadWritePaths")
+        case EROFS: return StoreError(.denied, message + "; a systemd service needs the directory in ReadWritePaths")
         case EACCES, EPERM: return StoreError(.denied, message)
         case ENOSPC, EDQUOT: return StoreError(.full, message)
         case EIO, ESTALE, ETIMEDOUT, ENOTCONN, EHOSTDOWN, EMFILE, ENFILE: return StoreError(.unavailable, message)

@@ -66,7 +66,7 @@ final class FolderStore: ObjectStore {
 
     private func begin<Value>(_ kind: StoreRequests.Kind, _ body: @escaping @Sendable () throws(StoreError) -> Value) -> Pending<Value> {
         guard !cancellation.isCancelled else { return Pending(.failure(.cancelled)) }
-        let silence = StoreError(.unreachable, "the folder \(folder.root) does not answer")
+        let silence = StoreError(.unreachable, "the directory \(folder.root) is not responding")
         guard running.value.add(1, ordering: .relaxed).newValue <= Self.maxRequests else {
             running.value.subtract(1, ordering: .relaxed)
             options.requests.record(kind, error: silence)

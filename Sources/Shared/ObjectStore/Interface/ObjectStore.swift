@@ -55,7 +55,7 @@ extension ObjectStore {
     package func read(_ name: String, maxBytes: Int) throws(StoreError) -> [UInt8] {
         let part = try read(name, .bytes(from: 0, count: maxBytes))
         guard part.objectBytes <= maxBytes else {
-            throw StoreError(.tooLarge, "\(url.location(of: name)) has \(part.objectBytes) bytes, and at most \(maxBytes) are expected")
+            throw StoreError(.tooLarge, "\(url.location(of: name)) is \(part.objectBytes) bytes, but at most \(maxBytes) are expected")
         }
         return part.bytes
     }
@@ -191,7 +191,7 @@ package enum ObjectNames {
     }
 
     static func check(_ name: String) throws(StoreError) {
-        guard isValid(name) else { throw StoreError(.invalidSetting, "\(name.debugDescription) cannot be the name of an object") }
+        guard isValid(name) else { throw StoreError(.invalidSetting, "\(name.debugDescription) is not a valid object name") }
     }
 
     /// The order of a listing.

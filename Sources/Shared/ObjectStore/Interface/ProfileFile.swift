@@ -82,6 +82,6 @@ func readSmallFile(_ path: String, failure: StoreError.Code) throws(StoreError) 
     do { bytes = try ShortFile.read(path, upTo: maxBytes + 1) } catch {
         throw StoreError(failure, "\(path) cannot be read: \(error.reason.lowercased())")
     }
-    guard bytes.count <= maxBytes else { throw StoreError(failure, "\(path) has more than 1 MiB") }
+    guard bytes.count <= maxBytes else { throw StoreError(failure, "\(path) exceeds 1 MiB") }
     return String(decoding: SavedText.utf8(bytes), as: UTF8.self)
 }

@@ -18,7 +18,7 @@ package struct StoreCredentials: Hashable, Sendable, CustomStringConvertible, Cu
             values.joined().utf8.count <= Self.maxBytes
         else {
             throw StoreError(
-                .noCredentials, "an access key, its secret and its token are printable ASCII, and have at most \(Self.maxBytes) bytes")
+                .noCredentials, "the access key, secret and token must be printable ASCII and at most \(Self.maxBytes) bytes")
         }
         self.accessKeyID = accessKeyID
         self.secretAccessKey = secretAccessKey
@@ -46,12 +46,12 @@ package struct StoreCredentials: Hashable, Sendable, CustomStringConvertible, Cu
     /// The key in the values of a profile.
     init(section: [String: String]) throws(StoreError) {
         guard let id = section["aws_access_key_id"], let secret = section["aws_secret_access_key"] else {
-            throw StoreError(.noCredentials, "the lines aws_access_key_id = … and aws_secret_access_key = … are needed")
+            throw StoreError(.noCredentials, "the lines aws_access_key_id = … and aws_secret_access_key = … are required")
         }
         // As in botocore, they would be a part of the value, and the store would only report an unknown key.
         let hasComment = id.split(whereSeparator: \.isWhitespace).dropFirst().contains { $0.first == "#" || $0.first == ";" }
         guard !hasComment, id.first != "\"", id.first != "'" else {
-            throw StoreError(.noCredentials, "aws_access_key_id has quotes or a comment; write only the value after each =")
+            throw StoreError(.noCredentials, "aws_access_key_id contains quotes or a comment; put only the value after each =")
         }
         try self.init(accessKeyID: id, secretAccessKey: secret, sessionToken: section["aws_security_token"] ?? section["aws_session_token"])
     }
@@ -66,7 +66,7 @@ package struct StoreCredentials: Hashable, Sendable, CustomStringConvertible, Cu
         let indirect = section["aws_access_key_id"] == nil ? ["role_arn", "credential_process"] : ["role_arn"]
         guard let name = indirect.first(where: { section[$0] != nil }) else { return section }
         throw StoreError(
-            .noCredentials, "\(name) works only in a profile that each node and tool finds itself, as in the file of AWS_CONFIG_FILE")
+            .noCredentials, "\(name) is supported only in a profile that each node and tool loads itself, such as from AWS_CONFIG_FILE")
     }
 
     /// The text for ``init(profileText:profile:)``, with the section `default`. It contains the secret.

@@ -26,34 +26,36 @@ package struct StoreURL: Hashable, Sendable, CustomStringConvertible {
 
     /// - Throws: `invalidSetting`. The message names the part that is wrong, and repeats no text that may be a secret.
     package init(parsing text: String) throws(StoreError) {
-        guard Self.isURL(text) else { throw Self.refusal("begins with s3:// or file://, as in s3://bucket/prefix or file:///mnt/archive") }
-        guard text.utf8.count <= Self.maxBytes else { throw Self.refusal("has at most \(Self.maxBytes) bytes") }
+        guard Self.isURL(text) else {
+            throw Self.refusal("must start with s3:// or file://, as in s3://bucket/prefix or file:///mnt/archive")
+        }
+        guard text.utf8.count <= Self.maxBytes else { throw Self.refusal("must not exceed \(Self.maxBytes) bytes") }
         let halves = text.utf8.split(separator: UInt8(ascii: "?"), maxSplits: 1, omittingEmptySubsequences: false).map(Substring.init)
         var parameters: [Substring: String] = [:]
         for item in halves.dropFirst().flatMap({ $0.split(separator: "&") }) {
             let parts = item.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             guard parts.count == 2, !parts[1].isEmpty else { throw Self.refusal("has a parameter without a value") }
             guard parameters.updateValue(try Self.decoded(parts[1]), forKey: parts[0]) == nil else {
-                throw Self.refusal("has a parameter twice")
+                throw Self.refusal("has a duplicate parameter")
             }
         }
         timeline = parameters.removeValue(forKey: "timeline")
         guard timeline?.utf8.allSatisfy(ObjectNames.isPlain) != false else {
-            throw Self.refusal("has a wrong timeline; a timeline reads like 20261225T213000Z-3fa9c1d2")
+            throw Self.refusal("has an invalid timeline; example: 20261225T213000Z-3fa9c1d2")
         }
         if text.hasPrefix("s3://") {
             place = .s3(try S3Location(path: halves[0].dropFirst("s3://".count), parameters: parameters))
         } else {
             let path = try Self.decoded(halves[0].dropFirst("file://".count))
             guard path.utf8.first == UInt8(ascii: "/") else {
-                throw Self.refusal("needs three slashes and an absolute path for a folder, as in file:///mnt/archive")
+                throw Self.refusal("needs three slashes and an absolute path for a directory, as in file:///mnt/archive")
             }
-            guard parameters.isEmpty else { throw Self.refusal("has only the parameter timeline if it names a folder") }
+            guard parameters.isEmpty else { throw Self.refusal("accepts only the parameter timeline for a directory") }
             let parts = path.utf8.split(separator: UInt8(ascii: "/"))
-            guard !parts.isEmpty else { throw Self.refusal("needs a folder, as in file:///mnt/archive") }
+            guard !parts.isEmpty else { throw Self.refusal("needs a directory, as in file:///mnt/archive") }
             place = .folder(parts.map { "/" + String(decoding: $0, as: UTF8.self) }.joined())
         }
-        guard description.utf8.count <= Self.maxBytes else { throw Self.refusal("has at most \(Self.maxBytes) bytes") }
+        guard description.utf8.count <= Self.maxBytes else { throw Self.refusal("must not exceed \(Self.maxBytes) bytes") }
     }
 
     /// Whether its endpoint uses plain `http` and is on another machine.
@@ -81,11 +83,11 @@ package struct StoreURL: Hashable, Sendable, CustomStringConvertible {
         return name.isEmpty ? root : root + "/" + name
     }
 
-    static func refusal(_ reason: String) -> StoreError { StoreError(.invalidSetting, "the URL of an archive " + reason) }
+    static func refusal(_ reason: String) -> StoreError { StoreError(.invalidSetting, "the archive URL " + reason) }
 
     private static func decoded(_ text: Substring) throws(StoreError) -> String {
         guard let decoded = PercentCoding.decoded(text), !decoded.utf8.contains(where: { $0 < 0x20 || $0 == 0x7F }) else {
-            throw refusal("has a control character, or a % that is not the code of a character (write % itself as %25)")
+            throw refusal("contains a control character or an invalid % escape (write a literal % as %25)")
         }
         return decoded
     }
@@ -127,63 +129,63 @@ package struct S3Location: Hashable, Sendable {
 
     /// - Parameter path: `bucket/prefix`
     fileprivate init(path: Substring, parameters: [Substring: String]) throws(StoreError) {
-        guard !path.contains("@") else { throw StoreURL.refusal("contains no credentials; give them with --credentials-file") }
+        guard !path.contains("@") else { throw StoreURL.refusal("must not contain credentials; specify them with --credentials-file") }
         let parts = path.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
         bucket = String(parts[0])
         guard ObjectNames.isValid(bucket), bucket.utf8.count <= 255 else {
             throw StoreURL.refusal(
-                "needs a bucket's name after s3://, as in s3://bucket/prefix; a server is given as ?endpoint=https://host:port")
+                "needs a bucket name after s3://, as in s3://bucket/prefix; specify a server with ?endpoint=https://host:port")
         }
         prefix = parts.count == 1 ? "" : String(parts[1].hasSuffix("/") ? parts[1].dropLast() : parts[1])
         guard prefix.isEmpty || ObjectNames.isValid(prefix), prefix.utf8.count <= StoreURL.maxPrefixBytes else {
             throw StoreURL.refusal(
-                "has a prefix of at most \(StoreURL.maxPrefixBytes) characters A-Z a-z 0-9 . _ - and /, "
-                    + "in which no folder is empty or begins with a dot")
+                "must have a prefix of at most \(StoreURL.maxPrefixBytes) characters A-Z a-z 0-9 . _ - and /, "
+                    + "in which no path component is empty or starts with a dot")
         }
         usesInstanceRole = false
         for (name, value) in parameters.sorted(by: { $0.key < $1.key }) { try set(name, to: value) }
-        guard !usesInstanceRole || profile == nil else { throw StoreURL.refusal("has either auth=instance or profile") }
+        guard !usesInstanceRole || profile == nil else { throw StoreURL.refusal("cannot have both auth=instance and profile") }
         guard kmsKey == nil || encryption == .kms || encryption == .doubleKMS else {
-            throw StoreURL.refusal("has kms-key only with sse=aws:kms or sse=aws:kms:dsse")
+            throw StoreURL.refusal("accepts kms-key only with sse=aws:kms or sse=aws:kms:dsse")
         }
-        guard caFile == nil || endpoint?.usesTLS != false else { throw StoreURL.refusal("has ca only with an endpoint that uses https") }
+        guard caFile == nil || endpoint?.usesTLS != false else { throw StoreURL.refusal("accepts ca only with an https endpoint") }
     }
 
     private mutating func set(_ name: Substring, to value: String) throws(StoreError) {
         switch name {
         case "region":
-            guard Self.isRegion(value) else { throw StoreURL.refusal("has a wrong region; a region reads like eu-central-1") }
+            guard Self.isRegion(value) else { throw StoreURL.refusal("has an invalid region; example: eu-central-1") }
             region = value
         case "endpoint":
             endpoint = Endpoint(parsing: value)
-            guard endpoint?.path == "" else { throw StoreURL.refusal("has a wrong endpoint; it reads https://host or https://host:port") }
+            guard endpoint?.path == "" else { throw StoreURL.refusal("has an invalid endpoint; use https://host or https://host:port") }
         case "style":
             style = Style(rawValue: value)
-            guard style != nil else { throw StoreURL.refusal("has style=path or style=host") }
+            guard style != nil else { throw StoreURL.refusal("accepts only style=path or style=host") }
         case "ca": caFile = value
         case "profile": profile = value
         case "auth":
-            guard value == "instance" else { throw StoreURL.refusal("has only auth=instance, for the role of an EC2 instance") }
+            guard value == "instance" else { throw StoreURL.refusal("accepts only auth=instance, for an EC2 instance role") }
             usesInstanceRole = true
         case "storage-class":
             guard value.utf8.allSatisfy(ObjectNames.isPlain) else {
-                throw StoreURL.refusal("has a wrong storage-class; a class reads like STANDARD_IA")
+                throw StoreURL.refusal("has an invalid storage-class; example: STANDARD_IA")
             }
             storageClass = value.uppercased()
             guard storageClass != "GLACIER", storageClass != "DEEP_ARCHIVE" else {
-                throw StoreURL.refusal("cannot have the storage-class GLACIER or DEEP_ARCHIVE, because such objects cannot be read at once")
+                throw StoreURL.refusal("cannot use storage-class GLACIER or DEEP_ARCHIVE, because such objects cannot be read immediately")
             }
         case "sse":
             encryption = Encryption.allCases.first { $0.rawValue.lowercased() == value.lowercased() }
-            guard encryption != nil else { throw StoreURL.refusal("has sse=AES256, sse=aws:kms or sse=aws:kms:dsse") }
+            guard encryption != nil else { throw StoreURL.refusal("accepts only sse=AES256, sse=aws:kms or sse=aws:kms:dsse") }
         case "kms-key":
             guard value.utf8.allSatisfy({ (0x21...0x7E).contains($0) }) else {
-                throw StoreURL.refusal("has a wrong kms-key; give the id, the alias or the ARN of the key")
+                throw StoreURL.refusal("has an invalid kms-key; specify the key's ID, alias or ARN")
             }
             kmsKey = value
         default:
             throw StoreURL.refusal(
-                "has only the parameters region, endpoint, style, ca, profile, auth, storage-class, sse, kms-key and timeline")
+                "accepts only the parameters region, endpoint, style, ca, profile, auth, storage-class, sse, kms-key and timeline")
         }
     }
 

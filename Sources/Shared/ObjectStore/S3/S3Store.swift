@@ -53,7 +53,7 @@ final class S3Store: ObjectStore {
             let page = try perform(request) { answer throws(StoreError) in
                 let page = try ListingPage(answer.document(named: "ListBucketResult"), for: query, root: root)
                 guard page.token == nil || page.token != request.query["continuation-token"] else {
-                    throw StoreError(.badAnswer, "the listing does not go on")
+                    throw StoreError(.badAnswer, "the listing repeats the same continuation token")
                 }
                 return page
             }
@@ -97,7 +97,9 @@ final class S3Store: ObjectStore {
         // The range has no byte of the object, and that answer need not have the size.
         guard case .bytes(let from, _) = range, from > 0 else { return ObjectPart(bytes: [], offset: 0, objectBytes: 0, version: "") }
         let last = try readNow(name, .suffix(1))
-        guard last.objectBytes <= from else { throw StoreError(.changed, "\(url.location(of: name)) was written again while it was read") }
+        guard last.objectBytes <= from else {
+            throw StoreError(.changed, "\(url.location(of: name)) was overwritten while it was being read")
+        }
         return ObjectPart(bytes: [], offset: last.objectBytes, objectBytes: last.objectBytes, version: last.version)
     }
 
@@ -125,7 +127,7 @@ final class S3Store: ObjectStore {
     /// The ETag of what a PUT has stored. A server that is not S3 may answer 200 to everything.
     private static func storedTag(_ answer: HTTPAnswer) throws(StoreError) -> String {
         guard XMLElement(parsing: answer.body)?.name != "Error" else { throw answer.failure }
-        guard let tag = answer.headers["etag"] else { throw StoreError(.badAnswer, "the answer has no ETag, so it is not from S3") }
+        guard let tag = answer.headers["etag"] else { throw StoreError(.badAnswer, "the response has no ETag, so it is not from S3") }
         return tag
     }
 }
@@ -216,7 +218,7 @@ extension S3Store {
             request.headers = store.headersOfNewObject(in: store.location.storageClass)
             return try perform(request) { answer throws(StoreError) in
                 guard let id = try answer.document(named: "InitiateMultipartUploadResult")["UploadId"], !id.isEmpty else {
-                    throw StoreError(.badAnswer, "the answer has no id of the upload")
+                    throw StoreError(.badAnswer, "the response has no upload ID")
                 }
                 return id
             }

@@ -14,7 +14,7 @@ enum CredentialProgram {
     /// - Throws: `unreachable` after the time limit, `cancelled`, or `noCredentials`.
     static func output(of command: [String], withinMilliseconds limit: UInt64, cancellation: Cancellation) throws(StoreError) -> [UInt8] {
         guard !cancellation.isCancelled else { throw .cancelled }
-        let late = StoreError(.unreachable, "the program has not ended within \(Double(limit) / 1000) s")
+        let late = StoreError(.unreachable, "the program did not exit within \(Double(limit) / 1000) s")
         let (promise, ended) = (Promise<[UInt8]>(cancellation, timeout: (limit, late)), Cancellation())
         let task = Task.detached {
             promise.complete(await run(command))
@@ -40,11 +40,11 @@ enum CredentialProgram {
                 configuration, output: .bytes(limit: CredentialRequests.maxAnswerBytes), error: .discarded)
             switch result.terminationStatus {
             case .exited(0): return .success(result.standardOutput)
-            case .exited(let code): return failure("has ended with exit code \(code); run it by hand to see its message")
-            case .signaled(let signal): return failure("was ended by signal \(signal)")
+            case .exited(let code): return failure("exited with code \(code); run it manually to see its error message")
+            case .signaled(let signal): return failure("was killed by signal \(signal)")
             }
         } catch let error as SubprocessError where error.code == .outputLimitExceeded {
-            return failure("prints more than \(CredentialRequests.maxAnswerBytes) bytes")
+            return failure("printed more than \(CredentialRequests.maxAnswerBytes) bytes")
         } catch { return failure("cannot be started; check its path and its permissions") }
     }
 }

@@ -53,17 +53,17 @@ enum CredentialRequests {
             found = try asking("credential_process of the profile \(profile)", hiding: nil) { () throws(StoreError) in
                 let output = String(decoding: try run(command), as: UTF8.self)
                 guard let printed = try? decoded(output), printed.version == 1 else {
-                    throw StoreError(.noCredentials, "the program does not print JSON with Version 1, AccessKeyId and SecretAccessKey")
+                    throw StoreError(.noCredentials, "the program did not print JSON with Version 1, AccessKeyId and SecretAccessKey")
                 }
                 return printed
             }
         case .container(let endpoint, let authorization):
-            found = try asking("the container's agent", hiding: authorization) { () throws(StoreError) in
+            found = try asking("the container credentials endpoint", hiding: authorization) { () throws(StoreError) in
                 let headers = authorization.map { ["authorization": $0] } ?? [:]
                 return try decoded(body(of: HTTPRequest(method: "GET", endpoint: endpoint, headers: headers, isDirect: true), send: send))
             }
         case .instance(let endpoint):
-            found = try asking("the instance's metadata service", hiding: nil) { () throws(StoreError) in
+            found = try asking("the instance metadata service", hiding: nil) { () throws(StoreError) in
                 try instanceRole(at: endpoint, send: send)
             }
         }
@@ -129,7 +129,7 @@ enum CredentialRequests {
         let roles = "meta-data/iam/security-credentials/"
         let role: String
         do { role = try ask("GET", roles, session) } catch {
-            throw error.code == .notFound ? StoreError(.noCredentials, "the instance has no role") : error
+            throw error.code == .notFound ? StoreError(.noCredentials, "the instance has no IAM role") : error
         }
         return try decoded(ask("GET", roles + PercentCoding.encoded(role, keeping: "+=,@"), session))
     }
@@ -138,7 +138,7 @@ enum CredentialRequests {
         let answer = try send(request, nil, maxAnswerBytes)
         guard answer.status == 200 else {
             let code = answer.status == 404 ? .notFound : answer.failure.code
-            throw StoreError(code, "\(request.endpoint) answers with HTTP \(answer.status)")
+            throw StoreError(code, "\(request.endpoint) returned HTTP \(answer.status)")
         }
         return trimmed(String(decoding: answer.body, as: UTF8.self)[...])
     }
@@ -149,5 +149,5 @@ enum CredentialRequests {
         return role
     }
 
-    private static let noKey = StoreError(.badAnswer, "the answer has no access key")
+    private static let noKey = StoreError(.badAnswer, "the response contains no access key")
 }

@@ -76,7 +76,7 @@ final class HTTPTransport: Sendable {
         let endpoint = request.endpoint
         let route = Route(server: endpoint.address, proxy: request.isDirect ? nil : try proxies.proxy(for: endpoint))
         let place = "\(endpoint)" + (route.proxy.map { " through the proxy \($0.address)" } ?? "")
-        let timeout = (idleMilliseconds, StoreError(.unreachable, "\(place) has not answered for \(Double(idleMilliseconds) / 1000) s"))
+        let timeout = (idleMilliseconds, StoreError(.unreachable, "\(place) has not responded for \(Double(idleMilliseconds) / 1000) s"))
         do {
             let pool = try pool(for: route, to: place, Promise(cancellation, timeout: timeout))
             defer { withExtendedLifetime(pool) {} }
@@ -85,7 +85,7 @@ final class HTTPTransport: Sendable {
                 let sent = try? HTTPClient.Request(
                     url: request.url, method: HTTPMethod(rawValue: request.method), headers: HTTPHeaders(request.headers.map { ($0, $1) }),
                     body: body.map { body in .stream(contentLength: Int64(body.readableBytes)) { Self.write(body, to: $0) } })
-            else { throw StoreError(.invalidSetting, "\(endpoint) is not an address that can be used") }
+            else { throw StoreError(.invalidSetting, "\(endpoint) is not a valid address") }
             let task = pool.client.execute(request: sent, delegate: Receiver(promise, maxBytes: maxBytes))
             task.futureResult.whenComplete { promise.complete($0.mapError { Self.failure($0, at: place) }) }
             defer { task.cancel() }
@@ -133,14 +133,14 @@ final class HTTPTransport: Sendable {
         var reason = ConnectionReason.describe(error)
         // In full, the library's errors would show the headers.
         if let error = error as? HTTPClientError { reason = error.shortDescription.lowercased() }
-        if error as? HTTPClientError == .proxyAuthenticationRequired { reason = "the proxy needs a user and the right password" }
+        if error as? HTTPClientError == .proxyAuthenticationRequired { reason = "the proxy requires a valid user name and password" }
         if error as? HTTPClientError == .invalidProxyResponse {
-            reason = "the proxy refuses CONNECT or the password, or does not reach the server"
+            reason = "the proxy rejected CONNECT or the password, or cannot reach the server"
         }
-        if error is HTTPParserError { reason = "the answer is cut, or is not HTTP" }
+        if error is HTTPParserError { reason = "the response is truncated or is not HTTP" }
         switch ConnectionReason.tlsName(of: error) {
-        case "CERTIFICATE_VERIFY_FAILED": reason += "; if it has an authority of its own, write ca=FILE in the URL"
-        case "WRONG_VERSION_NUMBER": reason += "; write http:// instead"
+        case "CERTIFICATE_VERIFY_FAILED": reason += "; if the server uses a private CA, add ca=FILE to the URL"
+        case "WRONG_VERSION_NUMBER": reason += "; use http:// instead"
         default: break
         }
         return StoreError(.unreachable, "the connection to \(place) failed: \(reason)")
@@ -174,7 +174,7 @@ final class HTTPTransport: Sendable {
             return answer.withLock { answer in
                 let limit = answer.status < 300 ? maxBytes : maxErrorBytes
                 guard buffer.readableBytes <= limit - answer.body.count else {
-                    return task.eventLoop.makeFailedFuture(StoreError(.tooLarge, "the answer has more than \(limit) bytes"))
+                    return task.eventLoop.makeFailedFuture(StoreError(.tooLarge, "the response exceeds \(limit) bytes"))
                 }
                 buffer.withUnsafeReadableBytes { answer.body += $0 }
                 return task.eventLoop.makeSucceededVoidFuture()

@@ -80,7 +80,7 @@ extension Endpoint {
     /// - Throws: `invalidSetting`
     init(_ text: String, from source: String) throws(StoreError) {
         guard let endpoint = Endpoint(parsing: text) else {
-            throw StoreError(.invalidSetting, "\(source) is not an address like https://host:port")
+            throw StoreError(.invalidSetting, "\(source) is not an address such as https://host:port")
         }
         self = endpoint
     }

@@ -29,7 +29,7 @@ struct AWSSettings: Sendable {
             location.region ?? profiles.variable("AWS_REGION") ?? profiles.variable("AWS_DEFAULT_REGION") ?? profiles["region"]
             ?? "us-east-1"
         guard S3Location.isRegion(region) else {
-            throw StoreError(.invalidSetting, "the region in AWS_REGION or in the profile is wrong; a region reads like eu-central-1")
+            throw StoreError(.invalidSetting, "the region in AWS_REGION or in the profile is invalid; example: eu-central-1")
         }
         return region
     }
@@ -77,7 +77,7 @@ struct AWSSettings: Sendable {
         if profiles["region"] != nil { completed.region = try region() }
         completed.endpoint = try givenEndpoint()
         guard completed.endpoint?.path.isEmpty ?? !(usesFIPS || usesDualStack || isAccelerated) else {
-            throw StoreError(.invalidSetting, "the nodes would not use the address that the file selects; write endpoint= in the URL")
+            throw StoreError(.invalidSetting, "the nodes would not use the endpoint that the file selects; add endpoint= to the URL")
         }
         if profiles["s3.addressing_style"] != nil { completed.style = style(at: completed.endpoint) }
         if completed.endpoint?.usesTLS != false { completed.caFile = caFile }
@@ -105,11 +105,13 @@ struct AWSSettings: Sendable {
     private func hostOfS3(_ style: S3Location.Style) throws(StoreError) -> String {
         let (region, domain, _) = try partition()
         let stack = usesDualStack ? ".dualstack" : ""
-        guard !usesFIPS || !region.hasPrefix("cn-") else { throw StoreError(.invalidSetting, "use_fips_endpoint is not possible in China") }
+        guard !usesFIPS || !region.hasPrefix("cn-") else {
+            throw StoreError(.invalidSetting, "use_fips_endpoint is not supported in China")
+        }
         if isAccelerated {
             guard !usesFIPS, style == .host else {
                 throw StoreError(
-                    .invalidSetting, "use_accelerate_endpoint is not possible with FIPS, or with the bucket's name in the path")
+                    .invalidSetting, "use_accelerate_endpoint cannot be used with FIPS or with path-style addressing")
             }
             return "s3-accelerate\(stack).\(domain)"
         }
@@ -122,7 +124,7 @@ struct AWSSettings: Sendable {
         let region = try region()
         guard !region.hasSuffix("-global"), !region.split(separator: "-").contains("fips") else {
             throw StoreError(
-                .invalidSetting, "\(region) is not a real region; name the bucket's, and set AWS_USE_FIPS_ENDPOINT=true for FIPS")
+                .invalidSetting, "\(region) is not a real region; specify the bucket's region, and set AWS_USE_FIPS_ENDPOINT=true for FIPS")
         }
         let found = Self.partitions.first { region.hasPrefix($0.prefix) }
         return (region, found?.domain ?? "amazonaws.com", found?.dualStackDomain ?? "api.aws")
@@ -130,6 +132,6 @@ struct AWSSettings: Sendable {
 
     private func allowed(_ given: Endpoint) throws(StoreError) -> Endpoint {
         guard given.isInsecure, !options.allowsPlainHTTP else { return given }
-        throw StoreError(.invalidSetting, "\(given) is on another machine and has no TLS; use https, or allow this with --insecure")
+        throw StoreError(.invalidSetting, "\(given) is a remote endpoint without TLS; use https, or allow this with --insecure")
     }
 }

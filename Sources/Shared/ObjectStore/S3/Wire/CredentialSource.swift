@@ -48,8 +48,8 @@ struct CredentialSearch {
         if let container = try container() { return container }
         throw StoreError(
             .noCredentials,
-            "no credentials are found; give --credentials-file, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, "
-                + "or write auth=instance in the URL for the role of an EC2 instance")
+            "no credentials were found; specify --credentials-file, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, "
+                + "or add auth=instance to the URL to use the EC2 instance role")
     }
 
     // MARK: Profiles
@@ -59,7 +59,7 @@ struct CredentialSearch {
         let values = profiles.values(of: name)
         guard let arn = values["role_arn"], values["web_identity_token_file"] == nil else { return nil }
         guard values["mfa_serial"] == nil else { throw unsupported("mfa_serial", in: name) }
-        guard depth <= Self.maxChainedRoles else { throw refusal(name, "is in a loop of source_profile") }
+        guard depth <= Self.maxChainedRoles else { throw refusal(name, "is part of a source_profile loop") }
         let source: CredentialSource?
         switch (values["source_profile"], values["credential_source"]) {
         case (let other?, nil):
@@ -113,7 +113,9 @@ struct CredentialSearch {
         guard profiles.name == profiles.ownName ?? "default" else {
             throw refusal(profiles.name, "runs a program, so a URL cannot select it; select it with the variable AWS_PROFILE")
         }
-        guard let words = shellWords(command), !words.isEmpty else { throw refusal(name, "has a credential_process with an open quote") }
+        guard let words = shellWords(command), !words.isEmpty else {
+            throw refusal(name, "has a credential_process with an unclosed quote")
+        }
         return .program(words, profile: name)
     }
 
@@ -151,7 +153,7 @@ struct CredentialSearch {
         guard let text = relative ?? profiles.variable("AWS_CONTAINER_CREDENTIALS_FULL_URI") else { return nil }
         let endpoint = try Endpoint(text, from: "AWS_CONTAINER_CREDENTIALS_FULL_URI")
         guard !endpoint.isInsecure || Self.agentHosts.contains(endpoint.address.host) else {
-            throw StoreError(.invalidSetting, "AWS_CONTAINER_CREDENTIALS_FULL_URI needs https for another machine")
+            throw StoreError(.invalidSetting, "AWS_CONTAINER_CREDENTIALS_FULL_URI must use https for a remote host")
         }
         guard let file = profiles.variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE") else {
             return .container(endpoint, authorization: profiles.variable("AWS_CONTAINER_AUTHORIZATION_TOKEN"))

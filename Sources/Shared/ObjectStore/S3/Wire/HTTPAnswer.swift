@@ -9,9 +9,9 @@ struct HTTPAnswer: Sendable {
     ///
     /// - Throws: `badAnswer`, or the error in the document: S3 may fail after it has sent the status 200.
     func document(named root: String) throws(StoreError) -> XMLElement {
-        guard let document = XMLElement(parsing: body) else { throw StoreError(.badAnswer, "the answer is cut, or is not S3's XML") }
+        guard let document = XMLElement(parsing: body) else { throw StoreError(.badAnswer, "the response is truncated or is not S3 XML") }
         guard document.name != "Error" else { throw failure }
-        guard document.name == root else { throw StoreError(.badAnswer, "the answer is not S3's \(root)") }
+        guard document.name == root else { throw StoreError(.badAnswer, "the response is not an S3 \(root)") }
         return document
     }
 
@@ -21,17 +21,17 @@ struct HTTPAnswer: Sendable {
         if status == 206 {
             // bytes 100-199/5000
             let numbers = headers["content-range", default: ""].split { " -/".contains($0) }.dropFirst().compactMap { UInt64($0) }
-            guard numbers.count == 3 else { throw StoreError(.badAnswer, "the answer does not name its range") }
+            guard numbers.count == 3 else { throw StoreError(.badAnswer, "the response has no valid Content-Range") }
             (first, size) = (numbers[0], numbers[2])
         }
         let asked = range.offsets(inObjectOf: size)
         guard asked.lowerBound == first, asked.count == body.count else {
-            throw status == 206 ? StoreError(.badAnswer, "the answer has other bytes than were asked for") : Self.noRanges
+            throw status == 206 ? StoreError(.badAnswer, "the response contains a different range than requested") : Self.noRanges
         }
         return ObjectPart(bytes: body, offset: first, objectBytes: size, version: headers["etag"] ?? "")
     }
 
-    static let noRanges = StoreError(.refused, "the server sends the whole object instead of a range of it")
+    static let noRanges = StoreError(.refused, "the server returned the entire object instead of the requested range")
 
     /// The error that the answer reports. Only the code and the message of its document are used; other fields repeat the request.
     var failure: StoreError {
@@ -40,8 +40,8 @@ struct HTTPAnswer: Sendable {
         guard let error, let name = error["Code"] else {
             // A 404 of a web server must not count as a missing object.
             return isOverloaded
-                ? StoreError(.unavailable, "the server is overloaded or has a fault (HTTP \(status))")
-                : StoreError(.refused, "the server answers with HTTP \(status), and not as S3 does; check the endpoint")
+                ? StoreError(.unavailable, "the server is overloaded or has an internal error (HTTP \(status))")
+                : StoreError(.refused, "the server returned HTTP \(status), which is not an S3 response; check the endpoint")
         }
         let region = (headers["x-amz-bucket-region"] ?? error["Region"]).flatMap { S3Location.isRegion($0) ? $0 : nil }
         let (code, cause) = meaning(of: name, region: region)
@@ -63,28 +63,28 @@ struct HTTPAnswer: Sendable {
         switch name {
         case "NoSuchKey": (.notFound, "the object does not exist")
         case "NoSuchBucket", "InvalidBucketName": (.noBucket, "the bucket does not exist")
-        case "NoSuchUpload": (.changed, "the store no longer knows the upload")
-        case "InvalidAccessKeyId": (.wrongCredentials, "the store does not know the access key")
-        case "SignatureDoesNotMatch": (.wrongCredentials, "the secret of the access key is wrong")
+        case "NoSuchUpload": (.changed, "the multipart upload no longer exists")
+        case "InvalidAccessKeyId": (.wrongCredentials, "the store does not recognize the access key")
+        case "SignatureDoesNotMatch": (.wrongCredentials, "the secret access key is incorrect")
         case "ExpiredToken", "ExpiredTokenException", "TokenRefreshRequired": (.wrongCredentials, "the token has expired")
-        case "InvalidToken", "InvalidIdentityToken", "InvalidSecurity": (.wrongCredentials, "the token is wrong")
-        case "RequestTimeTooSkewed": (.wrongClock, "the clocks of this machine and the store differ too much")
+        case "InvalidToken", "InvalidIdentityToken", "InvalidSecurity": (.wrongCredentials, "the token is invalid")
+        case "RequestTimeTooSkewed": (.wrongClock, "the clock skew between this host and the store is too large")
         case "InvalidObjectState": (.archivedClass, "the object is in a storage class such as GLACIER, and must be restored first")
         case "PermanentRedirect", "TemporaryRedirect", "IllegalLocationConstraintException", "InvalidRegion":
             (.wrongRegion, Self.otherRegion(region))
         case "AuthorizationHeaderMalformed" where region != nil: (.wrongRegion, Self.otherRegion(region))
         case "EntityTooLarge": (.tooLarge, "the object is too large for the store")
         case "QuotaExceeded", "XMinioStorageFull", "XMinioAdminBucketQuotaExceeded": (.full, "the store is full")
-        case "BadDigest", "XAmzContentSHA256Mismatch", "IncompleteBody": (.unavailable, "the bytes were damaged on their way to the store")
+        case "BadDigest", "XAmzContentSHA256Mismatch", "IncompleteBody": (.unavailable, "the data was corrupted in transit to the store")
         case _ where isOverloaded || Self.temporaryCodes.contains(name):
-            (.unavailable, "the store is overloaded or has a fault")
+            (.unavailable, "the store is overloaded or has an internal error")
         case _ where status == 401 || status == 403: (.denied, "access is denied; check the policy of the bucket and of the access key")
-        default: (.refused, "the store refuses the request")
+        default: (.refused, "the store rejected the request")
         }
     }
 
     private static func otherRegion(_ region: String?) -> String {
-        region.map { "the bucket is in another region; write region=\($0) in the URL" } ?? "the bucket is in another region"
+        region.map { "the bucket is in another region; add region=\($0) to the URL" } ?? "the bucket is in another region"
     }
 }
 

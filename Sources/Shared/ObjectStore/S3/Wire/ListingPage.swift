@@ -22,7 +22,7 @@ struct ListingPage: Sendable {
 
     /// - Throws: `badAnswer`, or `refused` if the names are not in order.
     init(_ document: XMLElement, for query: ListQuery, root: String) throws(StoreError) {
-        let malformed = StoreError(.badAnswer, "the listing is not complete")
+        let malformed = StoreError(.badAnswer, "the listing is incomplete")
         /// Empty for a key outside of the prefix.
         func name(_ key: String?) throws(StoreError) -> String {
             guard let key else { throw malformed }
@@ -38,7 +38,7 @@ struct ListingPage: Sendable {
                 guard let bytes = entry["Size"].flatMap({ UInt64($0) }), let time = entry["LastModified"].flatMap(WireTime.seconds(iso:))
                 else { throw malformed }
                 guard ObjectNames.precedes(previous, name) else {
-                    throw StoreError(.refused, "the store does not list names in their order; a directory bucket cannot be used")
+                    throw StoreError(.refused, "the store does not list objects in lexicographic order; a directory bucket cannot be used")
                 }
                 previous = name
                 // In a bucket with versions, SeaweedFS also lists the start itself.

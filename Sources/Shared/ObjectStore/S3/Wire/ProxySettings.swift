@@ -22,8 +22,8 @@ struct ProxySettings: Sendable {
         guard !endpoint.address.isLoopback, let text = variable(name), !isExempt(endpoint) else { return nil }
         let wrong = StoreError(
             .invalidSetting,
-            "\(name) or \(name.uppercased()) is not like http://host:port or http://user:password@host:port; "
-                + "a proxy with https:// or SOCKS is not supported, and a password needs %2F for /")
+            "\(name) or \(name.uppercased()) must have the form http://host:port or http://user:password@host:port; "
+                + "https:// and SOCKS proxies are not supported, and / in a password must be written as %2F")
         let rest = text.trimmingPrefix("http:").trimmingPrefix("//")
         let authority = rest.prefix { $0 != "/" }
         let at = authority.lastIndex(of: "@")
