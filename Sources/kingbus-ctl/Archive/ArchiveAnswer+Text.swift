@@ -17,7 +17,7 @@ extension ArchiveAnswer {
     }
 
     var text: String {
-        guard state != .off else { return "off; begin an archive with: kingbus-ctl archive set s3://BUCKET/PREFIX\n" }
+        guard state != .off else { return "off; enable archiving with: kingbus-ctl archive set s3://BUCKET/PREFIX\n" }
         var table = Table(["state", "\(state)" + (reason.map { ": \(Wording.brief($0))" } ?? "")])
         for alert in alerts ?? [] { table.add(["alert", "\(Wording.brief(alert.message)) [\(alert.code)]"]) }
         table.add(["url", url ?? Wording.absent])
@@ -27,11 +27,11 @@ extension ArchiveAnswer {
         table.add(["archived", archivedGTIDSet.map(Wording.briefSet) ?? "unknown"])
         table.add(["purged", purgedGTIDSet.map(Wording.briefSet) ?? "unknown"])
         for hole in holes ?? [] where hole.accepted {
-            table.add(["given up", "\(hole.gtidSet.map(Wording.briefSet) ?? "unknown transactions"), from entry \(hole.firstIndex)"])
+            table.add(["accepted gap", "\(hole.gtidSet.map(Wording.briefSet) ?? "unknown transactions"), from entry \(hole.firstIndex)"])
         }
         if let checkRate {
             table.add(["checked", "names and trailers " + (checkAgeSeconds.map { "\(Wording.seconds(Double($0))) ago" } ?? "not yet")])
-            let rate = checkRate == 0 ? "turned off" : "\(Wording.bytes(checkRate)) a second"
+            let rate = checkRate == 0 ? "disabled" : "\(Wording.bytes(checkRate)) per second"
             table.add(["all bytes read", "\(readTime ?? "not yet") (\(rate))"])
         }
         let lag = [pendingBytes.map(Wording.bytes), lagSeconds.map(Wording.seconds)].compactMap(\.self)
@@ -39,7 +39,7 @@ extension ArchiveAnswer {
         table.add(["interval", interval.map(Wording.age) ?? Wording.absent])
         let limits = [retainBytes.map(Wording.bytes), retainAge.map(Wording.age)].compactMap(\.self)
         table.add(["keeps", limits.isEmpty ? "everything" : "at most " + limits.joined(separator: " and ")])
-        if deletionDenied == true { table.add(["deletion", "not allowed by the store, so purged segments stay there"]) }
+        if deletionDenied == true { table.add(["deletion", "denied by the store, so purged segments remain there"]) }
         table.add(["when full", whenFull.map { "\($0)" } ?? Wording.absent])
         table.add(["encrypted", keys == 0 ? "no" : "yes, the cluster has \(Wording.count(keys, "key", "keys"))"])
         if let accessKeyID { table.add(["access key", accessKeyID]) }
@@ -48,7 +48,7 @@ extension ArchiveAnswer {
             table.add(["credentials", hasCredentials ? "stored in the cluster" : "from each node's environment"])
         }
         for node in nodes {
-            let access = node.reachesStore.map { $0 ? "reaches the store" : "does not reach the store" } ?? "unknown"
+            let access = node.reachesStore.map { $0 ? "can reach the store" : "cannot reach the store" } ?? "unknown"
             table.add(["node \(node.name)", access + (node.reason.map { ": \(Wording.brief($0))" } ?? "")])
         }
         return table.text

@@ -11,40 +11,42 @@ import Terminal
 extension ArchiveCommand {
     struct Fetch: ArchiveReadingCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Downloads an archive as plain binlog files. It needs no cluster.",
+            abstract: "Download an archive as plain binlog files.",
             discussion: """
-                Each file is a whole segment, so the first and the last one can also have transactions outside of the times. The pieces after \
-                the last closed segment become one more file. All bytes are checked. If you name the same folder again, only new and longer \
-                files are downloaded, and files of another timeline are refused. mysqlbinlog and binlog-inspect read the files.
+                No running cluster is required. Each file is a complete segment, so the first and last files can contain transactions \
+                outside the time range. The partial segments after the last closed segment are combined into one more file. All data is \
+                verified. If you specify the same directory again, only new files and files that have grown are downloaded, and files of \
+                another timeline are rejected. Read the files with mysqlbinlog or binlog-inspect.
 
                 EXAMPLES
                   kingbus-ctl archive fetch s3://logs/shop ./binlogs --since -2h --key-file archive.key
                   mysqlbinlog ./binlogs/*.binlog | less
 
                 EXIT CODES
-                  0 success, 65 an object is missing, damaged or cannot be decrypted; the files before it are written
+                  0 success, 65 an object is missing, corrupt or cannot be decrypted (the files before it are written)
                 """
         )
 
-        @Argument(help: ArgumentHelp("The archive: s3://BUCKET/PREFIX or file:///FOLDER.", valueName: "url"))
+        @Argument(help: ArgumentHelp("The archive: s3://BUCKET/PREFIX or file:///DIRECTORY.", valueName: "url"))
         var url: String
 
-        @Argument(help: ArgumentHelp("The folder for the files. It is created if necessary.", valueName: "folder"), completion: .directory)
+        @Argument(help: ArgumentHelp("The output directory. It is created if necessary.", valueName: "directory"), completion: .directory)
         var folder: String
 
         @Option(
             parsing: .unconditional,
             help: ArgumentHelp(
-                "Begin with the first segment that has this time or a later one: 2026-11-21T08:00:00Z, -2h.", valueName: "time"))
+                "Start with the first segment that contains this time or a later one: 2026-11-21T08:00:00Z, -2h.", valueName: "time"))
         var since: String?
 
-        @Option(parsing: .unconditional, help: ArgumentHelp("End with the last segment that has an earlier time.", valueName: "time"))
+        @Option(
+            parsing: .unconditional, help: ArgumentHelp("Stop after the last segment that contains an earlier time.", valueName: "time"))
         var until: String?
 
         @Option(
             parsing: .unconditional,
             help: ArgumentHelp(
-                "Time zone of these times: Europe/Berlin, +02:00, or SYSTEM for this machine's. (default: UTC)", valueName: "zone"))
+                "Time zone of --since and --until: Europe/Berlin, +02:00, or SYSTEM for this host's. (default: UTC)", valueName: "zone"))
         var timeZone: String?
 
         @OptionGroup var access: ArchiveOptions
@@ -94,10 +96,11 @@ extension ArchiveCommand {
                 let file = try fetch(part, to: "\(folder)/\(part.fileName)")
                 files.append(file)
                 guard connection.output == .table else { continue }
-                StandardStreams.write(Array("\(file.path)  \(Wording.bytes(file.bytes))\(file.downloaded ? "" : ", already there")\n".utf8))
+                StandardStreams.write(Array("\(file.path)  \(Wording.bytes(file.bytes))\(file.downloaded ? "" : ", up to date")\n".utf8))
             }
             if files.isEmpty {
-                LogLevel.warning.logLine("the archive has no segment with such times", tool: "kingbus-ctl", threshold: connection.logLevel)
+                LogLevel.warning.logLine(
+                    "the archive has no segment in this time range", tool: "kingbus-ctl", threshold: connection.logLevel)
             }
             if connection.output == .json { StandardStreams.write(try JSON.encode(["files": files]) + [UInt8(ascii: "\n")]) }
         }
@@ -107,13 +110,14 @@ extension ArchiveCommand {
             // A node's own files have the same names.
             guard [folder, "\(folder)/.."].allSatisfy({ FileState("\($0)/hardstate") == nil }) else {
                 throw ToolError(
-                    .usage, file: folder, "it belongs to a node's data directory",
-                    hint: "name another folder; kingbus-ctl recover --from-archive makes a data directory")
+                    .usage, file: folder, "the directory belongs to a node's data directory",
+                    hint: "specify another directory; to create a data directory, use kingbus-ctl recover --from-archive")
             }
         }
 
         private static func foreign(_ path: String) -> ToolError {
-            ToolError(.failure, file: path, "the file exists, and is not from this timeline of this archive", hint: "name another folder")
+            ToolError(
+                .failure, file: path, "the file exists and is not from this timeline of this archive", hint: "specify another directory")
         }
 
         /// Readers would take the files of two timelines for one log.

@@ -9,11 +9,12 @@ import ObjectStore
 extension ArchiveCommand {
     struct List: ArchiveReadingCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Lists the timelines or the segments of an archive. It needs no cluster.",
+            abstract: "List the timelines or segments of an archive.",
             discussion: """
-                A timeline is one history of the log. A new one begins after each restore, and continues an earlier one. The times are those \
-                of the first and the last commit in the closed segments, in UTC; pieces have the transactions after them. This reads only \
-                names, so it needs no key. kingbus-ctl archive verify URL checks the objects.
+                A timeline is one history of the cluster log. Each restore of the cluster starts a new timeline that continues an earlier \
+                one. The times (UTC) are those of the first and last commit in the closed segments; later transactions are in partial \
+                segments (PIECES). The command reads only object names, so it requires neither a key nor a running cluster. To verify the \
+                objects, run kingbus-ctl archive verify URL.
 
                 EXAMPLES
                   kingbus-ctl archive list s3://logs/shop
@@ -21,7 +22,7 @@ extension ArchiveCommand {
                 """
         )
 
-        @Argument(help: ArgumentHelp("The archive: s3://BUCKET/PREFIX or file:///FOLDER.", valueName: "url"))
+        @Argument(help: ArgumentHelp("The archive: s3://BUCKET/PREFIX or file:///DIRECTORY.", valueName: "url"))
         var url: String
 
         @Flag(help: "List each closed segment.")
@@ -42,7 +43,9 @@ extension ArchiveCommand {
                     try ListedTimeline(id, in: store, keepsSegments: segments)
                 }
             } catch { throw ToolError(error) }
-            guard !timelines.isEmpty else { throw ToolError(.failure, file: store.location(of: ""), "there is no archive here") }
+            guard !timelines.isEmpty else {
+                throw ToolError(.failure, file: store.location(of: ""), "no archive was found at this location")
+            }
             switch connection.output {
             case .json: StandardStreams.write(try JSON.encode(["timelines": timelines]) + [UInt8(ascii: "\n")])
             case .table: StandardStreams.write(Array((segments ? Self.segmentTable(timelines) : Self.table(timelines)).text.utf8))

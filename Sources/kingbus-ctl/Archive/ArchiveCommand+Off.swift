@@ -7,11 +7,12 @@ import Job
 extension ArchiveCommand {
     struct Off: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Stops writing and reading the archive. No object is deleted.",
+            abstract: "Disable the archive without deleting any objects.",
             discussion: """
-                The cluster forgets the archive's address, credentials and keys. Replicas can then get only what the nodes have, and the \
-                nodes purge their logs by the retention settings alone, also what is not archived yet. The tools can still read the \
-                objects. A detached copy refuses.
+                The cluster stops writing and reading the archive, and discards its URL, credentials and keys. Replicas can then fetch \
+                only the binlog on the nodes. The nodes purge their logs according to the retention settings alone, including segments \
+                that are not archived yet. The command-line tools can still read the objects. A detached copy of a cluster rejects this \
+                command.
                 """
         )
 
@@ -21,11 +22,11 @@ extension ArchiveCommand {
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let archive = try await client.call(API.archive)
             let change =
-                "Stops using \(archive.url ?? "the archive"); replicas can then no longer get what only the archive has"
-                + (archive.keys > 0 ? ", and the cluster forgets the keys that decrypt it" : "")
+                "Stops using \(archive.url ?? "the archive"); replicas can then no longer fetch transactions that exist only there"
+                + (archive.keys > 0 ? ", and the cluster discards the archive's decryption keys" : "")
                 + (archive.state == .off || archive.pendingBytes == 0
                     ? ""
-                    : ". The nodes may purge at once what is not archived yet\(archive.pendingBytes.map { ": \(Wording.bytes($0))" } ?? "")")
+                    : ". The nodes may immediately purge unarchived data\(archive.pendingBytes.map { ": \(Wording.bytes($0))" } ?? "")")
             guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             return try printArchive(try await client.changeArchive(API.turnArchiveOff, NoParameters()))
         }
@@ -33,11 +34,12 @@ extension ArchiveCommand {
 
     struct Resume: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Lets a cluster whose archive is paused write to it again, in a new timeline.",
+            abstract: "Resume a paused archive in a new timeline.",
             discussion: """
-                A cluster pauses if it was recovered, or if it finds objects of another cluster. Run this command only for the cluster \
-                that continues the history, never for a copy that you made for a test. The command first watches for three intervals \
-                whether another cluster writes to the archive. It refuses if the archive has transactions that the cluster lacks.
+                Archiving is paused after a cluster is recovered, or if the cluster finds objects written by another cluster. Run this \
+                command only on the cluster that continues the history, never on a test copy. The command first monitors the archive for \
+                three upload intervals to detect another writer. It fails if the archive contains transactions that the cluster is \
+                missing.
 
                 EXAMPLES
                   kingbus-ctl archive resume
@@ -50,7 +52,10 @@ extension ArchiveCommand {
 
         @Flag(
             help:
-                "Resume even if another cluster writes to the archive, or it has transactions that this one lacks. If the archive is gone, begin again from the nodes' log. Asks first."
+                """
+                Resume even if another cluster is writing to the archive, or the archive has transactions that this cluster is missing. If \
+                the archive no longer exists, start over from the nodes' log. Prompts for confirmation.
+                """
         )
         var force = false
 
@@ -59,8 +64,8 @@ extension ArchiveCommand {
                 let hidden = try await client.hiddenTransactions(
                     API.resumeArchive, ArchiveResumption(force: force, dryRun: true), connection.dialogue(with: confirmation))
                 let change =
-                    "Begins a new timeline of the archive"
-                    + (force ? "; another cluster that writes there pauses, and segments that the store lacks now are forgotten" : "")
+                    "Starts a new archive timeline"
+                    + (force ? "; any other cluster writing there will pause, and segments now missing from the store are forgotten" : "")
                     + (hidden.map { "; \($0)" } ?? "")
                 guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             }

@@ -9,14 +9,15 @@ import ObjectStore
 extension ArchiveCommand {
     struct Set: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Begins an archive, or changes its settings.",
+            abstract: "Enable the archive or change its settings.",
             discussion: """
-                The leader first writes, lists, reads and deletes test objects; a paused cluster only reads. It then uploads the whole \
-                log, and from then on new transactions after each interval. The nodes purge only what is archived. Settings that you leave \
-                out stay as they are. After archive off, the same URL continues the archive if the nodes still have all later segments.
+                The leader first writes, lists, reads and deletes test objects (if archiving is paused, it only reads). It then uploads \
+                the entire log, and from then on uploads new transactions at each interval. The nodes purge only archived segments. \
+                Omitted settings are left unchanged. After archive off, setting the same URL continues the archive if the nodes still have \
+                all later segments.
 
-                A folder must be the same mount on all nodes. For S3 the URL can have the parameters region, endpoint, style, ca, profile, \
-                auth and storage-class. Without --credentials-file, each node uses the credentials of its own environment.
+                A directory must be the same shared mount on all nodes. An S3 URL accepts the parameters region, endpoint, style, ca, \
+                profile, auth and storage-class. Without --credentials-file, each node uses the credentials from its own environment.
 
                 Keep your own copy of the key file. Without it, the archive cannot be read after all nodes are lost.
 
@@ -30,7 +31,7 @@ extension ArchiveCommand {
         @OptionGroup var connection: ConnectionOptions
         @OptionGroup var confirmation: Confirmation
 
-        @Argument(help: ArgumentHelp("The archive: s3://BUCKET/PREFIX or file:///FOLDER.", valueName: "url"))
+        @Argument(help: ArgumentHelp("The archive: s3://BUCKET/PREFIX or file:///DIRECTORY.", valueName: "url"))
         var url: String?
 
         @Option(
@@ -39,31 +40,36 @@ extension ArchiveCommand {
             completion: .file())
         var credentialsFile: String?
 
-        @Flag(help: "Remove the stored credentials. Each node then uses those of its own environment.")
+        @Flag(help: "Remove the stored credentials. Each node then uses the credentials from its own environment.")
         var noCredentials = false
 
         @Option(
-            help: ArgumentHelp("A file of age-keygen. Its first key encrypts new objects; earlier keys are kept.", valueName: "file"),
+            help: ArgumentHelp("An age-keygen key file. Its first key encrypts new objects; earlier keys are kept.", valueName: "file"),
             completion: .file())
         var keyFile: String?
 
-        @Option(help: ArgumentHelp("A file of age-keygen with earlier keys, which only decrypt.", valueName: "file"), completion: .file())
+        @Option(
+            help: ArgumentHelp("An age-keygen key file with earlier keys, used only for decryption.", valueName: "file"),
+            completion: .file())
         var oldKeyFile: String?
 
-        @Option(help: ArgumentHelp("Forget an earlier key, even if objects need it. Asks first.", valueName: "public-key"))
+        @Option(
+            help: ArgumentHelp(
+                "Remove an earlier key, even if objects are encrypted with it. Prompts for confirmation.", valueName: "public-key"))
         var forgetKey: String?
 
         @Option(
-            help: ArgumentHelp("Upload new transactions this often. (default: 5s)", valueName: "time"), transform: AgeAmount.init(typed:))
+            help: ArgumentHelp("Upload at this interval. (default: 5s)", valueName: "time"), transform: AgeAmount.init(typed:))
         var interval: AgeAmount?
 
         @Option(
-            help: ArgumentHelp("Delete the oldest segments while the archive is larger than this, as 2TiB; or none.", valueName: "bytes"),
+            help: ArgumentHelp(
+                "Delete the oldest segments while the archive exceeds this size, such as 2TiB; or none.", valueName: "bytes"),
             transform: { try Limit(typed: $0, amount: ByteAmount.init(typed:)) })
         var retainBytes: Limit<ByteAmount>?
 
         @Option(
-            help: ArgumentHelp("Delete from the archive what arrived longer ago than this, as 730d or 2y; or none.", valueName: "time"),
+            help: ArgumentHelp("Delete archived segments older than this, such as 730d or 2y; or none.", valueName: "time"),
             transform: TypedAge.init)
         var retainAge: TypedAge?
 
@@ -80,7 +86,7 @@ extension ArchiveCommand {
 
         @Option(
             help: ArgumentHelp(
-                "Read this much of the archive each second to check all its bytes; 0 for never. (default: 2MiB)", valueName: "bytes"),
+                "Bytes per second to read from the archive to verify all its data; 0 disables this. (default: 2MiB)", valueName: "bytes"),
             transform: ByteAmount.init(typed:))
         var checkRate: ByteAmount?
 
@@ -88,19 +94,22 @@ extension ArchiveCommand {
 
         @Option(
             help: ArgumentHelp(
-                "If the store fails until a node's disk is nearly full: keep everything, or purge what exceeds the nodes' retention and accept a gap. (default: wait)",
+                """
+                What to do if uploads fail until a node's disk is nearly full: keep everything (wait), or purge segments beyond the nodes' \
+                retention and accept a gap (purge). (default: wait)
+                """,
                 valueName: "action"))
         var whenFull: WhenFull?
 
-        @Flag(help: "Begin again from the nodes' log, although replicas then no longer get what only the former archive has.")
+        @Flag(help: "Start a new archive from the nodes' log. Replicas lose access to transactions that exist only in the old archive.")
         var new = false
 
-        @Flag(help: "Allow an endpoint on another machine without TLS.")
+        @Flag(help: "Allow a remote endpoint without TLS.")
         var insecure = false
 
         func validate() throws {
             guard credentialsFile == nil || !noCredentials else {
-                throw ValidationError("Give either --credentials-file or --no-credentials")
+                throw ValidationError("Specify either --credentials-file or --no-credentials")
             }
             do throws(StoreError) { _ = try url.map(StoreURL.init(parsing:)) } catch { throw ValidationError(error.message) }
         }
@@ -131,8 +140,8 @@ extension ArchiveCommand {
         private func isAllowed(_ change: ArchiveChange, _ client: AdminClient) async throws(ToolError) -> Bool {
             let losses = try await setup.losses(change, client)
             guard !losses.isEmpty || confirmation.dryRun else { return true }
-            let unchecked = url != nil || credentialsFile != nil || noCredentials ? ". A dry run does not try the store" : ""
-            let harmless = "Changes the archive's settings; nothing exceeds its limits now\(unchecked)"
+            let unchecked = url != nil || credentialsFile != nil || noCredentials ? ". A dry run does not test access to the store" : ""
+            let harmless = "Changes the archive settings; nothing currently exceeds the limits\(unchecked)"
             return try connection.dialogue(with: confirmation).allows(losses.isEmpty ? harmless : losses.joined(separator: ". "))
         }
 

@@ -8,22 +8,22 @@ import Job
 extension ArchiveCommand {
     struct Verify: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Checks the archive, and lists all its holes with their GTIDs.",
+            abstract: "Verify the archive and list all gaps with their GTIDs.",
             discussion: """
-                With a URL, this command reads every byte itself, and needs no cluster. It also checks that the archive begins where its \
-                cluster has last recorded. Without a URL, the leader checks the names and trailers now, and repairs what it can. The list \
-                then also has the damage that it has found earlier.
+                With a URL, the command reads all data itself and requires no running cluster. It also verifies that the archive starts at \
+                the position that its cluster last recorded. Without a URL, the leader checks the object names and trailers now, and \
+                repairs what it can. The list then also includes corruption that the leader found earlier.
 
                 EXAMPLES
                   kingbus-ctl archive verify
                   kingbus-ctl archive verify s3://logs/shop --key-file archive.key --quick
 
                 EXIT CODES
-                  0 the archive has no hole, or only accepted ones, 65 it has a hole
+                  0 the archive has no gaps, or only accepted gaps, 65 the archive has a gap
                 """
         )
 
-        @Argument(help: ArgumentHelp("The archive: s3://BUCKET/PREFIX or file:///FOLDER. (default: the cluster's)", valueName: "url"))
+        @Argument(help: ArgumentHelp("The archive: s3://BUCKET/PREFIX or file:///DIRECTORY. (default: the cluster's)", valueName: "url"))
         var url: String?
 
         @Flag(help: "With a URL, read only the beginning and the trailer of each closed segment.")
@@ -34,7 +34,7 @@ extension ArchiveCommand {
 
         func validate() throws {
             guard let url else {
-                guard !access.isGiven else { throw ValidationError("The options for reading an archive need its URL") }
+                guard !access.isGiven else { throw ValidationError("The options for reading an archive require an archive URL") }
                 return
             }
             _ = try access.url(url)
@@ -64,23 +64,23 @@ extension ArchiveCommand {
             try print(result: verification) { verification.text }
             let count = UInt64(verification.holes.count { !$0.accepted })
             guard count > 0 || !verification.problems.isEmpty else { return }
-            throw ToolError(.damaged, count > 0 ? "the archive has \(Wording.count(count, "hole", "holes"))" : "the archive is damaged")
+            throw ToolError(.damaged, count > 0 ? "the archive has \(Wording.count(count, "gap", "gaps"))" : "the archive is damaged")
         }
     }
 
     struct Accept: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Gives up the transactions of one hole in the archive, and ends its alert.",
+            abstract: "Accept the loss of the transactions in an archive gap, and clear its alert.",
             discussion: """
-                Nothing is deleted. Readers still end at the hole, so a backup from before it cannot be rolled forward across it. If the \
-                objects come back, the hole is closed within a day.
+                Nothing is deleted. Binlog clients still stop at the gap, so a backup taken before the gap cannot be rolled forward across \
+                it. If the objects reappear, the gap is closed within a day.
 
                 EXAMPLES
                   kingbus-ctl archive accept 4711
                 """
         )
 
-        @Argument(help: ArgumentHelp("The hole's first entry, as archive verify and the alert print it.", valueName: "entry"))
+        @Argument(help: ArgumentHelp("The first log entry of the gap, as shown by archive verify and the alert.", valueName: "entry"))
         var firstIndex: UInt64
 
         @OptionGroup var connection: ConnectionOptions
@@ -89,7 +89,7 @@ extension ArchiveCommand {
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let holes = try await client.call(API.archive).holes ?? []
             let lacking = holes.first { $0.firstIndex == firstIndex }?.gtidSet.map(Wording.set) ?? "the transactions"
-            let change = "Gives up \(lacking) in the hole at entry \(firstIndex); the nodes no longer keep them for the archive"
+            let change = "Accepts the loss of \(lacking) in the gap at entry \(firstIndex); the nodes no longer retain them for the archive"
             guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             return try printArchive(try await client.request(API.acceptArchiveHole, ArchiveAcceptance(firstIndex: firstIndex)))
         }

@@ -7,7 +7,7 @@ import Job
 struct ArchiveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "archive",
-        abstract: "Shows or changes the archive: a copy of the log in S3 or in a folder.",
+        abstract: "Manage the archive, a copy of the cluster log in S3 or in a directory.",
         subcommands: [
             Status.self, Set.self, Off.self, Resume.self, Purge.self, Verify.self, Accept.self, List.self, Fetch.self,
         ]
@@ -15,10 +15,10 @@ struct ArchiveCommand: AsyncParsableCommand {
 
     struct Status: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Shows what the archive has, how far it is behind, and which nodes reach the store.",
+            abstract: "Show the archive's contents and lag, and which nodes can reach the store.",
             discussion: """
                 EXIT CODES
-                  0 the archive is written or is off, 2 it needs attention, or has an alert
+                  0 archiving is working or disabled, 2 the archive needs attention or has an alert
                 """
         )
 
@@ -43,10 +43,11 @@ struct ArchiveCommand: AsyncParsableCommand {
 
     struct Purge: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Deletes the oldest part of the archive.",
+            abstract: "Delete the oldest segments of the archive.",
             discussion: """
-                The cluster deletes whole segments, and never the last one. It keeps what named consumers still need, up to their limits. \
-                Without --force, it also keeps what the proved backup needs. One command deletes fewer than 10000 segments.
+                The cluster deletes whole segments, and never the last one. It keeps segments that registered consumers still need, up to \
+                their limits. Without --force, it also keeps segments that the verified backup needs. One command deletes fewer than 10000 \
+                segments.
 
                 EXAMPLES
                   kingbus-ctl archive purge --keep-age 365d --dry-run
@@ -61,21 +62,21 @@ struct ArchiveCommand: AsyncParsableCommand {
         var to: String?
 
         @Option(
-            help: ArgumentHelp("Delete segments while the archive is larger than this, as 2TiB.", valueName: "bytes"),
+            help: ArgumentHelp("Delete segments while the archive exceeds this size, such as 2TiB.", valueName: "bytes"),
             transform: ByteAmount.init(typed:))
         var keepBytes: ByteAmount?
 
         @Option(
-            help: ArgumentHelp("Delete segments whose last event arrived longer ago than this, as 365d.", valueName: "time"),
+            help: ArgumentHelp("Delete segments whose last event was received more than this long ago, such as 365d.", valueName: "time"),
             transform: AgeAmount.init(typed:))
         var keepAge: AgeAmount?
 
-        @Flag(help: "Also delete segments that the proved backup needs.")
+        @Flag(help: "Also delete segments that the verified backup needs.")
         var force: Bool = false
 
         func validate() throws {
             guard [to != nil, keepBytes != nil, keepAge != nil].count(where: \.self) == 1 else {
-                throw ValidationError("Give one of --to, --keep-bytes and --keep-age")
+                throw ValidationError("Specify one of --to, --keep-bytes and --keep-age")
             }
             if let to { _ = try GTIDSet(typed: to) }
         }
@@ -89,7 +90,7 @@ struct ArchiveCommand: AsyncParsableCommand {
                 try print(answer) { plan.text }
                 return .success
             }
-            let change = "Deletes \(plan.summary) from the archive; replicas can then no longer get \(Wording.set(plan.purgedGTIDSet))"
+            let change = "Deletes \(plan.summary) from the archive; replicas can then no longer fetch \(Wording.set(plan.purgedGTIDSet))"
             guard try connection.dialogue(with: confirmation).allows(change + plan.lossOfBackup) else { return .success }
             let done = try await plan.carryOut(isConfirmed: !confirmation.yes) { [request] () async throws(ToolError) in
                 try await client.changeArchive(API.purgeArchive, request).decoded()

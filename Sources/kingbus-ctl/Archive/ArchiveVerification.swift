@@ -76,7 +76,7 @@ struct ArchiveVerification: Encodable {
         do throws(ArchiveError) {
             end = try ArchiveInput.settledEnd(of: catalog, verifies: true).0
             warnings = try end.hiddenTransactions().map {
-                "this timeline lacks \($0); to check that one, add timeline=\($0.timeline) to the URL"
+                "this timeline is missing \($0); to verify the other timeline, add timeline=\($0.timeline) to the URL"
             }
         } catch {
             guard error.isDamage else { throw ToolError(error) }
@@ -107,7 +107,7 @@ struct ArchiveVerification: Encodable {
         }
         for hole in holes {
             table.add([
-                hole.accepted ? "accepted hole" : "hole", "from entry \(hole.firstIndex): \(hole.gtidSet.map(Wording.set) ?? "unknown")",
+                hole.accepted ? "accepted gap" : "gap", "from entry \(hole.firstIndex): \(hole.gtidSet.map(Wording.set) ?? "unknown")",
             ])
             table.add(["", hole.reason])
         }

@@ -9,10 +9,10 @@ import Terminal
 
 /// Options of commands that let a MySQL server log in at the nodes.
 struct ReplicaLoginOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("The user that the server logs in as at the nodes.", valueName: "user"))
+    @Option(help: ArgumentHelp("The replication user that the server uses to log in to the Kingbus nodes.", valueName: "user"))
     var replicaUser = ClusterAccess.replicaUser
 
-    @Option(help: ArgumentHelp("A file with the password of that user.", valueName: "file"))
+    @Option(help: ArgumentHelp("A file with the password of --replica-user.", valueName: "file"))
     var replicaPasswordFile: String?
 
     /// The password from the file, else from the environment, else from the file that is known for the cluster, else from the terminal; empty if
@@ -25,8 +25,8 @@ struct ReplicaLoginOptions: ParsableArguments {
             file = try ClusterAccess(connection, environment: environment).replicaPasswordFile
         }
         return try Self.password(
-            file: file, prompt: "Password of \(replicaUser) at the cluster: ",
-            hint: "set a shorter one: kingbus-ctl users passwd \(replicaUser)")
+            file: file, prompt: "Password of \(replicaUser) on the Kingbus nodes: ",
+            hint: "set a shorter password: kingbus-ctl users passwd \(replicaUser)")
     }
 
     /// The user, with its ``password(at:environment:)``.

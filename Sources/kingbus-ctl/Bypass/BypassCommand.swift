@@ -10,13 +10,14 @@ import Synchronization
 struct BypassCommand: CtlCommand {
     static let configuration = CommandConfiguration(
         commandName: "bypass",
-        abstract: "Lets the primary commit without the cluster. This is the way out if Kingbus stops your database.",
+        abstract: "Let the primary commit without Kingbus, if the cluster is blocking commits.",
         discussion: """
-            While a bypass lasts, a lost primary takes its newest commits with it, there is no automatic failover, and replicas may stand \
-            still. It ends by itself when the cluster has caught up, and has kept up for a minute.
+            During a bypass, the latest commits are lost if the primary is lost, there is no automatic failover, and replicas may stall. \
+            The bypass ends automatically when the cluster has caught up and has kept up for a minute.
 
-            The command needs no leader, and no node. It uses the connections of a node, or else logs in at the servers of the cluster's \
-            file. If you name servers by their URLs, it logs in only there. It refuses at a primary that was replaced.
+            The command works without a leader, and even if all nodes are down. It uses a node's MySQL connections if it can; otherwise it \
+            logs in to the servers listed in the cluster configuration file. If you specify server URLs, it logs in only to those servers. \
+            It refuses to run on a primary that has been replaced.
 
             EXAMPLES
               kingbus-ctl -c shop bypass --reason 'two nodes are down'
@@ -25,40 +26,42 @@ struct BypassCommand: CtlCommand {
               kingbus-ctl -c shop bypass --end
 
             EXIT CODES
-              0 commits go on, or with --end: they wait again; 1 refused, 69 no node answers and no server is known, 75 timed out
+              0 commits proceed (with --end: they wait for the cluster again), 1 refused, 69 no node responds and no server is known, 75 \
+            timed out
             """
     )
 
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var confirmation: Confirmation
 
-    @Argument(help: ArgumentHelp("The primary and each server that can become it, as mysql://user@host:port.", valueName: "url"))
+    @Argument(help: ArgumentHelp("The primary and all failover candidates, as mysql://user@host:port.", valueName: "url"))
     var urls: [String] = []
 
-    @Option(help: ArgumentHelp("Why, for the status and the history.", valueName: "text"))
+    @Option(help: ArgumentHelp("The reason, shown in status and history.", valueName: "text"))
     var reason: String?
 
     @Option(
-        name: .customLong("for"), help: ArgumentHelp("It lasts at least this long, as 30m or 2h; at most 7d.", valueName: "time"),
+        name: .customLong("for"), help: ArgumentHelp("Minimum duration of the bypass, such as 30m or 2h; at most 7d.", valueName: "time"),
         transform: AgeAmount.init(typed:))
     var duration: AgeAmount?
 
-    @Flag(help: "Go on although a server that can become the primary cannot be asked, or the list of servers may be incomplete.")
+    @Flag(help: "Continue even if a failover candidate is unreachable, or the list of servers may be incomplete.")
     var force = false
 
     @Option(
-        help: ArgumentHelp("The cluster's file. (default: the one that apply was last run with for -c)", valueName: "file"),
+        help: ArgumentHelp(
+            "The cluster configuration file. (default: the file last applied to the cluster given with -c)", valueName: "file"),
         completion: .file(extensions: ["yaml", "yml"]))
     var file: String?
 
     @Option(help: ArgumentHelp("A file with the password for the servers.", valueName: "file"))
     var passwordFile: String?
 
-    @Flag(help: "End the bypass as soon as the cluster has caught up, and wait for that.")
+    @Flag(help: "End the bypass as soon as the cluster has caught up, and wait until then.")
     var end = false
 
     @Option(
-        help: ArgumentHelp("The longest time to wait with --end, as 30s, 5m, 1h. (default: 10m)", valueName: "time"),
+        help: ArgumentHelp("Maximum time to wait with --end, such as 30s, 5m, 1h. (default: 10m)", valueName: "time"),
         transform: WaitTime.init(typed:))
     var timeout: WaitTime?
 
@@ -66,9 +69,11 @@ struct BypassCommand: CtlCommand {
         _ = try logins()
         guard duration?.seconds ?? 0 <= Maintenance.maxSeconds else { throw ValidationError("--for must be at most 7d") }
         guard reason?.utf8.count ?? 0 <= Maintenance.maxReasonBytes else {
-            throw ValidationError("--reason must have at most \(Maintenance.maxReasonBytes) bytes")
+            throw ValidationError("--reason must be at most \(Maintenance.maxReasonBytes) bytes")
         }
-        guard !end || urls.isEmpty && duration == nil && !force else { throw ValidationError("--end takes no URLs, --for or --force") }
+        guard !end || urls.isEmpty && duration == nil && !force else {
+            throw ValidationError("--end cannot be used with URLs, --for or --force")
+        }
         guard end || timeout == nil else { throw ValidationError("--timeout needs --end") }
     }
 
@@ -101,7 +106,7 @@ struct BypassCommand: CtlCommand {
                 named: (try? logins()) ?? [], listed: described?.logins(passwordFile: passwordFile) ?? [],
                 passwordFile: passwordFile ?? access.passwordFile, invocation: invocation(access, clusterFile: described?.path))
             if urls.isEmpty, access.isDefault, let name = access.knownNames.first {
-                throw ToolError(.usage, "no cluster is named", hint: "name it, as in kingbus-ctl -c \(name) bypass")
+                throw ToolError(.usage, "no cluster was specified", hint: "specify one, as in kingbus-ctl -c \(name) bypass")
             }
             // A node that nobody has named may belong to another cluster than the URLs.
             if !urls.isEmpty, access.isDefault { access.endpoints = [] }
@@ -140,10 +145,12 @@ struct BypassCommand: CtlCommand {
     /// `--end`.
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
         let dialogue = connection.dialogue(with: confirmation)
-        guard try dialogue.allows("Lets commits wait again when the cluster has caught up", needsYes: false) else { return .success }
+        guard try dialogue.allows("Ends the bypass once the cluster has caught up; commits then need its ACK again", needsYes: false) else {
+            return .success
+        }
         let answer = try await client.request(API.endBypass)
         guard let server = try answer.decoded().server else {
-            try print(answer) { "there is no bypass\n" }
+            try print(answer) { "no bypass is active\n" }
             return .success
         }
         report("waiting until the cluster has caught up")
@@ -153,10 +160,10 @@ struct BypassCommand: CtlCommand {
             else {
                 continue
             }
-            try print(answer) { "the commits of \(server) wait for the cluster again\n" }
+            try print(answer) { "the bypass has ended; commits on \(server) wait for the cluster's ACK again\n" }
             return .success
         }
         throw ToolError(
-            .timedOut, "the cluster has not caught up yet; the bypass ends by itself when it has", hint: "see kingbus-ctl status")
+            .timedOut, "the cluster has not caught up yet; the bypass ends automatically when it does", hint: "see kingbus-ctl status")
     }
 }

@@ -10,7 +10,7 @@ struct Confirmation: ParsableArguments {
     /// The name of the cluster that this process speaks to, for its questions; nil if it has none.
     static let cluster = Mutex<String?>(nil)
 
-    @Flag(help: "Print what the command would do, and change nothing.")
+    @Flag(help: "Print what the command would do, without changing anything.")
     var dryRun = false
 
     @Flag(help: "Do not ask for confirmation. Required if there is no terminal.")

@@ -15,7 +15,10 @@ struct ConnectionOptions: ParsableArguments {
     @Option(
         name: [.long, .customShort("c")],
         help: ArgumentHelp(
-            "The cluster's name, or its folder as ./shop. It stands for the addresses and the token, and other clusters refuse the command. (default: KINGBUS_CLUSTER)",
+            """
+            The cluster name, or its directory, such as ./shop. Selects the node addresses and the token; nodes of other clusters reject \
+            the command. (default: KINGBUS_CLUSTER)
+            """,
             valueName: "name"), completion: .custom(NameCompletion.clusters))
     var cluster: String?
 
@@ -40,7 +43,7 @@ struct ConnectionOptions: ParsableArguments {
     var tlsCa: String?
 
     @Option(
-        name: [.long, .customShort("o", allowingJoined: true)], help: "Print the answer as a table, or as the JSON that the API sends.")
+        name: [.long, .customShort("o", allowingJoined: true)], help: "Print the result as a table, or as the JSON that the API returns.")
     var output = OutputFormat.table
 
     @Option(help: ArgumentHelp("Log messages of this level and above to stderr.", valueName: "level"))
@@ -48,7 +51,7 @@ struct ConnectionOptions: ParsableArguments {
 
     func validate() throws {
         guard cluster.map({ ClusterSettings.isName($0) || $0.contains("/") }) != false else {
-            throw ValidationError("a cluster's name has \(ClusterSettings.nameRule)")
+            throw ValidationError("a cluster name must have \(ClusterSettings.nameRule)")
         }
         guard let admin else { return }
         do throws(ToolError) { _ = try AdminClient.endpoints(parsing: admin) } catch { throw ValidationError(error.description) }
@@ -84,9 +87,9 @@ extension ClusterAccess {
         if let name, admin ?? file[.admin] == nil {
             let names = clusters.names
             throw ToolError(
-                .usage, "the cluster \(name) is not known here\(Similarity.question(name, among: names))",
-                hint: "name its folder, as in -c ./\(name); kingbus-ctl apply FILE makes it known"
-                    + (names.isEmpty ? "" : "; known are \(Wording.list(names))"))
+                .usage, "the cluster \(name) is not registered on this host\(Similarity.question(name, among: names))",
+                hint: "specify its directory, as in -c ./\(name), or register it with kingbus-ctl apply FILE"
+                    + (names.isEmpty ? "" : "; registered clusters: \(Wording.list(names))"))
         }
         passwordFile = file[.passwordFile]
         if admin ?? file[.admin] == nil { (knownNames, isDefault) = (clusters.names, true) }

@@ -9,7 +9,7 @@ extension GTIDSet {
     /// - Throws: an error for the parser of the command line.
     init(typed text: String) throws {
         do throws(CodecError) { self = try GTIDSet(parsing: text.asTypedGTIDSet) } catch {
-            throw ValidationError("'\(text)' is not a GTID set: \(error); one looks like 3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5")
+            throw ValidationError("'\(text)' is not a GTID set: \(error); example: 3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5")
         }
     }
 
@@ -23,7 +23,7 @@ extension GTIDSet {
         }
         let content = try GTIDFile.text(at: String(text.dropFirst()))
         do throws(CodecError) { self = try GTIDSet(parsing: content) } catch {
-            throw ValidationError("\(text) does not have a GTID set of MySQL: \(error)")
+            throw ValidationError("\(text) does not contain a MySQL GTID set: \(error)")
         }
     }
 }
@@ -34,7 +34,7 @@ extension GTID {
     /// - Throws: an error for the parser of the command line.
     init(typed text: String) throws {
         do throws(CodecError) { self = try GTID(parsing: text.asTypedGTIDSet) } catch {
-            throw ValidationError("'\(text)' is not one GTID: \(error); one looks like 3e11fa47-71ca-11e1-9e33-c80aa9429562:23")
+            throw ValidationError("'\(text)' is not a single GTID: \(error); example: 3e11fa47-71ca-11e1-9e33-c80aa9429562:23")
         }
     }
 }
@@ -44,7 +44,7 @@ extension GTID {
 extension ByteAmount {
     /// Reads `64MiB`, `10GiB`, `4096`.
     init(typed text: String) throws {
-        guard let count = QuantityText.bytes(text) else { throw ValidationError("write a size like 64MiB, 500GiB or 500GB") }
+        guard let count = QuantityText.bytes(text) else { throw ValidationError("specify a size such as 64MiB, 500GiB or 500GB") }
         self.init(count: count)
     }
 }
@@ -52,7 +52,7 @@ extension ByteAmount {
 extension AgeAmount {
     /// Reads `90s`, `12h`, `7d`.
     init(typed text: String) throws {
-        guard let seconds = QuantityText.seconds(text) else { throw ValidationError("write a time like 90s, 12h or 1d") }
+        guard let seconds = QuantityText.seconds(text) else { throw ValidationError("specify a duration such as 90s, 12h or 1d") }
         self.init(seconds: seconds)
     }
 }
@@ -68,7 +68,7 @@ struct WaitTime: Hashable {
 
     /// - Throws: an error for the parser of the command line.
     init(typed text: String) throws {
-        guard let time = WaitTime(parsing: text) else { throw ValidationError("'\(text)' is not a time like 500ms, 30s, 5m, 1h") }
+        guard let time = WaitTime(parsing: text) else { throw ValidationError("'\(text)' is not a duration such as 500ms, 30s, 5m, 1h") }
         self = time
     }
 

@@ -8,11 +8,11 @@ import Job
 struct Repetition: ParsableArguments {
     @Option(
         name: .customLong("watch"), defaultAsFlag: WatchInterval.standard, parsing: .next,
-        help: ArgumentHelp("Print again after this time, until you press ^C.", valueName: "seconds"))
+        help: ArgumentHelp("Refresh at this interval until you press Ctrl-C.", valueName: "seconds"))
     var interval: WatchInterval?
 
     func validate() throws {
-        guard interval?.isValid ?? true else { throw ValidationError("--watch needs a time from 100ms to 1h") }
+        guard interval?.isValid ?? true else { throw ValidationError("the --watch interval must be from 100ms to 1h") }
     }
 }
 

@@ -7,11 +7,12 @@ import Job
 struct ApplyCommand: CtlCommand {
     static let configuration = CommandConfiguration(
         commandName: "apply",
-        abstract: "Makes a cluster as its file describes it: nodes, servers, TLS, failover, retention, archive and users.",
+        abstract: "Apply a cluster configuration file.",
         discussion: """
-            The command prints what it will change, also at each MySQL server, and asks. It is safe to repeat. The file never says which \
-            server is the primary, so a failover does not change it. A setting that the file leaves out stays as it is, \
-            but a listed server or user gets the defaults.
+            The file defines the nodes, servers, TLS, failover, retention, archive and users. The command prints the planned changes, \
+            including those on each MySQL server, and prompts for confirmation. It is safe to repeat. The file does not specify which \
+            server is the primary, so it stays valid after a failover. Omitted settings are left unchanged, except that a listed server or \
+            user gets the default for each omitted option.
 
               cluster: shop
               nodes: [kb1, kb2, kb3]
@@ -22,28 +23,28 @@ struct ApplyCommand: CtlCommand {
                 db2: {url: mysql://kingbus@db2, zone: east, priority: 50}
               failover: auto
 
-            A password whose file is missing stays as it is, and so does one whose file has a former password. For --dry-run, the read \
-            token is enough.
+            A password is left unchanged if its file is missing or contains a previous password. For --dry-run, the read token is \
+            sufficient.
 
-            The page cluster-file.md of the manual has all keys. Afterwards, -c shop finds the cluster.
+            See cluster-file.md in the manual for all keys. After apply, you can select the cluster with -c shop.
 
             EXAMPLES
               kingbus-ctl apply shop/shop.yaml --dry-run
               kingbus-ctl apply shop/shop.yaml --yes
 
             EXIT CODES
-              0 the cluster is as the file describes it, 2 with --dry-run: it is not; or a node or a registered server could not be compared, \
-            64 the file is wrong
+              0 the cluster matches the file, 2 with --dry-run: it does not match; or a node or a registered server could not be compared, \
+            64 the file is invalid
             """
     )
 
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var confirmation: Confirmation
 
-    @Argument(help: "The cluster's file.", completion: .file(extensions: ["yaml", "yml"]))
+    @Argument(help: "The cluster configuration file.", completion: .file(extensions: ["yaml", "yml"]))
     var file: String
 
-    @Flag(help: "Also remove the nodes, servers and users that are missing in these lists of the file.")
+    @Flag(help: "Also remove nodes, servers and users that are missing from the corresponding lists in the file.")
     var prune = false
 
     func run() async throws {

@@ -37,8 +37,8 @@ struct AuthorityChange {
             let newest = NodeBundle.certificates(in: own).first, !NodeBundle.certificates(in: text).contains(newest)
         else { return }
         throw ToolError(
-            .failure, "nothing was changed: the replicas check the nodes with \(path), which lacks the newest authority",
-            hint: "append \(trustFile) to that file, here and on each MySQL server")
+            .failure, "nothing was changed: the replicas verify the nodes against \(path), which does not contain the newest CA",
+            hint: "append \(trustFile) to that file, on this host and on each MySQL server")
     }
 
     /// Begins round 1, unless it is under way.

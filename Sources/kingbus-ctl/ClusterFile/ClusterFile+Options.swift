@@ -13,7 +13,7 @@ extension ClusterFile {
     /// The way to its nodes. Options come before the file, and the environment after it.
     func access(with connection: ConnectionOptions) throws(ToolError) -> ClusterAccess {
         if let named = connection.cluster, !named.contains("/"), named != name {
-            throw ToolError(.usage, "the file describes \(name), and not \(named)")
+            throw ToolError(.usage, "the file configures the cluster \(name), not \(named)")
         }
         var access = access
         if let admin = connection.admin { access.endpoints = try AdminClient.endpoints(parsing: admin) }
@@ -36,8 +36,8 @@ extension ClusterFile {
         let paths = names.sorted().map { "\(folder)/\($0)" }.filter { (try? TextFile.read($0))?.contains(/(?m)^\s*cluster:/) == true }
         guard paths.count == 1 else {
             throw ToolError(
-                .usage, "\(folder) has \(paths.isEmpty ? "no" : "more than one") file that describes a cluster",
-                hint: "name the folder of init")
+                .usage, "\(folder) has \(paths.isEmpty ? "no" : "more than one") cluster configuration file",
+                hint: "specify the directory that kingbus-ctl init created")
         }
         try self.init(reading: paths[0])
     }

@@ -36,7 +36,7 @@ struct ClusterFolder {
         let addresses = try nodes.map { (text) throws(ToolError) in
             guard let address = HostPort(parsing: text, defaultPort: port), !address.isWildcard,
                 address.host.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_.:".contains($0)) })
-            else { throw ToolError(.usage, "'\(text.onOneLine)' is not a machine", hint: "write --nodes kb1,kb2,kb3") }
+            else { throw ToolError(.usage, "'\(text.onOneLine)' is not a valid host", hint: "example: --nodes kb1,kb2,kb3") }
             guard address.port >= NodeAddress.lowestPort else {
                 throw ToolError(
                     .usage, "the admin port must be at least \(NodeAddress.lowestPort), because the other ports are below it")
@@ -44,10 +44,10 @@ struct ClusterFolder {
             return address
         }
         guard !addresses.isEmpty, Set(addresses).count == addresses.count else {
-            throw ToolError(.usage, "name each node once, as in --nodes kb1,kb2,kb3")
+            throw ToolError(.usage, "list each node once, as in --nodes kb1,kb2,kb3")
         }
         guard addresses.count <= Membership.maxMembers else {
-            throw ToolError(.usage, "a cluster has at most \(Membership.maxMembers) nodes", hint: "three or five are usual")
+            throw ToolError(.usage, "a cluster can have at most \(Membership.maxMembers) nodes", hint: "three or five are usual")
         }
         self.nodes = addresses.compactMap { NodeAddress(admin: $0, among: addresses) }
         (self.name, path) = (name, name)
@@ -64,8 +64,8 @@ struct ClusterFolder {
     func write(renewal: Renewal? = nil) throws(ToolError) {
         if renewal == nil, access(file, F_OK) == 0, try ClusterFile(reading: file).access.endpoints != endpoints {
             throw ToolError(
-                .failure, "\(file) has other nodes",
-                hint: "if that cluster was never started, remove the folder; to change its nodes, edit that file, and use --renew")
+                .failure, "\(file) already exists and lists different nodes",
+                hint: "if that cluster was never started, remove the directory; to change its nodes, edit the file and use --renew")
         }
         do { try writeFiles(renewal) } catch let error as ToolError { throw error } catch {
             throw ToolError(.failure, "\(error)")
@@ -79,8 +79,8 @@ struct ClusterFolder {
         func secret(_ name: String, _ make: () throws -> String) throws -> String {
             guard !isComplete || access("\(path)/\(name)", F_OK) == 0 else {
                 throw ToolError(
-                    .failure, "\(path)/\(name) is missing, and a new one would not fit the cluster",
-                    hint: "copy it from the folder that init has made")
+                    .failure, "\(path)/\(name) is missing, and a new one would not match the cluster",
+                    hint: "copy it from the directory that kingbus-ctl init created")
             }
             return try keep(name, make)
         }
@@ -141,7 +141,7 @@ struct ClusterFolder {
     private func checkNodes(after earlier: [NodeBundle]) throws {
         guard access(file, F_OK) == 0, !earlier.isEmpty, Set(earlier.flatMap(\.admin)).isDisjoint(with: endpoints) else { return }
         throw ToolError(
-            .failure, "\(file) has none of the former nodes",
+            .failure, "\(file) lists none of the previous nodes",
             hint: "keep one of them in the file, and replace it after the others; if the cluster was never started, remove the bundles")
     }
 
@@ -159,8 +159,8 @@ struct ClusterFolder {
         // Backups and the archive need the older secrets.
         guard !secrets.contains(.secret) || NodeBundle.parts(of: .secret, in: files[.secret] ?? "").count < KeyFile.maxKeys else {
             throw ToolError(
-                .failure, "\(path)/secret has \(KeyFile.maxKeys) lines, and no more are possible",
-                hint: "move the last ones to a safe place; only old backups and an old archive need them")
+                .failure, "\(path)/secret has reached the limit of \(KeyFile.maxKeys) lines",
+                hint: "move the last lines to a safe place; only old backups and an old archive need them")
         }
         for file in secrets.compactMap({ NodeBundle.File(rawValue: $0.rawValue) }) {
             let text = try Sealer.randomText(bytes: 32) + "\n" + (file == .secret ? files[file] ?? "" : "")
@@ -203,20 +203,20 @@ struct ClusterFolder {
 
     private static func userScript(password: String) -> String {
         """
-        -- Run this on the primary. The replicas get the user, too.
+        -- Run this on the primary. The account replicates to the replicas.
         CREATE USER IF NOT EXISTS kingbus IDENTIFIED WITH caching_sha2_password BY \(SQLText.quoted(password)) REQUIRE SSL PASSWORD EXPIRE NEVER
           PASSWORD HISTORY 0 PASSWORD REUSE INTERVAL 0 DAY;
-        -- To read the binlog, and to change the primary.
+        -- To read the binlog, and to perform failovers and switchovers.
         GRANT REPLICATION SLAVE, REPLICATION CLIENT, PROCESS, RELOAD, SYSTEM_VARIABLES_ADMIN, PERSIST_RO_VARIABLES_ADMIN, CONNECTION_ADMIN,
           REPLICATION_SLAVE_ADMIN, SYSTEM_USER ON *.* TO kingbus;
-        -- To install plugins, to rotate this password, and to bring back a former primary with changes of its own. This can read and change
-        -- all rows and accounts. If you install the plugins yourself, and give such a server a new copy, these two lines can be replaced with:
+        -- To install plugins, to rotate this password, and to roll back errant transactions on a former primary. These grants allow
+        -- access to all rows and accounts. If you install the plugins yourself and re-clone former primaries, both can be replaced with:
         -- GRANT SELECT ON performance_schema.* TO kingbus;
         GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, DROP, TRIGGER, EVENT ON *.* TO kingbus;
         GRANT REPLICATION_APPLIER /*!80300 , TRANSACTION_GTID_TAG */ ON *.* TO kingbus;
         -- For servers add --clone.
         GRANT BACKUP_ADMIN, CLONE_ADMIN ON *.* TO kingbus;
-        -- An empty role, to close a former primary while a CREATE USER or GRANT waits there.
+        -- An empty role, needed to fence a former primary while a CREATE USER or GRANT is blocked on it.
         \(Requirement.defaultRole(for: "kingbus").joined(separator: ";\n"));
 
         """
@@ -227,32 +227,32 @@ struct ClusterFolder {
             $0.admin.port == ClusterFile.defaultAdminPort && !$0.admin.host.contains(":") ? $0.admin.host : "\($0.admin)"
         }
         return """
-            # kingbus-ctl apply \(name).yaml makes the cluster as this file describes it. Paths begin in the folder of this file.
+            # Apply this file with kingbus-ctl apply \(name).yaml. Paths are relative to the directory of this file.
             cluster: \(name)
             nodes: [\(hosts.map(YAMLNode.quoted).joined(separator: ", "))]
 
-            # Each node keeps this much of the binlog, and needs 20 GiB more on its disk. If the disks are full, all commits wait.
+            # Each node keeps this much binlog, and needs another 20 GiB of disk space. If the disks fill up, all commits block.
             retain-bytes: 100GiB
 
-            # The primary and its replicas, in any order. A server with the priority 0 never becomes the primary.
+            # The primary and its replicas, in any order. A server with priority 0 is never promoted.
             password-file: kingbus.password
             servers:
             #  db1: mysql://kingbus@db1
             #  db2: mysql://kingbus@db2
             #  db3: {url: mysql://kingbus@db3, priority: 50, zone: west}
 
-            # auto or manual. Clients must find a new primary by themselves, for example through kingbus-ctl proxy.
+            # auto or manual. Clients must be able to find the new primary, for example through kingbus-ctl proxy.
             failover: auto
 
-            # Flow control slows the writers, so that a replica can apply its backlog within this time. Its price: while no replica keeps
-            # up, commits take up to 100 ms longer. never switches it off.
+            # Flow control throttles writes so that a replica can apply its backlog within this time. While no replica keeps up, commits
+            # take up to 100 ms longer. Set it to never to disable flow control.
             target-lag: 10s
 
-            # Other replicas and change-data tools log in at the nodes as these users.
+            # Other replicas and CDC tools log in to the nodes as these users.
             users:
               repl: {password-file: repl.password}
 
-            # Without ssl-ca here, nobody checks the certificates of the MySQL servers. The page secrets.md of the manual has the keys.
+            # Without ssl-ca here, the certificates of the MySQL servers are not verified. See secrets.md in the manual for the keys.
             # tls: {readers: required}
 
             # archive: {url: 's3://binlogs/\(name)?region=eu-west-1', key-file: archive.key, retain-age: 730d}

@@ -10,9 +10,10 @@ import Terminal
 struct ExportCommand: CtlCommand {
     static let configuration = CommandConfiguration(
         commandName: "export",
-        abstract: "Prints the file of a running cluster, for apply; or a configuration for HAProxy.",
+        abstract: "Print the configuration file of a running cluster, or an HAProxy configuration.",
         discussion: """
-            The file has no secrets. The cluster keeps the passwords and keys that it has, as long as the file names no others.
+            The configuration file is the input for kingbus-ctl apply, and contains no secrets. The cluster keeps its current passwords \
+            and keys unless the file specifies different ones.
 
             EXAMPLES
               kingbus-ctl -c shop export > shop.yaml
@@ -24,31 +25,36 @@ struct ExportCommand: CtlCommand {
 
     @OptionGroup var connection: ConnectionOptions
 
-    @Argument(help: "For a cluster without a name: the name that apply is to give it.")
+    @Argument(help: "For an unnamed cluster: the name that apply will assign.")
     var name: String?
 
-    @Flag(help: "Print a configuration for HAProxy that leads writers to the primary, and readers to the replicas.")
+    @Flag(help: "Print an HAProxy configuration that routes write connections to the primary and read connections to the replicas.")
     var haproxy = false
 
     @Option(
-        help: ArgumentHelp("With --haproxy: begin the names of the sections with this, so that several clusters fit.", valueName: "name"))
+        help: ArgumentHelp(
+            "With --haproxy: a prefix for the section names, so that one HAProxy can serve several clusters.", valueName: "name"))
     var prefix: String?
 
     @Option(
         help: ArgumentHelp(
-            "With --haproxy: its ports for writers, for readers, and for its own checks. The default is 3306,3316,8700.", valueName: "list")
+            "With --haproxy: the ports for writes, reads and internal health checks. (default: 3306,3316,8700)", valueName: "list")
     )
     var ports: HAProxyConfiguration.Ports?
 
     func validate() throws {
         guard haproxy || prefix == nil && ports == nil else { throw ValidationError("--prefix and --ports need --haproxy") }
-        guard prefix.map(HAProxyConfiguration.isPrefix) != false else { throw ValidationError("--prefix takes letters, digits and _") }
+        guard prefix.map(HAProxyConfiguration.isPrefix) != false else {
+            throw ValidationError("--prefix accepts only letters, digits and _")
+        }
         // HAProxy lets two sections listen at one port without a warning, and would send writers to either cluster.
         guard prefix == nil || ports != nil else {
-            throw ValidationError("--prefix needs --ports, because each cluster needs three of its own")
+            throw ValidationError("--prefix needs --ports, because each cluster needs its own three ports")
         }
-        guard !haproxy || name == nil else { throw ValidationError("--haproxy takes no name; -c NAME chooses a cluster") }
-        guard name.map(ClusterSettings.isName) != false else { throw ValidationError("a cluster's name has \(ClusterSettings.nameRule)") }
+        guard !haproxy || name == nil else { throw ValidationError("--haproxy takes no name; select the cluster with -c NAME") }
+        guard name.map(ClusterSettings.isName) != false else {
+            throw ValidationError("a cluster name must have \(ClusterSettings.nameRule)")
+        }
     }
 
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
@@ -64,19 +70,19 @@ struct ExportCommand: CtlCommand {
             servers: try await client.call(API.servers).servers.map { ($0.name, $0.address) }, prefix: prefix,
             ports: ports ?? HAProxyConfiguration.Ports())
         if client.endpoints.count < status.members.count {
-            warn("HAProxy will ask only \(client.endpoints.count) of \(status.members.count) nodes; name all of them with --admin")
+            warn("HAProxy will poll only \(client.endpoints.count) of \(status.members.count) nodes; specify all nodes with --admin")
         }
         let names = configuration.serversWithoutDomain
-        if !names.isEmpty { report("HAProxy does not search domains; reload it after a change of the address of \(Wording.list(names))") }
+        if !names.isEmpty { report("HAProxy does not use DNS search domains; reload it if the address of \(Wording.list(names)) changes") }
         return configuration.text
     }
 
     private func clusterFile(_ client: AdminClient, _ status: StatusAnswer) async throws(ToolError) -> String {
         try status.requireHandover(for: "export")
         guard let name = status.clusterName ?? name else {
-            throw ToolError(.usage, "the cluster has no name", hint: "give one: kingbus-ctl export NAME")
+            throw ToolError(.usage, "the cluster has no name", hint: "specify one: kingbus-ctl export NAME")
         }
-        guard self.name ?? name == name else { throw ToolError(.failure, "the cluster has the name \(name) already") }
+        guard self.name ?? name == name else { throw ToolError(.failure, "the cluster is already named \(name)") }
         let access = try ClusterAccess(connection)
         let files = [("token-file", access.tokenFile), ("tls-ca", access.authority), ("password-file", access.passwordFile)]
         var lines = ["cluster: \(name)", "nodes: [\(client.endpoints.map(YAMLNode.quoted).joined(separator: ", "))]"]

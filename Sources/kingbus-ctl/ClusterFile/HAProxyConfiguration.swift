@@ -68,14 +68,14 @@ struct HAProxyConfiguration {
 
     private static let global: String = """
         global
-            # After a reload, the old process checks nothing, so its clients would miss a failover.
+            # After a reload, the old process runs no health checks, so its clients would miss a failover.
             hard-stop-after 30s
             max-spread-checks 10ms
         """
 
     private var resolvers: String {
         """
-        # The lines with ":dns" follow a name in DNS. The others keep the address that the name had at the start.
+        # The lines with ":dns" track DNS changes. The others keep the address that was resolved at startup.
         resolvers \(prefix)dns
             parse-resolv-conf
             hold nx 24h
@@ -107,7 +107,7 @@ struct HAProxyConfiguration {
                 + ["server node\(number):any \(node.address) backup\(node.tls)"]
         }
         return """
-            # The admin ports of the nodes. The backups are used while no node has a leader.
+            # The admin ports of the nodes. The backup entries are used while no node has a leader.
             listen \(prefix)kingbus
                 bind \(checkAddress)
                 option httpchk GET /readyz
@@ -165,7 +165,7 @@ struct HAProxyConfiguration {
 
     private var writers: String {
         """
-        # Before its first check, each server counts as the primary. New clients wait for that check.
+        # Until its first health check, every server is treated as the primary. New clients wait for that check.
         listen \(prefix)primary
             bind :\(ports.writers)
         \(waitForPrimary)

@@ -9,10 +9,11 @@ import Terminal
 struct InitCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "init",
-        abstract: "Makes a folder with all that a new cluster needs: its file, secrets, certificates, and a bundle for each machine.",
+        abstract: "Generate the configuration file, secrets, certificates and host bundles for a new cluster.",
         discussion: """
-            The folder has the cluster's name. Keep it safe: all files but NAME.yaml and ca.pem are secret, and its .gitignore leaves them \
-            out. Without --replace, the command replaces no secret, so it is safe to repeat. It changes no server and no node.
+            The files are written to a directory named after the cluster. Keep it safe: all files except NAME.yaml and ca.pem are secret, \
+            and the generated .gitignore excludes them. Without --replace, the command overwrites no secrets, so it is safe to repeat. It \
+            does not modify any server or node.
 
             EXAMPLES
               kingbus-ctl init shop --nodes kb1,kb2,kb3
@@ -22,32 +23,36 @@ struct InitCommand: AsyncParsableCommand {
             """
     )
 
-    @Argument(help: "The cluster's name: letters, digits, - and _.")
+    @Argument(help: "The cluster name: letters, digits, - and _.")
     var name: String
 
     @Option(
         help: ArgumentHelp(
-            "The machines of the nodes, as the servers and you reach them. Each may have its own admin port.", valueName: "host,…"))
+            "The node hosts, by addresses that you and the MySQL servers can reach. Each may have its own admin port.",
+            valueName: "host,…"))
     var nodes: String?
 
     @Option(
         help: ArgumentHelp(
-            "The admin port. The ports for peers (7707) and for replicas (3307) move with it, for a second cluster on the same machines.",
+            """
+            The admin port. The peer port (7707) and MySQL port (3307) shift by the same offset, so that a second cluster can share the \
+            hosts.
+            """,
             valueName: "port"))
     var port: UInt16 = ClusterFile.defaultAdminPort
 
-    @Flag(help: "Make new certificates and bundles for the nodes of the cluster's file, and for the other machines.")
+    @Flag(help: "Generate new certificates and bundles for the nodes in the cluster configuration file, and for the other hosts.")
     var renew = false
 
     @Option(
         parsing: .upToNextOption,
-        help: ArgumentHelp("With --renew: also make these new. A new authority needs two rounds.", valueName: "what"))
+        help: ArgumentHelp("With --renew: also regenerate these. Replacing the CA (authority) takes two rounds.", valueName: "what"))
     var replace: [ClusterFolder.Secret] = []
 
     func validate() throws {
-        guard ClusterSettings.isName(name) else { throw ValidationError("a cluster's name has \(ClusterSettings.nameRule)") }
+        guard ClusterSettings.isName(name) else { throw ValidationError("a cluster name must have \(ClusterSettings.nameRule)") }
         guard renew || replace.isEmpty else { throw ValidationError("--replace needs --renew") }
-        guard renew == (nodes == nil) else { throw ValidationError("Give either --nodes or --renew") }
+        guard renew == (nodes == nil) else { throw ValidationError("Specify either --nodes or --renew") }
     }
 
     func run() async throws {
@@ -82,24 +87,27 @@ struct InitCommand: AsyncParsableCommand {
         let isChanging = folder.authorityChange.isUnderWay
         var lines: [String] = []
         if isChanging {
-            lines.append("round 1 of 2: all machines learn the new authority, and the nodes get its certificates")
-            if let lacking { lines.append("round 2 must wait, because these nodes show no such certificate: \(Wording.list(lacking))") }
+            lines.append("round 1 of 2: all hosts start trusting the new CA, and the nodes get certificates signed by it")
+            if let lacking {
+                lines.append("round 2 must wait, because these nodes do not present a new certificate: \(Wording.list(lacking))")
+            }
         } else if lacking != nil {
-            lines.append("round 2 of 2: all machines stop trusting the old authority")
+            lines.append("round 2 of 2: all hosts stop trusting the old CA")
         }
         lines.append(
-            "copy each new bundle in \(name)/ to its machine, and run there: sudo kingbus-node install \(folder.nodes[0].name).bundle")
+            "copy each new bundle in \(name)/ to its host, and run there: sudo kingbus-node install \(folder.nodes[0].name).bundle")
         lines.append(
-            "\(folder.clientBundle) is for the machines of the application, and \(folder.databaseBundle) for MySQL servers without a node")
+            "\(folder.clientBundle) is for the application hosts, and \(folder.databaseBundle) for MySQL hosts without a node")
         if replace.contains(.readToken) {
-            lines.append("begin with one node, then the application's machines, so that each proxy always has a node")
+            lines.append("start with one node, then the application hosts, so that each proxy can always reach a node")
         }
         if replace.contains(.token) || replace.contains(.readToken) {
-            lines.append("the old token works at each node until it has its bundle, and the new one only from then on")
+            lines.append("each node accepts only the old token until its new bundle is installed, and only the new token afterwards")
         }
         if isChanging {
-            if let trust { lines.append("append \(name)/ca.pem to \(trust) on each MySQL server, and on this machine if it has that file") }
-            lines.append("give \(name)/ca.pem to all others who check the nodes; then run for round 2: kingbus-ctl init \(name) --renew")
+            if let trust { lines.append("append \(name)/ca.pem to \(trust) on each MySQL server, and on this host if it has that file") }
+            lines.append(
+                "distribute \(name)/ca.pem to other clients that verify the nodes; then start round 2: kingbus-ctl init \(name) --renew")
         }
         return lines.map { $0 + "\n" }.joined()
     }
@@ -107,25 +115,25 @@ struct InitCommand: AsyncParsableCommand {
     /// What is left to do after a leak. A leaked secret decrypts the stored passwords.
     private func passwordSteps(_ file: ClusterFile) -> String {
         guard replace.contains(.secret) else { return "" }
-        let rotation = "no password was changed; after a leak, also run this, which names all users, too: kingbus-ctl -c \(name) rotate"
+        let rotation = "no password was changed; after a leak, also run this, which lists all users too: kingbus-ctl -c \(name) rotate"
         return ([rotation] + RotateJob.notice(aboutUsers: file.readers, cluster: name)).map { $0 + "\n" }.joined()
     }
 
     private func nextSteps(_ folder: ClusterFolder) -> String {
         let bundle = "\(folder.nodes[0].name).bundle"
         return """
-            \(name)/ has the files of the cluster \(name). Go on with these steps:
-              1. Create Kingbus's user at the primary:  mysql -h PRIMARY -u ADMIN -p < \(name)/user.sql
-              2. Copy each node's bundle to its machine, and run there:
+            \(name)/ contains the files for the cluster \(name). Next steps:
+              1. Create the Kingbus MySQL account on the primary:  mysql -h PRIMARY -u ADMIN -p < \(name)/user.sql
+              2. Copy each node's bundle to its host, and run there:
                    sudo kingbus-node install \(bundle)
                    sudo systemctl enable --now kingbus@\(name)
-              3. Write your servers into \(folder.file)
+              3. Add your MySQL servers to \(folder.file)
               4. kingbus-ctl apply \(folder.file)
-              5. Copy \(folder.clientBundle) to each machine of the application, which then connects to 127.0.0.1:6446:
+              5. Copy \(folder.clientBundle) to each application host; the application then connects to 127.0.0.1:6446:
                    sudo kingbus-node install \(folder.clientBundle)
                    sudo systemctl enable --now kingbus-proxy@\(name)
 
-            """ + (folder.nodes.count < 3 ? "warning: with fewer than three nodes, all commits wait while one is down\n" : "")
+            """ + (folder.nodes.count < 3 ? "warning: with fewer than three nodes, all commits block while one node is down\n" : "")
     }
 }
 

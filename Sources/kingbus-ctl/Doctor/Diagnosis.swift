@@ -59,9 +59,9 @@ extension Diagnosis.Finding {
     fileprivate init(_ tables: [NonTransactionalTable]) {
         self.init(
             name: "table_engines", value: nil, necessary: false,
-            meaning: "These tables have no transactions: \(Wording.list(tables.map(\.description))). A failover can lose their changes, "
-                + "a clone leaves them empty, and mysqldump --single-transaction takes no consistent snapshot of them.",
-            sql: [], remark: "Convert each with ALTER TABLE … ENGINE=InnoDB. That blocks writes to it until its rows are copied.")
+            meaning: "These tables are non-transactional: \(Wording.list(tables.map(\.description))). A failover can lose their changes, "
+                + "a clone leaves them empty, and mysqldump --single-transaction does not take a consistent snapshot of them.",
+            sql: [], remark: "Convert each table with ALTER TABLE … ENGINE=InnoDB. This blocks writes to it while its rows are copied.")
     }
 
     /// Words a finding for a script that may be run unread.
@@ -74,11 +74,12 @@ extension Diagnosis.Finding {
             guard facts.release >= ServerVersion(8, 0, 11) else { break }
             remedy = Remedy(["SET PERSIST_ONLY \(found.name) = ON"], remark: "Then restart the server.")
         case "plugin_load_add" where role == .upstream:
-            remedy.remark = "Then let Kingbus connect again (kingbus-ctl upstream stop, and start), and run this command once more."
+            remedy.remark = "Then reconnect Kingbus (kingbus-ctl upstream stop, then upstream start), and run this command again."
         case "rpl_semi_sync_source_wait_point": break
         case let name where name.hasPrefix("rpl_semi_sync_") && facts.semiSyncReplicas == 0:
             // All commits would wait, and no replica could acknowledge them.
-            remedy = Remedy(remark: "Let Kingbus read from this server first, and run this command again. Commits would wait for it now.")
+            remedy = Remedy(
+                remark: "Connect Kingbus to this server first, then run this command again. Enabling semi-sync now would block commits.")
         default: break
         }
         // A person must decide about a change of replication. And at a replica, a GRANT would be a transaction that no other server has.

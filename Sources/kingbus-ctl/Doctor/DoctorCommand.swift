@@ -9,13 +9,13 @@ import MySQLWire
 struct DoctorCommand: CtlCommand {
     static let configuration = CommandConfiguration(
         commandName: "doctor",
-        abstract: "Checks a MySQL server for use as the upstream, and prints the SQL that corrects its settings.",
+        abstract: "Check a MySQL server for use as the upstream, and print SQL to fix its settings.",
         discussion: """
-            The command connects to the server from this machine, and changes nothing. Log in as the user that Kingbus has there, so that its privileges are \
-            checked, too. The password is taken from the same places as for upstream set.
+            The command connects to the server from this host and changes nothing. Log in with the Kingbus MySQL account, so that its \
+            privileges are checked too. The password is read from the same sources as for upstream set.
 
-            The output is an SQL script with explanations as comments. Read it, and run it as an administrator. Without the changes that are \
-            marked as necessary, Kingbus cannot use the server, or may lose commits. The others are advice.
+            The output is an SQL script with explanatory comments. Review it, then run it as an administrator. Without the changes marked \
+            as necessary, Kingbus cannot use the server or may lose commits. The other changes are recommendations.
 
             EXAMPLES
               kingbus-ctl doctor mysql://repl@db1:3306
@@ -23,14 +23,14 @@ struct DoctorCommand: CtlCommand {
               kingbus-ctl doctor mysql://repl@db1 --password-file repl.password | mysql -h db1 -u root -p
 
             EXIT CODES
-              0 no change is necessary, 2 changes are necessary, 69 the server cannot be reached, 77 it refuses the login
+              0 no change is necessary, 2 changes are necessary, 69 the server is unreachable, 77 login denied
             """
     )
 
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var server: ServerOptions
 
-    @Flag(help: "Also check what the server needs to be the primary among registered servers.")
+    @Flag(help: "Also check the requirements for being the primary under Kingbus failover.")
     var failover = false
 
     /// The result as `--output json` prints it.
@@ -51,7 +51,7 @@ struct DoctorCommand: CtlCommand {
             StandardStreams.write(try JSON.encode(result) + [UInt8(ascii: "\n")])
         case .table:
             let title = "-- \(session.endpoint), version \(facts.version), user \(account)"
-            let script = diagnosis.findings.isEmpty ? "-- nothing is to be done\n" : diagnosis.script
+            let script = diagnosis.findings.isEmpty ? "-- no changes are needed\n" : diagnosis.script
             StandardStreams.write(Array("\(title.onOneLine)\n\n\(script)".utf8))
         }
         return diagnosis.findings.contains(where: \.necessary) ? .degraded : .success

@@ -5,11 +5,12 @@ import Common
 struct AdoptCommand: CtlCommand {
     static let configuration = CommandConfiguration(
         commandName: "adopt",
-        abstract: "Goes on with a server that was promoted by hand.",
+        abstract: "Accept a manually promoted server as the new primary.",
         discussion: """
-            Kingbus closes the old primary, and reads from this server, also what was committed there in the meantime. The server must accept \
-            writes, and have every transaction that the cluster has. Otherwise nothing is changed. It is also refused if the old \
-            primary may have reported commits that the cluster does not have, or a node still runs 0.4.0.
+            Kingbus stops acknowledging the old primary and reads from the specified server, including the transactions committed there in \
+            the meantime. The server must be writable and have every transaction that the cluster has; otherwise nothing is changed. The \
+            command is also refused if the old primary may have confirmed commits to clients that the cluster does not have, or if a node \
+            still runs release 0.4.0.
 
             The command waits until the server is the primary.
 
@@ -17,7 +18,7 @@ struct AdoptCommand: CtlCommand {
               kingbus-ctl servers adopt db2
 
             EXIT CODES
-              0 it is the primary, 1 refused, 69 no node answers, 75 timed out, 77 not permitted
+              0 the server is the primary, 1 refused, 69 no node responds, 75 timed out, 77 not permitted
             """
     )
 
@@ -27,7 +28,7 @@ struct AdoptCommand: CtlCommand {
     var name: String
 
     @Option(
-        help: ArgumentHelp("The longest time to wait, as 500ms, 30s, 5m, 1h. (default: 60s)", valueName: "time"),
+        help: ArgumentHelp("Maximum time to wait, such as 500ms, 30s, 5m, 1h. (default: 60s)", valueName: "time"),
         transform: WaitTime.init(typed:))
     var timeout: WaitTime?
 
@@ -38,7 +39,7 @@ struct AdoptCommand: CtlCommand {
         let primary = try await progress.waitForPrimary(client, answer.endpoint, until: deadline)
         guard primary.name == name else {
             throw ToolError(
-                .failure, "\(primary.name) is the primary instead of \(name), because another server was named in the meantime",
+                .failure, "\(primary.name) is the primary instead of \(name), because another server was selected in the meantime",
                 hint: "kingbus-ctl servers list shows its problems")
         }
         try await FailoverProgress.waitForWrites(to: name, client, until: deadline)

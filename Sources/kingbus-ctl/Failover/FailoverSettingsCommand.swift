@@ -7,10 +7,10 @@ import LogFormat
 struct FailoverSettingsCommand: CtlCommand {
     static let configuration = CommandConfiguration(
         commandName: "settings",
-        abstract: "Shows or changes when a primary is replaced automatically, and flow control.",
+        abstract: "Show or change the settings for automatic failover and flow control.",
         discussion: """
-            Without options, it prints the settings. A setting that you leave out stays as it is. A primary is replaced automatically only \
-            after kingbus-ctl failover auto on.
+            Without options, the command prints the settings. Omitted settings are left unchanged. Automatic failover must be enabled \
+            separately, with kingbus-ctl failover auto on.
 
             EXAMPLES
               kingbus-ctl failover settings
@@ -23,21 +23,21 @@ struct FailoverSettingsCommand: CtlCommand {
     @OptionGroup var connection: ConnectionOptions
 
     @Option(
-        help: ArgumentHelp("Replace a primary that has not answered for this long: 3s to 1h. At first it is 3s.", valueName: "time"),
+        help: ArgumentHelp("Fail over if the primary has not responded for this long: 3s to 1h. Initially 3s.", valueName: "time"),
         transform: AgeAmount.init(typed:))
     var detectAfter: AgeAmount?
 
     @Option(
         help: ArgumentHelp(
-            "Replace a primary sooner if its machine refuses connections for this long, as after a crash: 50ms to 1h, or never. "
-                + "At first it is 300ms, or --detect-after if that was changed or the cluster was upgraded.",
+            "Fail over sooner if the primary's host refuses connections for this long, as after a crash: 50ms to 1h, or never. "
+                + "Initially 300ms, or --detect-after if that setting was changed or the cluster was upgraded.",
             valueName: "time"),
         transform: { try Limit(typed: $0 == "never" ? "none" : $0, amount: ShortAgeAmount.init(typed:)) })
     var refusedAfter: Limit<ShortAgeAmount>?
 
     @Option(
         help: ArgumentHelp(
-            "Replace a primary that answers, but could not commit for this long: 5s to 1h, or never. At first it is never.",
+            "Fail over if the primary responds but has been unable to commit for this long: 5s to 1h, or never. Initially never.",
             valueName: "time"),
         transform: { try Limit(typed: $0 == "never" ? "none" : $0, amount: AgeAmount.init(typed:)) })
     var stuckAfter: Limit<AgeAmount>?
@@ -45,24 +45,25 @@ struct FailoverSettingsCommand: CtlCommand {
     @Option(
         help: ArgumentHelp(
             "Flow control: delay commits by up to 100 ms, so that a replica can apply its backlog within this time: 1s to 1h, or never. "
-                + "At first it is never.", valueName: "time"),
+                + "Initially never.", valueName: "time"),
         transform: { try Limit(typed: $0 == "never" ? "none" : $0, amount: AgeAmount.init(typed:)) })
     var targetLag: Limit<AgeAmount>?
 
     @Option(
         help: ArgumentHelp(
-            "After this many automatic changes within an hour, a person decides: 1 to 60. At first it is 3.", valueName: "number")
+            "Maximum number of automatic failovers per hour, after which an operator must decide: 1 to 60. Initially 3.",
+            valueName: "number")
     )
     var maxPerHour: UInt64?
 
     @Flag(
         inversion: .prefixedNo,
-        help: "Whether a new primary runs the scheduled events that were enabled at the old one. At first it does not.")
+        help: "Whether a new primary enables the scheduled events that were enabled on the old primary. Initially off.")
     var enableEvents: Bool?
 
     @Flag(
         inversion: .prefixedNo,
-        help: "Whether an automatic failover may choose a server outside the zone of the primary. At first it may. A person always can.")
+        help: "Whether an automatic failover may promote a server outside the primary's zone. Initially on. An operator always can.")
     var crossZones: Bool?
 
     private var change: FailoverSettingsChange {
@@ -90,7 +91,7 @@ struct FailoverSettingsCommand: CtlCommand {
 
 extension ShortAgeAmount {
     fileprivate init(typed text: String) throws {
-        guard let amount = Self(parsing: text) else { throw ValidationError("write a time like 300ms or 2s, or never") }
+        guard let amount = Self(parsing: text) else { throw ValidationError("specify a duration such as 300ms or 2s, or never") }
         self = amount
     }
 }

@@ -7,10 +7,10 @@ import LogFormat
 struct HistoryCommand: CtlCommand {
     static let configuration = CommandConfiguration(
         commandName: "history",
-        abstract: "Shows the last changes of the primary, the servers, the members and the upstream.",
+        abstract: "Show recent failovers, switchovers, and changes to servers, members and the upstream.",
         discussion: """
-            The cluster keeps the last 200 events, and all nodes have the same ones. The newest comes last. Times are in UTC. BY is the \
-            person who asked for a change; it is - if the cluster has acted by itself.
+            The cluster keeps the last 200 events, which are the same on all nodes. The newest event is listed last. Times are in UTC. BY \
+            is the operator who requested the change, or - if the cluster acted automatically.
 
             EXAMPLES
               kingbus-ctl history --limit 10
@@ -40,9 +40,9 @@ extension HistoryAnswer {
         for event in events {
             var message = event.message
             if event.kind.rawValue == HistoryEvent.Kind.promoted.rawValue, let seconds = event.seconds {
-                message += "; \(Wording.seconds(seconds)) after the change began"
+                message += "; \(Wording.seconds(seconds)) after the primary change started"
             }
-            if let failure = event.hookFailure { message += "; the hook has failed: \(failure)" }
+            if let failure = event.hookFailure { message += "; the hook failed: \(failure)" }
             table.add([event.time, "\(event.kind)", event.by ?? Wording.absent, message])
         }
         return table.text

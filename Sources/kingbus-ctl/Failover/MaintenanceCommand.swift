@@ -6,7 +6,7 @@ import LogFormat
 struct MaintenanceCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "maintenance",
-        abstract: "Makes Kingbus leave a MySQL server alone for a time, or all of them.",
+        abstract: "Temporarily suspend automatic actions on one MySQL server or on all of them.",
         discussion: """
             EXAMPLES
               kingbus-ctl maintenance on db2 --for 2h --reason "new disk"
@@ -18,16 +18,19 @@ struct MaintenanceCommand: AsyncParsableCommand {
 
     struct On: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Begins a maintenance, or gives it another end. That of another person can only be extended.",
+            abstract: "Start maintenance, or change its end time.",
             discussion: """
-                With a name, Kingbus changes nothing at this server, and does not choose it. Only alerts about writes remain. Load \
-                balancers send no readers there. If it is the primary, it is not replaced automatically. A replica with Debian's package \
-                starts with read_only instead of super_read_only meanwhile, so that the package can be updated.
+                With a server name, Kingbus makes no changes to that server and does not select it for promotion. Only alerts about writes \
+                stay active. Load balancers send it no read connections. If it is the primary, there is no automatic failover. During \
+                maintenance, a replica installed from Debian's package starts with read_only instead of super_read_only, so that the \
+                package can be upgraded.
 
-                Without a name, Kingbus changes nothing at any server and replaces no primary. A primary that restarts stays read-only. The \
-                cluster still stores and acknowledges commits, and kingbus-ctl failover works.
+                Without a server name, Kingbus makes no changes to any server and performs no automatic failover. A primary that restarts \
+                stays read-only. The cluster still stores and acknowledges commits, and kingbus-ctl switchover and kingbus-ctl failover \
+                still work.
 
-                In both cases, a task that has begun at a server is finished, and the clients of a replaced primary are disconnected.
+                In both cases, a task that is already running on a server is completed, and the clients of a replaced primary are \
+                disconnected. Maintenance started by another operator can only be extended.
 
                 EXAMPLES
                   kingbus-ctl maintenance on db2 --for 2h --reason "new disk"
@@ -41,17 +44,18 @@ struct MaintenanceCommand: AsyncParsableCommand {
         var name: String?
 
         @Option(
-            name: .customLong("for"), help: ArgumentHelp("It ends by itself after this time, as 30m or 2h; at most 7d.", valueName: "time"),
+            name: .customLong("for"),
+            help: ArgumentHelp("End maintenance automatically after this time, such as 30m or 2h; at most 7d.", valueName: "time"),
             transform: AgeAmount.init(typed:))
         var duration: AgeAmount
 
-        @Option(help: ArgumentHelp("Why, for the status and the history.", valueName: "text"))
+        @Option(help: ArgumentHelp("The reason, shown in status and history.", valueName: "text"))
         var reason: String
 
         func validate() throws {
             guard (1...Maintenance.maxSeconds).contains(duration.seconds) else { throw ValidationError("--for must be from 1s to 7d") }
             guard reason.utf8.count <= Maintenance.maxReasonBytes, reason.contains(where: { !$0.isWhitespace }) else {
-                throw ValidationError("--reason must have 1 to \(Maintenance.maxReasonBytes) bytes")
+                throw ValidationError("--reason must be 1 to \(Maintenance.maxReasonBytes) bytes")
             }
         }
 
@@ -66,9 +70,9 @@ struct MaintenanceCommand: AsyncParsableCommand {
 
     struct Off: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Ends a maintenance.",
+            abstract: "End maintenance.",
             discussion: """
-                Without a name, this ends the maintenance of the cluster, but not those of single servers.
+                Without a server name, the command ends cluster-wide maintenance, but not the maintenance of individual servers.
 
                 EXAMPLES
                   kingbus-ctl maintenance off db2
@@ -88,7 +92,7 @@ struct MaintenanceCommand: AsyncParsableCommand {
     }
 
     struct List: CtlCommand {
-        static let configuration = CommandConfiguration(abstract: "Shows what is in maintenance, and until when.")
+        static let configuration = CommandConfiguration(abstract: "Show what is in maintenance, and until when.")
 
         @OptionGroup var connection: ConnectionOptions
 

@@ -8,10 +8,10 @@ import Terminal
 struct PrimaryCommand: CtlCommand {
     static let configuration = CommandConfiguration(
         commandName: "primary",
-        abstract: "Prints which MySQL server is the primary: its name, address and epoch.",
+        abstract: "Print the name, address and epoch of the current MySQL primary.",
         discussion: """
-            The epoch increases with each change of the primary. With --follow, the command prints a line now and after each change, until it \
-            is stopped. It asks all nodes of --admin at once. Use this to update DNS or other settings:
+            The epoch increases with each primary change. With --follow, the command prints a line immediately and after each primary \
+            change, until it is stopped. It polls all nodes in --admin in parallel. Use it to update DNS or other settings:
 
               kingbus-ctl primary --follow | while read name address epoch; do …; done
             """
@@ -22,20 +22,20 @@ struct PrimaryCommand: CtlCommand {
 
     @OptionGroup var connection: ConnectionOptions
 
-    @Flag(help: "Print a line after each change.")
+    @Flag(help: "Print a line after each primary change.")
     var follow = false
 
     @Option(
         name: .customLong("repeat"),
         help: ArgumentHelp(
-            "With --follow: also print the line at this interval, if a node confirms it. A script can then repeat a step that has failed.",
+            "With --follow: also print the line at this interval if a node confirms it, so that a script can retry a failed step.",
             valueName: "time"), transform: WaitTime.init(typed:))
     var repeatInterval: WaitTime?
 
     func validate() throws {
         guard let repeatInterval else { return }
         guard follow else { throw ValidationError("--repeat needs --follow") }
-        guard repeatInterval.duration >= Self.pause else { throw ValidationError("--repeat needs a time of at least 250ms") }
+        guard repeatInterval.duration >= Self.pause else { throw ValidationError("--repeat must be at least 250ms") }
     }
 
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
@@ -48,7 +48,7 @@ struct PrimaryCommand: CtlCommand {
         guard let line = primary.line else {
             throw primary.step == .none
                 ? ToolError(.failure, "no MySQL server is registered", hint: "see kingbus-ctl servers add --help")
-                : ToolError(.failure, "there is no primary now", hint: "kingbus-ctl servers list shows why")
+                : ToolError(.failure, "there is currently no primary", hint: "kingbus-ctl servers list shows why")
         }
         try print(answer) { line }
         return .success
@@ -137,7 +137,7 @@ private final class FollowedPrimary: Sendable {
     /// Logs the first failure of a node since its last answer.
     func failed(_ endpoint: String, _ error: ToolError) {
         guard state.withLock({ $0.silent.insert(endpoint).inserted }) else { return }
-        LogLevel.notice.logLine("\(error); asking again", tool: "kingbus-ctl", threshold: logLevel)
+        LogLevel.notice.logLine("\(error); retrying", tool: "kingbus-ctl", threshold: logLevel)
     }
 }
 

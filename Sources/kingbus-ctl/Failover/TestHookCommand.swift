@@ -6,17 +6,17 @@ import Common
 struct TestHookCommand: CtlCommand {
     static let configuration = CommandConfiguration(
         commandName: "test-hook",
-        abstract: "Lets each node run its --failover-hook with the event test.",
+        abstract: "Run each node's --failover-hook with the event test.",
         discussion: """
-            The hook runs as in a failover: with the node's user, limits and timeout. Kingbus changes nothing. Each node can become the \
-            leader, so --admin should name all of them.
+            The hook runs as it would in a failover: with the node's OS user, limits and timeout. Kingbus changes nothing. Any node can \
+            become the leader, so --admin should list all nodes.
 
             EXAMPLES
               kingbus-ctl failover test-hook
 
             EXIT CODES
-              0 it has succeeded on all members, 1 it has failed, or a node has no hook, 2 a member was not tested, or the nodes' options \
-            differ, 69 no node answers, 77 not permitted
+              0 the hook succeeded on all members, 1 the hook failed or a node has no hook, 2 a member was not tested or the nodes' \
+            options differ, 69 no node responds, 77 not permitted
             """
     )
 
@@ -62,15 +62,15 @@ struct TestHookCommand: CtlCommand {
     /// Why another leader might not do what these answers show.
     static func warnings(about answers: [HookTestAnswer], members: [String]) -> [String] {
         var warnings = members.filter { !answers.map(\.node).contains($0) }.map {
-            "\($0) was not tested; it must run, and --admin must name it"
+            "\($0) was not tested; it must be running and listed in --admin"
         }
         let hooks = answers.filter { $0.timeoutSeconds != nil }
-        if Set(hooks.map(\.timeoutSeconds)).count > 1 { warnings.append("the nodes differ in --failover-hook-timeout") }
+        if Set(hooks.map(\.timeoutSeconds)).count > 1 { warnings.append("the nodes have different values for --failover-hook-timeout") }
         if Set(hooks.map(\.required)).count > 1 { warnings.append("only some nodes have --failover-hook-required") }
         return warnings
     }
 
     private static func text(_ answer: HookTestAnswer) -> String {
-        "\(answer.node): the hook \(answer.failure ?? "has succeeded")\n" + answer.output.map { "  \($0.onOneLine)\n" }.joined()
+        "\(answer.node): the hook \(answer.failure ?? "succeeded")\n" + answer.output.map { "  \($0.onOneLine)\n" }.joined()
     }
 }

@@ -8,16 +8,17 @@ import Terminal
 struct LeaveCommand: CtlCommand {
     static let configuration = CommandConfiguration(
         commandName: "leave",
-        abstract: "Gives all MySQL servers back: they replicate from the primary again, and no commit waits for the cluster.",
+        abstract: "Detach all MySQL servers from Kingbus and return them to native replication.",
         discussion: """
-            Change your load balancers first: the nodes' health checks refuse a server that has left.
+            Reconfigure your load balancers first: the nodes' health checks fail for a detached server.
 
-            One replica after the other gets the primary as its source. A replica that cannot log in there goes back to the nodes, and the \
-            command ends. Each server gets the variables, saved settings and plugins that it had before Kingbus. The cluster then only \
-            listens, and you can stop its nodes. If the command is interrupted, run it again; kingbus-ctl apply takes the servers over again.
+            The replicas are repointed to the primary one at a time. If a replica cannot log in to the primary, it is pointed back to the \
+            nodes and the command exits. Each server's variables, persisted settings and plugins are restored to their state before \
+            Kingbus. Commits then no longer wait for the cluster, which only reads the binlog, and you can stop the nodes. If the command \
+            is interrupted, run it again. To put the servers under Kingbus again, run kingbus-ctl apply.
 
-            The password of --replica-user is taken from --replica-password-file, else from the environment (KINGBUS_REPLICA_PASSWORD), or \
-            the command asks for it.
+            The password of --replica-user is read from --replica-password-file, then from KINGBUS_REPLICA_PASSWORD; otherwise the command \
+            prompts for it.
 
             EXAMPLES
               kingbus-ctl -c shop leave --replica-user repl --replica-password-file repl.txt
@@ -30,13 +31,15 @@ struct LeaveCommand: CtlCommand {
 
     @Option(
         help: ArgumentHelp(
-            "The user that replicas log in as at the primary. (default: the one of each replica before Kingbus)", valueName: "user"))
+            "The replication user on the primary. (default: the user that each replica had before Kingbus)", valueName: "user"))
     var replicaUser: String?
 
-    @Option(help: ArgumentHelp("A file with the password of that user.", valueName: "file"))
+    @Option(help: ArgumentHelp("A file with the password of the replication user.", valueName: "file"))
     var replicaPasswordFile: String?
 
-    @Flag(name: .customLong("print"), help: "Change nothing, and print the SQL for each server. If no node answers, it prints general SQL.")
+    @Flag(
+        name: .customLong("print"),
+        help: "Print the SQL for each server without changing anything. If no node responds, print generic SQL.")
     var printsSQL = false
 
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
@@ -47,7 +50,7 @@ struct LeaveCommand: CtlCommand {
         }
         let job = try await LeaveJob(client, replicaUser: replicaUser) { () throws(ToolError) in
             try ReplicaLoginOptions.password(
-                file: replicaPasswordFile, prompt: "Password of \(replicaUser ?? "the replicas' user") at the primary: ")
+                file: replicaPasswordFile, prompt: "Password of \(replicaUser ?? "the replication user") on the primary: ")
         }
         try await job.run(in: dialogue)
         return .success

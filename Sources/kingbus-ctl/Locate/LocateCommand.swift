@@ -8,14 +8,16 @@ import Job
 struct LocateCommand: LogCommand {
     static let configuration = CommandConfiguration(
         commandName: "locate",
-        abstract: "Finds the transaction at a time, the time of a transaction, or the last changes of a table.",
+        abstract: "Find the transaction at a time, the time of a transaction, or the last changes to a table.",
         discussion: """
-            It shows the transactions on both sides of a cut through the log, and all GTIDs before the cut. Commit times are not always \
-            in order: the cut at a time is before the first transaction of the log with this time or a later one. Times are shown in UTC.
+            The command shows the transactions on both sides of a recovery point, and the set of all GTIDs before it. Commit times are not \
+            always in order, so the recovery point for a time is just before the first transaction in the log that was committed at that \
+            time or later. Times are shown in UTC.
 
-            With --table, it searches backwards from the cut, or from the end of the log. It lists the last statements that change the \
-            table, such as DROP, TRUNCATE, RENAME and ALTER, and the last transactions that change its rows. If it finds nothing \
-            in \(LocateListing.maxSegments) files of the log or in 30 seconds, it prints how far it has come, and ends with exit code 2.
+            With --table, the command searches backwards from the recovery point, or from the end of the log. It lists the last DDL \
+            statements on the table, such as DROP, TRUNCATE, RENAME and ALTER, and the last transactions that changed its rows. If it \
+            finds nothing within \(LocateListing.maxSegments) log segments or 30 seconds, it prints how far it searched and exits with \
+            code 2.
 
             EXAMPLES
               kingbus-ctl locate --time 14:05 --time-zone Europe/Berlin
@@ -28,10 +30,11 @@ struct LocateCommand: LogCommand {
 
     @Option(
         parsing: .unconditional,
-        help: ArgumentHelp("Find the cut at this time: 14:05, 2026-11-21T08:00:00Z, '2026-11-21 08:00:00' or -15m.", valueName: "time"))
+        help: ArgumentHelp(
+            "Find the recovery point at this time: 14:05, 2026-11-21T08:00:00Z, '2026-11-21 08:00:00' or -15m.", valueName: "time"))
     var time: String?
 
-    @Option(help: ArgumentHelp("Find the cut before this transaction.", valueName: "gtid"), transform: GTID.init(typed:))
+    @Option(help: ArgumentHelp("Find the recovery point just before this transaction.", valueName: "gtid"), transform: GTID.init(typed:))
     var gtid: GTID?
 
     @Option(
@@ -41,16 +44,17 @@ struct LocateCommand: LogCommand {
 
     @Option(
         parsing: .unconditional,
-        help: ArgumentHelp("Time zone of --time: Europe/Berlin, +02:00, or SYSTEM for this machine's. (default: UTC)", valueName: "zone"))
+        help: ArgumentHelp("Time zone of --time: Europe/Berlin, +02:00, or SYSTEM for this host's. (default: UTC)", valueName: "zone"))
     var timeZone: String?
 
-    @Option(help: ArgumentHelp("List the last changes of this table before the cut: shop.coupons, or 'shop.*'.", valueName: "name"))
+    @Option(
+        help: ArgumentHelp("List the last changes to this table before the recovery point: shop.coupons, or 'shop.*'.", valueName: "name"))
     var table: String?
 
-    @Flag(help: "With --table: search back to the last DROP or TRUNCATE, or to the log's beginning, however long that takes.")
+    @Flag(help: "With --table: search back to the last DROP or TRUNCATE, or to the start of the log, however long that takes.")
     var all = false
 
-    @Option(help: ArgumentHelp("Show so many transactions on each side of the cut, at most 200.", valueName: "n"))
+    @Option(help: ArgumentHelp("Show this many transactions on each side of the recovery point, at most 200.", valueName: "n"))
     var around: Int?
 
     @OptionGroup var source: LogSourceOptions
@@ -67,16 +71,18 @@ struct LocateCommand: LogCommand {
             return (.time(time.microseconds), listing, time)
         case (nil, let gtid?): return (.gtid(gtid), listing, nil)
         case (nil, nil) where listing != nil: return (.end, listing, nil)
-        case (nil, nil): throw ValidationError("give either --time or --gtid, or --table")
-        default: throw ValidationError("give either --time or --gtid")
+        case (nil, nil): throw ValidationError("specify either --time or --gtid, or --table")
+        default: throw ValidationError("specify either --time or --gtid")
         }
     }
 
     private func listing() throws(ValidationError) -> LocateListing? {
-        guard table == nil || around == nil else { throw ValidationError("give either --table or --around") }
+        guard table == nil || around == nil else { throw ValidationError("specify either --table or --around") }
         guard table != nil || !all else { throw ValidationError("--all needs --table") }
         if let table {
-            guard let listing = LocateListing(table: table) else { throw ValidationError("--table needs the database, as in shop.coupons") }
+            guard let listing = LocateListing(table: table) else {
+                throw ValidationError("--table must include the database, as in shop.coupons")
+            }
             return listing
         }
         guard around.map(LocateListing.aroundCounts.contains) != false else {
@@ -90,10 +96,10 @@ struct LocateCommand: LogCommand {
         do { (target, listing, time) = try request() } catch { throw ToolError(.usage, error.message) }
         time?.report(connection)
         let answer = try await log.client.locate(target, after: after, listing: listing)
-        if !answer.hasLeader { warn("\(answer.endpoint) knows no leader, so its log may lack the newest transactions") }
+        if !answer.hasLeader { warn("\(answer.endpoint) has no leader, so its log may be missing the newest transactions") }
         let cut = try answer.decoded()
         if time != nil, cut.transaction != nil, cut.previous == nil, !cut.purgedGTIDSet.isEmpty {
-            warn("this is the oldest transaction that is kept; purged ones may also have been committed at this time or later")
+            warn("this is the oldest retained transaction; purged transactions may also have been committed at this time or later")
         }
         guard let table else {
             try log.checkIsNotAtHole(cut)
@@ -117,7 +123,9 @@ struct LocateCommand: LogCommand {
         for transaction in before { table.add(["before"] + transaction.cells) }
         for transaction in after { table.add(["after"] + transaction.cells) }
         var text = before.isEmpty && after.isEmpty ? "" : table.text + "\n"
-        if after.isEmpty, isAtTime { text += "No transaction was committed at this time or later, so the cut is at the end of the log.\n" }
-        return text + "GTIDs before the cut: \(cut.gtidSetBefore.isEmpty ? "none" : Wording.briefSet(cut.gtidSetBefore))\n"
+        if after.isEmpty, isAtTime {
+            text += "No transaction was committed at this time or later, so the recovery point is the end of the log.\n"
+        }
+        return text + "GTIDs before the recovery point: \(cut.gtidSetBefore.isEmpty ? "none" : Wording.briefSet(cut.gtidSetBefore))\n"
     }
 }

@@ -53,20 +53,20 @@ struct TableSearch {
     /// - Parameter name: of the table.
     func text(of name: String) -> String {
         if isUndecided, let oldest = answer.searchedFrom {
-            return "No change of \(name) was found back to \(oldest.time). The older log was not searched.\n"
-                + "Check the name. To search the whole log, add --all. To go on from here, use --gtid \(oldest.gtid)\n"
+            return "No change to \(name) was found back to \(oldest.time). The older part of the log was not searched.\n"
+                + "Check the name. To search the whole log, add --all. To continue from here, use --gtid \(oldest.gtid)\n"
         }
         let changes = answer.earlier ?? []
         var table = Table(LocatedTransaction.headings)
         for change in changes { table.add(change.cells) }
         var text = changes.isEmpty ? "No transaction was found that changes \(name).\n" : table.text + "\n"
         if changes.count(where: { $0.listedEffect == .rows }) == TableChanges<Never>.maxRowChanges {
-            text += "Only the last \(TableChanges<Never>.maxRowChanges) changes of rows are listed.\n"
+            text += "Only the last \(TableChanges<Never>.maxRowChanges) row changes are listed.\n"
         }
         if let oldest = answer.searchedFrom {
-            return text + "The log was searched back to \(oldest.time). To go on, use --gtid \(oldest.gtid)\n"
+            return text + "The log was searched back to \(oldest.time). To continue, use --gtid \(oldest.gtid)\n"
         }
-        let purged = answer.purgedGTIDSet.isEmpty ? "" : " It does not have \(Wording.briefSet(answer.purgedGTIDSet))"
+        let purged = answer.purgedGTIDSet.isEmpty ? "" : " It no longer contains \(Wording.briefSet(answer.purgedGTIDSet))"
         return text + "The log was searched back to its beginning.\(purged)\n"
     }
 }

@@ -41,12 +41,15 @@ extension LogCommand {
 
 /// Where a ``LogCommand`` reads the log.
 struct LogSourceOptions: ParsableArguments, Sendable {
-    @Option(help: ArgumentHelp("Read this archive, and ask no cluster: s3://BUCKET/PREFIX or file:///FOLDER.", valueName: "url"))
+    @Option(
+        help: ArgumentHelp("Read this archive instead of a running cluster: s3://BUCKET/PREFIX or file:///DIRECTORY.", valueName: "url"))
     var from: String?
 
     @OptionGroup var access: ArchiveOptions
 
-    @Option(help: ArgumentHelp("The folder for temporary files. TMPDIR changes the default.", valueName: "folder"), completion: .directory)
+    @Option(
+        help: ArgumentHelp("The directory for temporary files. TMPDIR overrides the default.", valueName: "directory"),
+        completion: .directory)
     var tempDir: String = Environment()["TMPDIR"].flatMap { $0.isEmpty ? nil : $0 } ?? "/var/tmp"
 
     func validate() throws {

@@ -5,16 +5,17 @@ import Common
 struct LeaderCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "leader",
-        abstract: "Changes which node is the leader.",
+        abstract: "Change which Kingbus node is the leader.",
         subcommands: [Transfer.self]
     )
 
     struct Transfer: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Makes another member the leader.",
+            abstract: "Transfer leadership to another member.",
             discussion: """
-                The member first gets everything that is committed. Replicas stay connected to their nodes. The new leader reads from the \
-                upstream. If the member does not take over within an election timeout, the old leader continues.
+                The member first receives all committed entries. Replicas stay connected to their nodes, and the new leader takes over \
+                reading from the upstream. If the member does not take over within an election timeout, the current leader stays the \
+                leader.
 
                 EXAMPLES
                   kingbus-ctl leader transfer
@@ -32,7 +33,7 @@ struct LeaderCommand: AsyncParsableCommand {
             let answer = try await client.request(API.transferLeadership, LeaderTransfer(to: name))
             try print(answer) { () throws(ToolError) in
                 let leadership = try answer.decoded()
-                return "\(leadership.leader) leads in term \(leadership.term)\n"
+                return "\(leadership.leader) is the leader in term \(leadership.term)\n"
             }
             return .success
         }

@@ -6,7 +6,7 @@ import Job
 struct MembersCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "members",
-        abstract: "Shows or changes the members of the cluster.",
+        abstract: "Show or change the members of the cluster.",
         discussion: """
             If a node has lost its data directory, remove it and add it again. The node must be running with an empty data directory.
 
@@ -19,9 +19,10 @@ struct MembersCommand: AsyncParsableCommand {
 
     struct List: RepeatedCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Shows the members and the state of their logs.",
+            abstract: "Show the members and the state of their logs.",
             discussion: """
-                MATCH: the member's log equals the leader's at least up to this entry. APPLIED: the member serves all entries up to this one.
+                MATCH: the member's log matches the leader's at least up to this entry. APPLIED: the member can serve all entries up to \
+                this one.
 
                 EXAMPLES
                   kingbus-ctl members list
@@ -44,11 +45,11 @@ struct MembersCommand: AsyncParsableCommand {
 
     struct Add: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Adds a node that runs with an empty data directory.",
+            abstract: "Add a running node with an empty data directory.",
             discussion: """
-                The node receives the log as a learner. It becomes a voter by itself once it has everything that is committed.
+                The node joins as a learner and receives the log. It automatically becomes a voter once it has all committed entries.
 
-                If a member has a new address and has kept its data directory, the same command changes the address.
+                If a member has a new address and has kept its data directory, the same command updates the address.
 
                 EXAMPLES
                   kingbus-ctl members add n4 kb4:7707
@@ -60,12 +61,12 @@ struct MembersCommand: AsyncParsableCommand {
         @Argument(help: "The node's --name.")
         var name: String
 
-        @Argument(help: ArgumentHelp("The address of its peer port, as the other nodes reach it.", valueName: "host:port"))
+        @Argument(help: ArgumentHelp("The node's peer address, as reachable from the other nodes.", valueName: "host:port"))
         var peer: String
 
         func validate() throws {
             guard HostPort(parsing: peer, defaultPort: MemberAddition.defaultPort) != nil else {
-                throw ValidationError("'\(peer)' is not an address like kb4:7707")
+                throw ValidationError("'\(peer)' is not an address such as kb4:7707")
             }
         }
 
@@ -73,10 +74,11 @@ struct MembersCommand: AsyncParsableCommand {
             let answer = try await client.request(API.addMember, MemberAddition(name: name, peer: peer))
             try print(answer) { () throws(ToolError) in
                 try answer.decoded().role(of: name) == .learner
-                    ? "member \(name) added; it votes once its log is complete (see kingbus-ctl members list)\n" : "\(name) is a member\n"
+                    ? "member \(name) added; it becomes a voter once it has caught up (see kingbus-ctl members list)\n"
+                    : "\(name) is a member\n"
             }
             if (try? answer.decoded())?.members.count == 2 {
-                warn("with two voters, the loss of either one stops the cluster, and all commits that wait for it; add a third")
+                warn("with two voters, losing either one stops the cluster and blocks all commits that wait for it; add a third node")
             }
             return .success
         }
@@ -84,9 +86,9 @@ struct MembersCommand: AsyncParsableCommand {
 
     struct Promote: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Makes a learner a voter.",
+            abstract: "Promote a learner to a voter.",
             discussion: """
-                The learner must have everything that is committed. Learners also become voters by themselves.
+                The learner must have all committed entries. Learners are also promoted automatically.
 
                 EXAMPLES
                   kingbus-ctl members promote n4
@@ -100,17 +102,17 @@ struct MembersCommand: AsyncParsableCommand {
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let answer = try await client.request(API.promoteMember(name))
-            try print(answer) { "member \(name) votes\n" }
+            try print(answer) { "member \(name) is a voter\n" }
             return .success
         }
     }
 
     struct Remove: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Removes a member from the cluster.",
+            abstract: "Remove a member from the cluster.",
             discussion: """
-                The node keeps its data directory, but cannot use it any more. Empty the directory before you add the node again. \
-                A node with --rejoin moves it aside at its next start, and then joins again.
+                The node keeps its data directory but can no longer use it. Empty the directory before you add the node again. A node that \
+                runs with --rejoin moves the directory aside at its next start, and then rejoins.
 
                 EXAMPLES
                   kingbus-ctl members remove n3 --dry-run
@@ -132,17 +134,17 @@ struct MembersCommand: AsyncParsableCommand {
                     .failure, "the cluster has no member '\(name)'", hint: "its members are \(members.map(\.name).joined(separator: ", "))")
             }
             let hasReplicas = status.replicas.contains { $0.node == name }
-            var change = "Removes the \(member.role) \(name) from the cluster of \(members.count)"
-            if !member.reachable { change += "; it is not reachable now" }
+            var change = "Removes the \(member.role) \(name) from the \(members.count)-member cluster"
+            if !member.reachable { change += "; the member is currently unreachable" }
             if member.role != .learner, members.count(where: { $0.role != .learner }) == 3 {
-                change += "; with two voters, the loss of either one stops the cluster, and all commits that wait for it"
+                change += "; with two voters, losing either one stops the cluster and blocks all commits that wait for it"
             }
             if hasReplicas { change += "; its replicas must connect to another node" }
             guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             let answer = try await remove(client)
             try print(answer) {
                 "member \(name) removed"
-                    + (hasReplicas ? "; stop kingbus-node there, and check that its replicas connect to another node" : "")
+                    + (hasReplicas ? "; stop kingbus-node on its host, and check that its replicas connect to another node" : "")
                     + "\n"
             }
             return .success

@@ -10,20 +10,21 @@ import MySQLWire
 struct PitrCommand: LogCommand {
     static let configuration = CommandConfiguration(
         commandName: "pitr",
-        abstract: "Brings a restored backup of the MySQL data to a point in time.",
+        abstract: "Roll a restored MySQL backup forward to a point in time.",
         discussion: """
-            Restore a backup on a spare server with the primary's release of MySQL, start it with --skip-replica-start --super-read-only, and \
-            log in there as an administrator. The server then replicates from the cluster up to the cut. The node ends the dump there, so the \
-            server never receives the transaction after it.
+            Restore a backup on a spare server that runs the same MySQL version as the primary, start the server with --skip-replica-start \
+            --super-read-only, and log in to it as an administrator. The server then replicates from the cluster up to the recovery point. \
+            The node ends the binlog stream there, so the server never receives the next transaction.
 
-            Without --run, nothing is changed: the command prints the transactions on both sides of the cut, each DROP and TRUNCATE before it, \
-            and its statements. It refuses a server that may be in use, or that cannot reach the cut exactly.
+            Without --run, nothing is changed: the command prints the transactions on both sides of the recovery point, each DROP and \
+            TRUNCATE before it, and the statements that it would run. It refuses a server that may be in use, or that cannot reach the \
+            recovery point exactly.
 
-            The server gets a new server_id, and stays read-only. Other settings are restored at the end. Ctrl-C stops the recovery. After any \
-            interruption, run the same command again, or end the recovery with --abort.
+            The server gets a new server_id and stays read-only. Other settings are restored at the end. Ctrl-C stops the recovery. After \
+            any interruption, run the same command again, or cancel the recovery with --abort.
 
-            The administrator's password is taken from the same places as for upstream set. The password of --replica-user is taken from \
-            --replica-password-file, else from the environment (KINGBUS_REPLICA_PASSWORD), or the command asks for it.
+            The administrator's password is read from the same sources as for upstream set. The password of --replica-user is read from \
+            --replica-password-file, then from KINGBUS_REPLICA_PASSWORD; otherwise the command prompts for it.
 
             EXAMPLES
               kingbus-ctl pitr mysql://root@db9 --until '2026-11-21 14:05' --time-zone Europe/Berlin
@@ -32,8 +33,8 @@ struct PitrCommand: LogCommand {
               kingbus-ctl pitr mysql://root@db9 --to-end --skip 3e11fa47-71ca-11e1-9e33-c80aa9429562:23 --run
 
             EXIT CODES
-              0 success, 1 the server is refused or cannot apply a transaction, 64 wrong usage, 69 the server or the cluster cannot be \
-            reached, 75 timed out, 77 a login is refused or lacks a privilege
+              0 success, 1 the server is refused or cannot apply a transaction, 64 usage error, 69 the server or the cluster is \
+            unreachable, 75 timed out, 77 login denied or a privilege is missing
             """
     )
 
@@ -43,47 +44,47 @@ struct PitrCommand: LogCommand {
     @Option(
         parsing: .unconditional,
         help: ArgumentHelp(
-            "Cut before the first transaction that was committed at this time or later: 14:05, '2026-11-21 14:05:00', or without --run also -15m.",
+            "Stop before the first transaction committed at or after this time: 14:05, '2026-11-21 14:05:00', or -15m (not with --run).",
             valueName: "time"))
     var until: String?
 
     @Option(
         parsing: .unconditional,
         help: ArgumentHelp(
-            "Time zone of --until: Europe/Berlin, +02:00, or SYSTEM for this machine's. The default and the output are in UTC.",
+            "Time zone of --until: Europe/Berlin, +02:00, or SYSTEM for this host's. The default and the output are in UTC.",
             valueName: "zone"))
     var timeZone: String?
 
-    @Option(help: ArgumentHelp("Cut before this transaction.", valueName: "gtid"), transform: GTID.init(typed:))
+    @Option(help: ArgumentHelp("Stop before this transaction.", valueName: "gtid"), transform: GTID.init(typed:))
     var before: GTID?
 
-    @Flag(help: "Apply everything that the cluster has.")
+    @Flag(help: "Apply all transactions in the cluster log.")
     var toEnd = false
 
-    @Option(help: ArgumentHelp("Leave out these transactions. May be repeated.", valueName: "gtid-set"), transform: GTIDSet.init(typed:))
+    @Option(help: ArgumentHelp("Skip these transactions. May be repeated.", valueName: "gtid-set"), transform: GTIDSet.init(typed:))
     var skip: [GTIDSet] = []
 
-    @Option(help: ArgumentHelp("Apply only the changes of this database. May be repeated.", valueName: "name"))
+    @Option(help: ArgumentHelp("Apply only the changes to this database. May be repeated.", valueName: "name"))
     var database: [String] = []
 
     @Option(
-        help: ArgumentHelp("Accept these transactions of the server, which the cluster does not have.", valueName: "gtid-set"),
+        help: ArgumentHelp("Accept these errant transactions, which the server has and the cluster does not.", valueName: "gtid-set"),
         transform: GTIDSet.init(typed:))
     var acceptErrant: [GTIDSet] = []
 
-    @Option(help: ArgumentHelp("The number of threads that apply transactions, from 1 to 1024.", valueName: "n"))
+    @Option(help: ArgumentHelp("The number of applier threads, from 1 to 1024.", valueName: "n"))
     var workers = 8
 
-    @Flag(help: "Do not let commits wait for the server's disk. If its machine fails meanwhile, restore the backup again.")
+    @Flag(help: "Use non-durable settings during the recovery. If the server's host crashes in the meantime, restore the backup again.")
     var noSync = false
 
-    @Flag(name: .customLong("run"), help: "Run the statements, and wait until the server is at the cut.")
+    @Flag(name: .customLong("run"), help: "Run the statements and wait until the server reaches the recovery point.")
     var isRun = false
 
-    @Flag(help: "End an unfinished recovery where it is: remove its channel, and restore the server's settings.")
+    @Flag(help: "Cancel an unfinished recovery at its current position: remove its replication channel and restore the server's settings.")
     var abort = false
 
-    @Flag(help: "Print what the command would do, and change nothing, also with --run or --abort.")
+    @Flag(help: "Print what the command would do without changing anything, even with --run or --abort.")
     var dryRun = false
 
     @Flag(help: "With --run or --abort: do not ask for confirmation on a terminal.")
@@ -101,17 +102,17 @@ struct PitrCommand: LogCommand {
         let cuts = [until != nil, before != nil, toEnd].count { $0 }
         guard !abort else {
             guard cuts == 0, skip.isEmpty, database.isEmpty, acceptErrant.isEmpty, source.from == nil else {
-                throw ValidationError("--abort needs only the server; leave out the options of the recovery")
+                throw ValidationError("--abort takes only the server; omit the recovery options")
             }
             return
         }
-        guard cuts == 1 else { throw ValidationError("give exactly one of --until, --before and --to-end") }
+        guard cuts == 1 else { throw ValidationError("specify exactly one of --until, --before and --to-end") }
         _ = try time()
         guard (1...1024).contains(workers) else { throw ValidationError("--workers must be from 1 to 1024") }
         guard !database.contains("") else { throw ValidationError("--database needs a name") }
         guard !(isRun && until.map(TimeText.isRelative) == true) else {
             throw ValidationError(
-                "a time before now would be a later cut at each run; leave out --run to see the cut, and then give it with --before")
+                "a relative time moves with each run; omit --run to see the recovery point, then specify it with --before")
         }
     }
 

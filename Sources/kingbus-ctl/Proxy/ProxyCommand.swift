@@ -10,11 +10,12 @@ import Terminal
 struct ProxyCommand: CtlCommand {
     static let configuration = CommandConfiguration(
         commandName: "proxy",
-        abstract: "Leads the application's connections to the primary and the replicas, also after a failover.",
+        abstract: "Route application connections to the primary and the replicas, following failovers.",
         discussion: """
-            Run it on each machine of the application. It forwards bytes, so TLS and logins stay between the client and MySQL. In a switchover \
-            it holds writers back before the primary becomes read-only. When a primary is closed, its connections are cut, and new ones wait \
-            for the next primary. If no node answers, it keeps the last primary. The read token is enough.
+            Run the proxy on each application host. It forwards TCP traffic unchanged, so TLS and authentication stay between the client \
+            and MySQL. In a switchover, it pauses write connections before the primary becomes read-only. When Kingbus stops acknowledging \
+            a primary, the proxy closes the connections to it, and new connections wait for the next primary. If no node responds, the \
+            proxy keeps using the last known primary. The read token is sufficient.
 
             EXAMPLES
               sudo kingbus-node install client.bundle
@@ -25,34 +26,42 @@ struct ProxyCommand: CtlCommand {
 
     @OptionGroup var connection: ConnectionOptions
 
-    @Option(help: ArgumentHelp("The address that leads to the primary.", valueName: "host:port"))
+    @Option(help: ArgumentHelp("The listen address for write connections, which go to the primary.", valueName: "host:port"))
     var writers = "127.0.0.1:6446"
 
     @Option(
         help: ArgumentHelp(
-            "The address that leads to the replica with the fewest connections, or to the primary if none fits.", valueName: "host:port"))
+            """
+            The listen address for read connections, which go to the replica with the fewest connections, or to the primary if no replica \
+            is eligible.
+            """,
+            valueName: "host:port"))
     var readers = "127.0.0.1:6447"
 
     @Option(
-        help: ArgumentHelp("A replica that is further behind gets no new connections. (default: 5s)", valueName: "time"),
+        help: ArgumentHelp("A replica that lags by more than this gets no new connections. (default: 5s)", valueName: "time"),
         transform: WaitTime.init(typed:))
     var maxLag: WaitTime?
 
     @Option(
         help: ArgumentHelp(
-            "How long a new connection waits while there is no primary. It then gets a MySQL error. (default: 10s)", valueName: "time"),
+            "How long a new connection waits for a primary before it gets a MySQL error. (default: 10s)", valueName: "time"),
         transform: WaitTime.init(typed:))
     var wait: WaitTime?
 
-    @Option(help: ArgumentHelp("Prefer the replicas of this zone.", valueName: "name"))
+    @Option(help: ArgumentHelp("Prefer the replicas in this zone.", valueName: "name"))
     var zone: String?
 
-    @Flag(help: "Send all readers to one replica while it fits. Drivers need this to cancel a query through a second connection.")
+    @Flag(
+        help: """
+            Send all read connections to one replica while it is eligible. Drivers need this to cancel a query through a second \
+            connection.
+            """)
     var oneReplica = false
 
     @Option(
         help: ArgumentHelp(
-            "The file that keeps the last primary through a restart. (default: one for each cluster in ~/.local/state/kingbus)",
+            "The file that stores the last known primary across restarts. (default: one per cluster in ~/.local/state/kingbus)",
             valueName: "file"))
     var stateFile: String?
 
@@ -61,7 +70,7 @@ struct ProxyCommand: CtlCommand {
             throw ValidationError(error.description)
         }
         guard zone.map({ !$0.isEmpty && RegisteredServer.isName($0) }) != false else {
-            throw ValidationError("a zone has \(RegisteredServer.nameRule)")
+            throw ValidationError("a zone name must have \(RegisteredServer.nameRule)")
         }
     }
 
@@ -106,17 +115,17 @@ struct ProxyCommand: CtlCommand {
             guard case let present = states(), exchange(&used, with: present) != present else { continue }
             do throws(ToolError) {
                 try client.renew(token: try access.tokenFile.map(SecretFile.read))
-                report("the token or the CA has changed, and is in use now")
-            } catch { warn("the former token and CA stay in use: \(error)") }
+                report("the token or the CA has changed and was reloaded")
+            } catch { warn("the previous token and CA remain in use: \(error)") }
         }
     }
 
     private static func address(_ text: String, of option: String) throws(ToolError) -> HostPort {
         guard !text.contains("/") else {
             throw ToolError(
-                .usage, "\(option) cannot be a Unix socket: clients take that for secure, and would send passwords through it in clear")
+                .usage, "\(option) cannot be a Unix socket: clients treat sockets as secure and would send passwords in cleartext")
         }
-        guard let address = HostPort(parsing: text) else { throw ToolError(.usage, "\(option) is not an address like 127.0.0.1:6446") }
+        guard let address = HostPort(parsing: text) else { throw ToolError(.usage, "\(option) must be an address such as 127.0.0.1:6446") }
         return address
     }
 
@@ -125,7 +134,7 @@ struct ProxyCommand: CtlCommand {
         // The XDG specification ignores relative paths.
         let folders = [environment["XDG_STATE_HOME"], environment["HOME"].flatMap { $0.isEmpty ? nil : $0 + "/.local/state" }]
         guard let folder = folders.compactMap(\.self).first(where: { $0.hasPrefix("/") }) else {
-            throw ToolError(.usage, "there is no home directory in which to keep the last primary", hint: "name a file with --state-file")
+            throw ToolError(.usage, "there is no home directory for the proxy state file", hint: "specify a file with --state-file")
         }
         let name = access.name ?? access.endpoints.min()?.split(separator: "/").last.map(String.init) ?? ""
         return "\(folder)/kingbus/proxy-\(name).json"

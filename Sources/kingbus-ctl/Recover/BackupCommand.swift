@@ -12,15 +12,16 @@ import Terminal
 struct BackupCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "backup",
-        abstract: "Copies a node's data directory, also while the node runs.",
+        abstract: "Back up a node's data directory, even while the node is running.",
         discussion: """
-            Run this on the node's machine. The first copy takes as much space as the log. If you name the same target again, only new segments are \
-            copied, and those that the cluster has purged are deleted.
+            Run this command on the node's host. The first backup takes as much space as the log. If you specify the same target again, \
+            only new segments are copied, and segments that the cluster has purged are deleted from the backup.
 
-            The copy contains the log with all settings, and the file secret if it is in the data directory. Keep other files that the node's \
-            options name, too.
+            The backup contains the cluster log with all settings, and the file named secret if it is in the data directory. Back up any \
+            other files that the node's options refer to separately.
 
-            The copy is not for the cluster that it was made in. It begins a new one, after kingbus-ctl recover --force-new-cluster.
+            The backup cannot be restored into the original cluster. It starts a new cluster, after kingbus-ctl recover \
+            --force-new-cluster.
 
             EXAMPLES
               sudo -u kingbus kingbus-ctl backup /var/lib/kingbus-shop /backup/kingbus
@@ -33,7 +34,8 @@ struct BackupCommand: AsyncParsableCommand {
     var directory: String
 
     @Argument(
-        help: ArgumentHelp("The folder for the copy: a new one, or one with an earlier copy.", valueName: "target"), completion: .directory)
+        help: ArgumentHelp("The backup directory: a new directory, or one that holds an earlier backup.", valueName: "target"),
+        completion: .directory)
     var target: String
 
     /// The result as `--output json` prints it.
@@ -76,7 +78,7 @@ struct BackupCommand: AsyncParsableCommand {
             table.add(["last entry", "\(result.recovered.lastIndex)"])
             table.add(["transactions", Wording.set(gtids)])
             if let url = result.recovered.state?.settings.archive?.url {
-                table.add(["archive", "\(url) is not copied; a cluster that begins with this copy has it paused"])
+                table.add(["archive", "\(url) is not copied; archiving is paused in a cluster started from this backup"])
             }
             StandardStreams.write(Array(table.text.utf8))
         }

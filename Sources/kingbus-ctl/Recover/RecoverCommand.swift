@@ -7,20 +7,21 @@ import Job
 struct RecoverCommand: AsyncParsableCommand, Sendable {
     static let configuration = CommandConfiguration(
         commandName: "recover",
-        abstract: "Lets one node continue alone after a majority of its cluster was lost, or restores a cluster from its archive.",
+        abstract: "Recover a cluster from one surviving node after loss of quorum, or from its archive.",
         discussion: """
-            Stop kingbus-node on the machine of a remaining node, and run this there, as the user that owns the data directory. The node becomes the \
-            only member of a new cluster. It keeps its whole log, the settings, users, consumers and registered servers. Then start it as \
-            usual, and add nodes with empty data directories.
+            Stop kingbus-node on a surviving node's host, and run this command there as the user that owns the data directory. The node \
+            becomes the only member of a new cluster. It keeps its entire log, the settings, users, consumers and registered servers. Then \
+            start the node as usual, and add nodes with empty data directories.
 
-            If the data of several nodes is left, run the command with --dry-run for each of them. Use the one whose last entry has the \
-            highest term, and among those with the same term the one whose last entry has the highest index.
+            If the data of several nodes has survived, run the command with --dry-run on each of them. Use the node whose last entry has \
+            the highest term; if the terms are equal, use the node whose last entry has the highest index.
 
-            Never start the other members again with their old data: two of three can continue the old cluster.
+            Never restart the other members with their old data: two of three members form a quorum and would continue the old cluster.
 
-            If all nodes are lost, --from-archive makes a new data directory from the end of the archive. The new cluster reads older \
-            transactions from the archive, and newer ones from the upstream. It writes to the archive only after kingbus-ctl archive resume. \
-            If the command is interrupted, run it again. While the old cluster runs, use only --detached.
+            If all nodes are lost, --from-archive creates a new data directory from the end of the archive. The new cluster reads older \
+            transactions from the archive and newer ones from the upstream. It writes to the archive only after kingbus-ctl archive \
+            resume. If the command is interrupted, run it again. While the old cluster is running, use --from-archive only with \
+            --detached.
 
             EXAMPLES
               sudo -u kingbus kingbus-ctl recover --force-new-cluster /var/lib/kingbus-shop --dry-run
@@ -36,7 +37,7 @@ struct RecoverCommand: AsyncParsableCommand, Sendable {
     @Flag(help: "Make the node the only member of a new cluster.")
     var forceNewCluster = false
 
-    @Option(help: ArgumentHelp("Make a new data directory from this archive: s3://BUCKET/PREFIX or file:///FOLDER.", valueName: "url"))
+    @Option(help: ArgumentHelp("Create a new data directory from this archive: s3://BUCKET/PREFIX or file:///DIRECTORY.", valueName: "url"))
     var fromArchive: String?
 
     @Option(help: ArgumentHelp("With --from-archive: the --name of the new node.", valueName: "name"))
@@ -44,16 +45,24 @@ struct RecoverCommand: AsyncParsableCommand, Sendable {
 
     @Flag(
         help:
-            "With --from-archive: make a copy that only serves the log. It has no upstream and no registered servers, and never writes to the archive."
+            """
+            With --from-archive: create a copy that only serves the log. It has no upstream or registered servers, and never writes to the \
+            archive.
+            """
     )
     var detached = false
 
-    @Flag(help: "With --from-archive: if the last closed segment is missing or damaged, restore the pieces after it, and leave a hole.")
+    @Flag(
+        help: """
+            With --from-archive: if the last closed segment is missing or corrupt, restore the partial segments after it and leave a gap.
+            """)
     var afterHole = false
 
     @Option(
         help: ArgumentHelp(
-            "With --from-archive: the --secret-file of the new node. It encrypts the key of --credentials-file. (default: DATADIR/secret)",
+            """
+            With --from-archive: the --secret-file of the new node. It encrypts the key from --credentials-file. (default: DATADIR/secret)
+            """,
             valueName: "file"), completion: .file())
     var secretFile: String?
 
@@ -71,9 +80,9 @@ struct RecoverCommand: AsyncParsableCommand, Sendable {
             }
             return
         }
-        guard !forceNewCluster else { throw ValidationError("--from-archive always makes a new cluster; leave out --force-new-cluster") }
+        guard !forceNewCluster else { throw ValidationError("--from-archive always creates a new cluster; omit --force-new-cluster") }
         guard let name else { throw ValidationError("--from-archive needs --name: the name with which the node will be started") }
-        guard (1...255).contains(name.utf8.count) else { throw ValidationError("--name must have 1 to 255 bytes") }
+        guard (1...255).contains(name.utf8.count) else { throw ValidationError("--name must be 1 to 255 bytes") }
         _ = try access.url(fromArchive)
     }
 

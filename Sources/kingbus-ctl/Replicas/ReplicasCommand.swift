@@ -6,9 +6,9 @@ import Job
 struct ReplicasCommand: RepeatedCommand {
     static let configuration = CommandConfiguration(
         commandName: "replicas",
-        abstract: "Shows the replicas and other readers of all nodes.",
+        abstract: "Show the replicas and other binlog clients connected to all nodes.",
         discussion: """
-            SENT is the last transaction that a reader was sent. SINCE is the time when it began to read from its node.
+            SENT is the last transaction sent to the client. SINCE is the time when the client started reading from its node.
 
             EXAMPLES
               kingbus-ctl replicas

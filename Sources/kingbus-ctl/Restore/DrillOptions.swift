@@ -7,30 +7,34 @@ import MySQLWire
 
 /// The options of `restore --drill`.
 struct DrillOptions: ParsableArguments {
-    @Flag(help: "Prove the backup: restore all of it, or the named tables, up to now.")
+    @Flag(help: "Verify the backup: restore all of it, or the specified tables, and roll forward to now.")
     var drill = false
 
     @Option(
-        help: ArgumentHelp("Compare each table with this replica's. Its user needs SELECT.", valueName: "url"),
+        help: ArgumentHelp("Compare each table with this replica. The user needs the SELECT privilege.", valueName: "url"),
         transform: RestoreCommand.url)
     var compare: MySQLURL?
 
     @Option(
-        help: ArgumentHelp("Raise an alert if no drill has passed for this long, such as 7d; 0s ends that.", valueName: "time"),
+        help: ArgumentHelp(
+            "Raise an alert if no restore drill has passed for this long, such as 7d; 0s disables the alert.", valueName: "time"),
         transform: AgeAmount.init(typed:))
     var every: AgeAmount?
 
     @Option(
-        help: ArgumentHelp("Keep the log for proved backups that reach so far back, such as 7d; 0s ends that.", valueName: "time"),
+        help: ArgumentHelp(
+            "Retain the log for verified backups that cover this recovery window, such as 7d; 0s disables this.", valueName: "time"),
         transform: AgeAmount.init(typed:))
     var window: AgeAmount?
 
     @Option(
-        help: ArgumentHelp("Raise an alert if the backup is older. (default with --every: 8d, or twice that time)", valueName: "time"),
+        help: ArgumentHelp(
+            "Raise an alert if the backup is older than this. (default with --every: 8d, or twice the --every interval)",
+            valueName: "time"),
         transform: AgeAmount.init(typed:))
     var maxAge: AgeAmount?
 
-    @Flag(help: "Remove the results of the named tables' drills, or of all, from the cluster, and end their alerts.")
+    @Flag(help: "Remove the recorded drill results for the specified tables, or all results, and clear their alerts.")
     var forget = false
 
     var schedule: DrillSchedule { DrillSchedule(every: every?.seconds, window: window?.seconds, maxAge: maxAge?.seconds) }

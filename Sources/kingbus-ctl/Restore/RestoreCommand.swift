@@ -10,20 +10,23 @@ import MySQLWire
 struct RestoreCommand: LogCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore",
-        abstract: "Brings back dropped or truncated tables from a backup, or proves a backup.",
+        abstract: "Restore dropped or truncated tables from a backup, or verify a backup.",
         discussion: """
-            It finds the last accident of the tables: a DROP or TRUNCATE, a series of them, a dropped column, or a swap by RENAME. It loads \
-            what these tables need from the backup into a private MySQL server on this machine, and applies the log up to the moment before. \
-            Then it copies the tables into a new database, NAME_restored, and prints one script that puts them back. It never changes a \
-            table that exists, or the backup. After an interruption, run the same command again.
+            The command finds the last incident that affected the tables: a DROP or TRUNCATE, a series of them, a dropped column, or a \
+            swap by RENAME. It loads the data needed for these tables from the backup into a temporary MySQL server on this host, and \
+            applies the binlog up to just before the incident. It then copies the tables into a new database, NAME_restored, and prints a \
+            recovery script that moves them into place. It never modifies an existing table or the backup. After an interruption, run the \
+            same command again.
 
-            The backup is a file of mysqldump (plain, packed, or - for stdin), a folder of mydumper or MySQL Shell, a data directory, or \
-            a folder with several of these. This machine needs a mysqld of the primary's release, and space in --temp-dir for the tables.
+            The backup can be a mysqldump file (plain, compressed, or - for stdin), a mydumper or MySQL Shell dump directory, a data \
+            directory, or a directory that contains several of these. This host needs a mysqld of the same version as the primary, and \
+            enough space in --temp-dir for the tables.
 
-            With --drill, it restores the whole backup, rolls it forward to now, and records the result in the cluster.
+            With --drill, the command runs a restore drill: it restores the entire backup, rolls it forward to now, and records the result \
+            in the cluster.
 
-            The password of --into or --compare is taken from the same places as for upstream set. The password of --replica-user is taken \
-            from --replica-password-file, else from the environment (KINGBUS_REPLICA_PASSWORD), or the command asks for it.
+            The password for --into or --compare is read from the same sources as for upstream set. The password of --replica-user is read \
+            from --replica-password-file, then from KINGBUS_REPLICA_PASSWORD; otherwise the command prompts for it.
 
             EXAMPLES
               kingbus-ctl restore shop.coupons --backup /backups/sunday.sql.zst --into mysql://admin@db1
@@ -31,18 +34,18 @@ struct RestoreCommand: LogCommand {
               kingbus-ctl restore --drill --backup /backups --compare mysql://kingbus@db3 --every 1d --window 7d
 
             EXIT CODES
-              0 success, 1 the backup is refused or a drill has failed, 64 wrong usage, 65 the archive is damaged, 69 a server or the \
-            cluster cannot be reached, 75 timed out, 77 a login is refused or lacks a privilege
+              0 success, 1 the backup is refused or a drill failed, 64 usage error, 65 the archive is corrupt, 69 a server or the cluster \
+            is unreachable, 75 timed out, 77 login denied or a privilege is missing
             """
     )
 
     @Argument(help: ArgumentHelp("The tables: shop.coupons, or 'shop.*' for a database.", valueName: "table"), transform: Self.table)
     var tables: [TableName] = []
 
-    @Option(help: ArgumentHelp("Leave out this table, or this 'database.*'. May be repeated.", valueName: "table"), transform: Self.table)
+    @Option(help: ArgumentHelp("Exclude this table, or 'database.*'. May be repeated.", valueName: "table"), transform: Self.table)
     var exclude: [TableName] = []
 
-    @Option(help: ArgumentHelp("A backup from before the accident, or a folder of backups.", valueName: "path"), completion: .file())
+    @Option(help: ArgumentHelp("A backup from before the incident, or a directory of backups.", valueName: "path"), completion: .file())
     var backup: String?
 
     @Option(help: ArgumentHelp("Create the tables on this server: mysql://user@host:port.", valueName: "url"), transform: Self.url)
@@ -51,14 +54,14 @@ struct RestoreCommand: LogCommand {
     @Option(help: ArgumentHelp("Write the tables to this file, as SQL.", valueName: "file"), completion: .file())
     var dump: String?
 
-    @Flag(help: "Leave the private server running, and print how to connect.")
+    @Flag(help: "Leave the temporary MySQL server running, and print how to connect to it.")
     var keep = false
 
     @Option(
-        help: ArgumentHelp("Cut before this transaction, and not at the last accident.", valueName: "gtid"), transform: GTID.init(typed:))
+        help: ArgumentHelp("Stop before this transaction instead of the last incident.", valueName: "gtid"), transform: GTID.init(typed:))
     var before: GTID?
 
-    @Option(parsing: .unconditional, help: ArgumentHelp("Cut at this time: '14:05 CET', '2026-11-21 14:05:00'.", valueName: "time"))
+    @Option(parsing: .unconditional, help: ArgumentHelp("Stop at this time: '14:05 CET', '2026-11-21 14:05:00'.", valueName: "time"))
     var until: String?
 
     @Option(
@@ -70,12 +73,13 @@ struct RestoreCommand: LogCommand {
     var passwordFile: String?
 
     @OptionGroup var confirmation: Confirmation
-    @OptionGroup(title: "Drill") var drill: DrillOptions
-    @OptionGroup(title: "What the backup does not say") var claims: BackupOptions
-    @OptionGroup(title: "Private server") var server: PrivateServerOptions
+    @OptionGroup(title: "Restore drill") var drill: DrillOptions
+    @OptionGroup(title: "Backup metadata and overrides") var claims: BackupOptions
+    @OptionGroup(title: "Temporary MySQL server") var server: PrivateServerOptions
 
     @Option(
-        help: ArgumentHelp("Copy the tables from this server, which pitr has brought to the cut, and use no backup.", valueName: "url"),
+        help: ArgumentHelp(
+            "Instead of using a backup, copy the tables from this server, which pitr has already recovered.", valueName: "url"),
         transform: Self.url)
     var spare: MySQLURL?
 
@@ -98,9 +102,11 @@ struct RestoreCommand: LogCommand {
     }
 
     private static func table(_ text: String) throws -> TableName {
-        guard let name = TableSelection.name(parsing: text) else { throw ValidationError("write it like shop.coupons, or 'shop.*'") }
+        guard let name = TableSelection.name(parsing: text) else {
+            throw ValidationError("expected a name such as shop.coupons or 'shop.*'")
+        }
         guard TableSelection.isRestorable(name) else {
-            throw ValidationError("MySQL's own databases are not restored; use kingbus-ctl pitr")
+            throw ValidationError("MySQL system databases cannot be restored with this command; use kingbus-ctl pitr")
         }
         return name
     }
@@ -110,7 +116,7 @@ struct RestoreCommand: LogCommand {
         _ = try TypedTime(cut: until ?? "-1s", option: "--until", timeZone: timeZone)
         let isContradicted = exclude.contains { left in tables.contains { $0 == left || left.table.isEmpty && $0.database == left.database }
         }
-        try require(!isContradicted, "--exclude must not name one of the tables, or its database")
+        try require(!isContradicted, "--exclude must not match a table to be restored, or its database")
         let hasOutput = into != nil || dump != nil
         if drill.drill {
             try require(
@@ -118,11 +124,13 @@ struct RestoreCommand: LogCommand {
                 "--drill cannot be used with --into, --dump, --keep, --before, --until or --spare")
             return try require(drill.forget == (backup == nil), "--drill needs either --backup or --forget")
         }
-        try require(!tables.isEmpty, "name the tables, such as shop.coupons or 'shop.*'")
-        try require((backup == nil) != (spare == nil), "name a backup from before the accident with --backup, or a server with --spare")
-        try require(hasOutput || keep || confirmation.dryRun, "say where the tables go: --into mysql://user@host, --dump FILE or --keep")
-        try require(before == nil || until == nil, "give only one of --before and --until")
-        try require(spare == nil || searchesAccident && !keep && source.from == nil, "--spare cannot be used with a cut, --keep or --from")
+        try require(!tables.isEmpty, "specify the tables, such as shop.coupons or 'shop.*'")
+        try require((backup == nil) != (spare == nil), "specify a backup from before the incident with --backup, or a server with --spare")
+        try require(hasOutput || keep || confirmation.dryRun, "specify a destination: --into mysql://user@host, --dump FILE or --keep")
+        try require(before == nil || until == nil, "specify only one of --before and --until")
+        try require(
+            spare == nil || searchesAccident && !keep && source.from == nil,
+            "--spare cannot be used with --before, --until, --keep or --from")
     }
 
     func run(_ log: LogSource) async throws(ToolError) -> CtlOutcome {

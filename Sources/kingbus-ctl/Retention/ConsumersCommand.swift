@@ -6,10 +6,10 @@ import Job
 struct ConsumersCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "consumers",
-        abstract: "Shows or changes the consumers: readers for which the cluster keeps the log while they are disconnected.",
+        abstract: "Manage consumers: binlog clients for which the cluster retains the log while they are disconnected.",
         discussion: """
-            A consumer is identified by the user that it logs in as at the MySQL port. The cluster assumes that a consumer has received \
-            everything that was sent to it.
+            A consumer is identified by the user name with which it logs in to the nodes' MySQL port. The cluster assumes that a consumer \
+            has received everything that was sent to it.
 
             EXAMPLES
               kingbus-ctl consumers add cdc --hold-bytes 50GiB
@@ -20,10 +20,10 @@ struct ConsumersCommand: AsyncParsableCommand {
 
     struct List: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Shows the consumers, what each lacks, and how much of the log is kept for it.",
+            abstract: "Show the consumers, their backlog, and how much log is retained for each.",
             discussion: """
-                UNSENT is known only while a consumer is connected. KEPT FOR IT is the size of the log from the first segment on that it \
-                needs. This always includes the newest segment, even if the consumer has read all of it.
+                UNSENT is known only while a consumer is connected. RETAINED is the size of the log starting at the first segment that \
+                the consumer needs. It always includes the newest segment, even if the consumer has read all of it.
                 """
         )
 
@@ -38,10 +38,11 @@ struct ConsumersCommand: AsyncParsableCommand {
 
     struct Add: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Adds a consumer, or changes its limit.",
+            abstract: "Add a consumer or change its limit.",
             discussion: """
-                From now on the cluster keeps the log that the consumer has not read yet, up to --hold-bytes in addition to what it keeps \
-                anyway. If the consumer falls further behind, the log is purged although the consumer still needs it, and kingbus-ctl status reports that.
+                From now on, the cluster retains the log that the consumer has not read yet, up to --hold-bytes beyond the normal \
+                retention. If the consumer falls further behind, the log is purged even though the consumer still needs it, and \
+                kingbus-ctl status reports this.
 
                 EXAMPLES
                   kingbus-ctl consumers add cdc
@@ -55,14 +56,14 @@ struct ConsumersCommand: AsyncParsableCommand {
         var name: String
 
         @Option(
-            help: ArgumentHelp("The most that is kept for it, as 50GiB (default: 10GiB).", valueName: "bytes"),
+            help: ArgumentHelp("Maximum amount of log to retain for the consumer, such as 50GiB (default: 10GiB).", valueName: "bytes"),
             transform: ByteAmount.init(typed:))
         var holdBytes: ByteAmount?
 
         @Flag(
             help: """
-                If binlog_transaction_compression has compressed a transaction, send the consumer the uncompressed events. This applies from \
-                its next connection on.
+                Send transactions compressed by binlog_transaction_compression to the consumer as uncompressed events. Takes effect on the \
+                consumer's next connection.
                 """)
         var expandCompressed = false
 
@@ -74,7 +75,7 @@ struct ConsumersCommand: AsyncParsableCommand {
                 let consumer = try answer.decoded().consumers.first { $0.name == self.name }
                 let name = name.onOneLine
                 let advice = "there is no user '\(name)' yet; the consumer needs one: kingbus-ctl users add \(ShellText.word(name))\n"
-                return "up to \(consumer.map { Wording.bytes($0.holdBytes) } ?? Wording.absent) of the log are kept for \(name)\n"
+                return "up to \(consumer.map { Wording.bytes($0.holdBytes) } ?? Wording.absent) of log will be retained for \(name)\n"
                     + (consumer?.isUser == false ? advice : "")
             }
             return .success
@@ -83,9 +84,9 @@ struct ConsumersCommand: AsyncParsableCommand {
 
     struct Remove: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Removes a consumer: the cluster no longer keeps the log for it.",
+            abstract: "Remove a consumer and stop retaining the log for it.",
             discussion: """
-                If the consumer is behind, the command asks first, because the log that it still needs may then be purged.
+                If the consumer is lagging, the command prompts for confirmation, because the log that it still needs may then be purged.
 
                 EXAMPLES
                   kingbus-ctl consumers remove cdc --yes
@@ -107,7 +108,7 @@ struct ConsumersCommand: AsyncParsableCommand {
             }
             let last = try await client.call(API.briefSegments).last?.bytes ?? 0
             if confirmation.dryRun || consumer.behindBytes > last {
-                let change = "Removes the consumer \(name.onOneLine), for which \(Wording.bytes(consumer.behindBytes)) of the log are kept"
+                let change = "Removes the consumer \(name.onOneLine), for which \(Wording.bytes(consumer.behindBytes)) of log is retained"
                 guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             }
             let answer = try await client.request(API.removeConsumer(name))
@@ -120,10 +121,10 @@ struct ConsumersCommand: AsyncParsableCommand {
 extension ConsumersAnswer {
     var text: String {
         guard !consumers.isEmpty else { return "there are no consumers; add one with: kingbus-ctl consumers add NAME\n" }
-        var table = Table(["CONSUMER", "STATE", "CONNECTED", "UNSENT", "KEPT FOR IT", "HOLDS UP TO", "EXPAND COMPRESSED"])
+        var table = Table(["CONSUMER", "STATE", "CONNECTED", "UNSENT", "RETAINED", "HOLDS UP TO", "EXPAND COMPRESSED"])
         for consumer in consumers {
             table.add([
-                consumer.name, consumer.state == .purged ? "purged: what it needs is gone" : "\(consumer.state)",
+                consumer.name, consumer.state == .purged ? "purged: the log that it needs is gone" : "\(consumer.state)",
                 consumer.connected ? "yes" : consumer.isUser == false ? "no: there is no such user" : "no",
                 Wording.transactions(consumer.lagTransactions), Wording.bytes(consumer.behindBytes), Wording.bytes(consumer.holdBytes),
                 consumer.expandCompressed ? "yes" : "no",

@@ -7,13 +7,14 @@ import Job
 struct PurgeCommand: CtlCommand {
     static let configuration = CommandConfiguration(
         commandName: "purge",
-        abstract: "Deletes the oldest part of the log on all nodes.",
+        abstract: "Delete the oldest log segments on all nodes.",
         discussion: """
-            The cluster deletes whole segments, and never the last one. It keeps what connected replicas and named consumers still need, up \
-            to a limit, and reports what it kept and for whom. A replica that needs purged transactions gets MySQL's error 1236.
+            The cluster deletes whole segments, and never the last one. It keeps segments that connected replicas and registered consumers \
+            still need, up to a limit, and reports what it kept and for which client. A replica that requests purged transactions gets \
+            MySQL error 1236.
 
-            If the cluster has an archive, only archived segments are purged, and replicas get them from there. Without --force, the \
-            purge also stops at the first segment that the proved backup needs, unless the archive has it.
+            If the cluster has an archive, only archived segments are purged, and replicas are served from the archive instead. Without \
+            --force, the purge also stops at the first segment that the verified backup needs, unless that segment is archived.
 
             EXAMPLES
               kingbus-ctl purge --keep-bytes 100GiB --dry-run
@@ -29,21 +30,21 @@ struct PurgeCommand: CtlCommand {
     var to: String?
 
     @Option(
-        help: ArgumentHelp("Purge segments while the log is larger than this, as 100GiB.", valueName: "bytes"),
+        help: ArgumentHelp("Purge segments while the log exceeds this size, such as 100GiB.", valueName: "bytes"),
         transform: ByteAmount.init(typed:))
     var keepBytes: ByteAmount?
 
     @Option(
-        help: ArgumentHelp("Purge segments whose last event arrived longer ago than this, as 12h or 7d.", valueName: "time"),
+        help: ArgumentHelp("Purge segments whose last event was received more than this long ago, such as 12h or 7d.", valueName: "time"),
         transform: AgeAmount.init(typed:))
     var keepAge: AgeAmount?
 
-    @Flag(help: "Also purge segments that the proved backup needs, or that are not archived yet. The archive then has a gap.")
+    @Flag(help: "Also purge segments that the verified backup needs, or that are not archived yet (which leaves a gap in the archive).")
     var force = false
 
     func validate() throws {
         guard [to != nil, keepBytes != nil, keepAge != nil].count(where: \.self) == 1 else {
-            throw ValidationError("Give one of --to, --keep-bytes and --keep-age")
+            throw ValidationError("Specify one of --to, --keep-bytes and --keep-age")
         }
         if let to { _ = try GTIDSet(typed: to) }
     }
@@ -61,8 +62,8 @@ struct PurgeCommand: CtlCommand {
         }
         guard
             try connection.dialogue(with: confirmation).allows(
-                "Purges \(plan.summary) on all nodes; replicas can then no longer get \(Wording.set(plan.purgedGTIDSet))"
-                    + (plan.exceeded.contains { $0.kind == .archive } ? ", and the archive has a gap" : "") + plan.lossOfBackup)
+                "Purges \(plan.summary) on all nodes; replicas can then no longer fetch \(Wording.set(plan.purgedGTIDSet))"
+                    + (plan.exceeded.contains { $0.kind == .archive } ? ", and the archive will have a gap" : "") + plan.lossOfBackup)
         else { return .success }
         let first = try await plan.carryOut(isConfirmed: !confirmation.yes) { [request] () async throws(ToolError) in
             try await client.call(API.purge, request)
@@ -93,7 +94,7 @@ extension PurgeAnswer {
             guard error.has(.badRequest) else { throw error }
             guard try await dryRun().firstIndex ?? 0 <= firstIndex ?? 0 else {
                 throw ToolError(
-                    .failure, "nothing was purged: it would now be more than the question has named", hint: "run the command again")
+                    .failure, "nothing was purged: the purge would now delete more than you confirmed", hint: "run the command again")
             }
             return try await purge(nil)
         }
@@ -117,17 +118,19 @@ extension PurgeAnswer {
     }
 
     /// The end of a question; empty if the proved backup keeps what it needs.
-    var lossOfBackup: String { exceeded.contains { $0.kind == .backup } ? ", and the proved backup can no longer be rolled forward" : "" }
+    var lossOfBackup: String { exceeded.contains { $0.kind == .backup } ? ", and the verified backup can no longer be rolled forward" : "" }
 
     var text: String {
         let isPlan = dryRun && segments > 0
         var lines = [segments == 0 ? "nothing to purge" : "\(isPlan ? "would purge" : "purged") \(summary)"]
-        lines.append("replicas \(isPlan ? "could no longer get" : "cannot get"): \(Wording.set(purgedGTIDSet))")
+        lines.append("replicas \(isPlan ? "could no longer fetch" : "cannot fetch"): \(Wording.set(purgedGTIDSet))")
         for hold in heldBy { lines.append("held back by \(hold.owner): \(Wording.bytes(hold.bytes))") }
-        if heldBy.contains(where: { $0.kind == .backup }) { lines.append("prove a newer backup first, or give this one up with --force") }
+        if heldBy.contains(where: { $0.kind == .backup }) {
+            lines.append("verify a newer backup first, or use --force to abandon this one")
+        }
         for hold in exceeded {
             if hold.kind == .recovery {
-                lines.append("\(hold.owner) \(dryRun ? "would lose" : "lost") what it needs")
+                lines.append("\(hold.owner) \(dryRun ? "would lose" : "lost") segments that it needs")
                 continue
             }
             if hold.kind == .backup {
@@ -135,10 +138,10 @@ extension PurgeAnswer {
                 continue
             }
             if hold.kind == .archive {
-                lines.append("the archive \(dryRun ? "would get" : "has") a gap of \(Wording.bytes(hold.bytes))")
+                lines.append("the archive \(dryRun ? "would have" : "has") a gap of \(Wording.bytes(hold.bytes))")
                 continue
             }
-            lines.append("\(hold.owner) \(dryRun ? "would lose" : "lost") what it needs: it is behind by more than is kept for it")
+            lines.append("\(hold.owner) \(dryRun ? "would lose" : "lost") segments that it needs: its backlog exceeds its retention limit")
         }
         return lines.map { $0 + "\n" }.joined()
     }
@@ -148,9 +151,9 @@ extension PurgeHold {
     fileprivate var owner: String {
         switch kind {
         case .reader: "a replica connected to \(name)"
-        case .member: "the node \(name), which is behind"
+        case .member: "the node \(name), which is lagging"
         case .archive: "the archive, which is not yet known to have these segments"
-        case .backup: "the proved backup \(name.onOneLine)"
+        case .backup: "the verified backup \(name.onOneLine)"
         case .recovery: "the running command \(name.onOneLine)"
         default: "the \(kind) \(name.onOneLine)"
         }

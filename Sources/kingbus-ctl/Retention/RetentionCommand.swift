@@ -7,12 +7,12 @@ import Job
 struct RetentionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "retention",
-        abstract: "Shows or changes how much of the log the cluster keeps, and for how long.",
+        abstract: "Show or change the size and age limits of the cluster log.",
         subcommands: [Show.self, Set.self]
     )
 
     struct Show: CtlCommand {
-        static let configuration = CommandConfiguration(abstract: "Shows how much of the log the cluster keeps, and for how long.")
+        static let configuration = CommandConfiguration(abstract: "Show the size and age limits of the cluster log.")
 
         @OptionGroup var connection: ConnectionOptions
 
@@ -25,10 +25,10 @@ struct RetentionCommand: AsyncParsableCommand {
 
     struct Set: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Sets how much of the log the cluster keeps, and for how long.",
+            abstract: "Set the size and age limits of the cluster log.",
             discussion: """
-                The cluster then purges whole segments by itself as soon as they exceed one of the limits and no reader needs them. If some \
-                segments exceed the new limits already, the command asks first.
+                The cluster automatically purges whole segments as soon as they exceed one of the limits and no binlog client needs them. \
+                If some segments already exceed the new limits, the command prompts for confirmation.
 
                 EXAMPLES
                   kingbus-ctl retention set --retain-bytes 200GiB --retain-age 14d
@@ -40,23 +40,24 @@ struct RetentionCommand: AsyncParsableCommand {
         @OptionGroup var confirmation: Confirmation
 
         @Option(
-            help: ArgumentHelp("Purge while the log is larger than this, as 200GiB; or none.", valueName: "bytes"),
+            help: ArgumentHelp("Purge while the log exceeds this size, such as 200GiB; or none.", valueName: "bytes"),
             transform: { try Limit(typed: $0, amount: ByteAmount.init(typed:)) })
         var retainBytes: Limit<ByteAmount>?
 
         @Option(
-            help: ArgumentHelp("Purge what arrived longer ago than this, as 12h or 14d; or none.", valueName: "time"),
+            help: ArgumentHelp("Purge segments older than this, such as 12h or 14d; or none.", valueName: "time"),
             transform: { try Limit(typed: $0, amount: AgeAmount.init(typed:)) })
         var retainAge: Limit<AgeAmount>?
 
         @Option(
-            help: ArgumentHelp("Begin a new log file after this size, as 256MiB. The log is purged in whole files.", valueName: "bytes"),
+            help: ArgumentHelp(
+                "Start a new segment at this size, such as 256MiB. The log is purged in whole segments.", valueName: "bytes"),
             transform: ByteAmount.init(typed:))
         var segmentSize: ByteAmount?
 
         func validate() throws {
             guard retainBytes != nil || retainAge != nil || segmentSize != nil else {
-                throw ValidationError("Give at least one of --retain-bytes, --retain-age and --segment-size")
+                throw ValidationError("Specify at least one of --retain-bytes, --retain-age and --segment-size")
             }
         }
 
@@ -67,7 +68,7 @@ struct RetentionCommand: AsyncParsableCommand {
                 let purge = "Purges \(most.summary) on all nodes now, and more as the log grows"
                 guard try connection.dialogue(with: confirmation).allows(purge) else { return .success }
             } else if confirmation.dryRun {
-                _ = try connection.dialogue(with: confirmation).allows("Sets the limits; nothing exceeds them now")
+                _ = try connection.dialogue(with: confirmation).allows("Sets the limits; nothing currently exceeds them")
                 return .success
             }
             let answer = try await client.request(API.setRetention, change)
@@ -81,7 +82,7 @@ extension RetentionAnswer {
     var text: String {
         var table = Table(["size", retainBytes.map { "at most \(Wording.bytes($0))" } ?? "no limit"])
         table.add(["age", retainAge.map { "at most \(Wording.age($0))" } ?? "no limit"])
-        if let segmentSize { table.add(["files", "a new one after \(Wording.bytes(segmentSize))"]) }
+        if let segmentSize { table.add(["files", "rotated after \(Wording.bytes(segmentSize))"]) }
         return table.text
     }
 }

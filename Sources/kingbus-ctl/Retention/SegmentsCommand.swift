@@ -6,9 +6,9 @@ import Job
 struct SegmentsCommand: RepeatedCommand {
     static let configuration = CommandConfiguration(
         commandName: "segments",
-        abstract: "Shows the log files of one node, the oldest first.",
+        abstract: "Show the log segments of one node, oldest first.",
         discussion: """
-            BEGAN is the time when the leader began the file. TRANSACTIONS are those that begin in it.
+            BEGAN is the time when the leader started the segment. TRANSACTIONS are the transactions that start in the segment.
 
             EXAMPLES
               kingbus-ctl segments

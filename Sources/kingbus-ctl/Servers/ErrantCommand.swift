@@ -6,13 +6,14 @@ import Job
 struct ErrantCommand: CtlCommand {
     static let configuration = CommandConfiguration(
         commandName: "errant",
-        abstract: "Shows the transactions that only one server has, or covers their GTIDs.",
+        abstract: "Show a server's errant transactions, or inject empty transactions for them.",
         discussion: """
-            Such a server cannot become the primary. --cover commits an empty transaction with each of these GTIDs at the primary, so that \
-            all servers have the same GTIDs. It refuses if a transaction has changed rows or tables, or is no longer in the server's binlog.
+            A server with errant transactions cannot be promoted. --cover commits an empty transaction on the primary for each errant \
+            GTID, so that all servers have the same GTID set. It is refused if an errant transaction changed rows or tables, or is no \
+            longer in the server's binlog.
 
-            With --force, the server keeps these changes, and no other one gets them. It can become the primary again. To undo the changes \
-            instead, use kingbus-ctl servers rejoin.
+            With --force, the server keeps these changes, and no other server receives them. The server can then be promoted again. To \
+            roll back the changes instead, use kingbus-ctl servers rejoin.
 
             EXAMPLES
               kingbus-ctl servers errant db2
@@ -25,7 +26,7 @@ struct ErrantCommand: CtlCommand {
     @Argument(help: "The server.")
     var name: String
 
-    @Flag(help: "Commit empty transactions with their GTIDs at the primary.")
+    @Flag(help: "Inject an empty transaction on the primary for each errant GTID.")
     var cover = false
 
     @Flag(help: "With --cover: accept that the server's data differs from the primary's.")
@@ -53,14 +54,14 @@ struct ErrantCommand: CtlCommand {
             request.gtidSet = answer.remainingGTIDSet
         }
         let result = try JSON.encode(CoverAnswer(coveredGTIDSet: "\(covered)", remainingGTIDSet: ""))
-        let text = covered.isEmpty ? ErrantAnswer.nothing(name) : "covered with empty transactions: \(Wording.briefSet("\(covered)"))\n"
+        let text = covered.isEmpty ? ErrantAnswer.nothing(name) : "injected empty transactions for: \(Wording.briefSet("\(covered)"))\n"
         StandardStreams.write(connection.output == .json ? result + [UInt8(ascii: "\n")] : Array(text.utf8))
         return .success
     }
 }
 
 extension ErrantAnswer {
-    fileprivate static func nothing(_ server: String) -> String { "\(server) has no transactions of its own\n" }
+    fileprivate static func nothing(_ server: String) -> String { "\(server) has no errant transactions\n" }
 
     func text(server: String) -> String {
         guard !gtidSet.isEmpty else { return Self.nothing(server) }
@@ -68,14 +69,16 @@ extension ErrantAnswer {
         for transaction in transactions {
             table.add([transaction.gtid, transaction.time, transaction.changesData ? "yes" : "no", transaction.summary])
         }
-        let sets = [("only \(server) has", gtidSet), ("data is changed by", changingGTIDSet), ("not read from its binlog", unreadGTIDSet)]
+        let sets = [("errant on \(server)", gtidSet), ("with data changes", changingGTIDSet), ("not read from its binlog", unreadGTIDSet)]
         var lines = sets.filter { !$0.1.isEmpty }.map { "\($0): \(Wording.briefSet($1))" }
         let command = "kingbus-ctl servers errant \(server) --cover"
         if changingGTIDSet.isEmpty, unreadGTIDSet.isEmpty {
-            lines.append("they change no data; to cover them: \(command)")
+            lines.append("they change no data; to inject empty transactions: \(command)")
         } else {
-            if unreadGTIDSet.isEmpty { lines.append("to undo them, if it has applied nothing since: kingbus-ctl servers rejoin \(server)") }
-            lines.append("to keep them only there: \(command) --force")
+            if unreadGTIDSet.isEmpty {
+                lines.append("to roll them back, if \(server) has applied nothing since: kingbus-ctl servers rejoin \(server)")
+            }
+            lines.append("to keep the changes on \(server) only: \(command) --force")
         }
         return (transactions.isEmpty ? "" : table.text + "\n") + lines.map { $0.onOneLine + "\n" }.joined()
     }

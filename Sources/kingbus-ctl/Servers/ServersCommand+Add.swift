@@ -11,20 +11,22 @@ import Terminal
 extension ServersCommand {
     struct Add: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Takes a MySQL server over, or changes the address, password, priority or zone of one.",
+            abstract: "Register a MySQL server, or change its address, password, priority or zone.",
             discussion: """
-                The first server is the primary. From then on, ALL ITS COMMITS WAIT for a majority of the nodes, without a time limit. Each \
-                later server becomes read-only, and replicates from the nodes. Missing plugins are installed, and no server is restarted. \
-                After a restart, a server accepts no writes until Kingbus allows them. kingbus-ctl leave takes all of this back.
+                The first server registered is the primary. From then on, ALL ITS COMMITS WAIT for a semi-sync ACK from a quorum of the \
+                nodes, with no timeout. Each later server becomes read-only and replicates from the nodes. Missing plugins are installed; \
+                no server is restarted. After a restart, a server is read-only until Kingbus makes it writable. kingbus-ctl leave reverts \
+                all of this.
 
-                The command prints its changes, and asks on a terminal. Without one, it needs --yes to move a replica or to install the \
-                plugin for semi-synchronous replication.
+                The command prints the planned changes and prompts for confirmation on a terminal. Without a terminal, --yes is required \
+                to repoint a replica or to install the semi-sync plugin.
 
-                With --clone, the server first gets a copy of a sound replica, or else of the primary. THAT DELETES ALL ITS DATA AND ACCOUNTS, \
-                and restarts it. Use it for a new server, for the successor of a dead one, and for a held one.
+                With --clone, the server is first cloned from a healthy replica, or from the primary if there is none. THIS DELETES ALL \
+                ITS DATA AND ACCOUNTS and restarts it. Use --clone for a new server, to replace a dead server, or to rebuild a held \
+                server.
 
-                The password is taken from the same places as for upstream set, or from the password-file of the cluster. A URL without \
-                options for TLS gets those that the server or the cluster has.
+                The password is read from the same sources as for upstream set, or from the cluster's password-file. A URL without TLS \
+                options inherits those of the server or the cluster.
 
                 EXAMPLES
                   kingbus-ctl servers add db1 mysql://kingbus@db1 --password-file kingbus.password
@@ -43,32 +45,36 @@ extension ServersCommand {
 
         @Option(
             help: ArgumentHelp(
-                "Of the servers that can become the primary, the one with the highest number does; 0 for never. (default: 100)",
+                "Failover priority. The eligible server with the highest number is promoted; 0 means never. (default: 100)",
                 valueName: "number"))
         var priority: UInt64?
 
         @Option(
             help: ArgumentHelp(
-                "Where the server runs, such as a data centre. Servers in the primary's zone come before others, whatever their priority. An empty text removes it.",
+                """
+                The server's location, such as a data center. Servers in the primary's zone are preferred for promotion, regardless of \
+                priority. An empty value removes the zone.
+                """,
                 valueName: "name"))
         var zone: String?
 
         @Option(help: ArgumentHelp("A file with the user's password.", valueName: "file"))
         var passwordFile: String?
 
-        @Flag(help: "First replace all data of the server with a copy of another one.")
+        @Flag(help: "First replace all data on the server with a clone of another server.")
         var clone = false
 
-        @Flag(help: "With --clone: copy the primary, because the replicas lack rows.")
+        @Flag(help: "With --clone: clone from the primary, because the replicas are missing rows.")
         var fromPrimary = false
 
         @Option(
             help: ArgumentHelp(
-                "With --clone: an administrator of the server, if it does not know the user of the URL yet.", valueName: "user"))
+                "With --clone: an administrator account on the server, if the user in the URL does not exist there yet.",
+                valueName: "user"))
         var login: String?
 
         @Option(
-            help: ArgumentHelp("A file with the password of --login. (default: MYSQL_PWD, ~/.my.cnf, or ask for it)", valueName: "file"))
+            help: ArgumentHelp("A file with the password of --login. (default: MYSQL_PWD, ~/.my.cnf, or prompt)", valueName: "file"))
         var loginPasswordFile: String?
 
         @OptionGroup var confirmation: Confirmation
@@ -133,18 +139,18 @@ extension ServersCommand {
             // Only a server that answers can show that a new password is right.
             guard status.hasRotation, !known.reachedBy.isEmpty, let password = try? SecretFile.read(file) else { return nil }
             let age = try await client.call(API.comparePassword, PasswordQuestion(user: typed.user, server: name, password: password)).age
-            if age == .former { warn("\(file) has a password that the cluster has replaced, so it is not set") }
+            if age == .former { warn("\(file) contains a password that the cluster has since replaced, so it is ignored") }
             return age == .new ? password : nil
         }
 
         /// The users that `--clone` tries at the server, in this order.
         private func logins(for addition: ServerAddition) throws(ToolError) -> [CloneCopy.Login] {
             guard var url = try? MySQLURL(parsing: addition.url) else {
-                throw ToolError(.usage, "the URL has characters that cannot be used", hint: "write mysql://user@host:port")
+                throw ToolError(.usage, "the URL contains invalid characters", hint: "use the form mysql://user@host:port")
             }
             // The leader would refuse these only after the copy.
             guard !name.isEmpty, name.first != ".", [name, zone ?? ""].allSatisfy(RegisteredServer.isName) else {
-                throw ToolError(.usage, "a name and a zone must have \(RegisteredServer.nameRule)")
+                throw ToolError(.usage, "server and zone names must have \(RegisteredServer.nameRule)")
             }
             var logins = [CloneCopy.Login(url: url, password: addition.password.map { SecretBytes($0.utf8) })]
             if let login {

@@ -7,9 +7,9 @@ import Job
 struct ServersCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "servers",
-        abstract: "Shows or changes the MySQL servers among which the cluster chooses the primary.",
+        abstract: "Manage the MySQL servers that take part in failover.",
         discussion: """
-            Register the present primary first, and then its replicas.
+            Register the current primary first, then its replicas.
 
             EXAMPLES
               kingbus-ctl servers add db1 mysql://kingbus@db1
@@ -22,10 +22,10 @@ struct ServersCommand: AsyncParsableCommand {
 
     struct List: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Shows the servers, and what is wrong with them.",
+            abstract: "Show the registered servers and their problems.",
             discussion: """
-                ROLE is primary, replica, left (it was the primary and does not replicate again yet) or gone (no node reaches it). LAG and the \
-                problems are what the node that answers knows.
+                ROLE is primary, replica, left (a former primary that is not replicating yet) or gone (unreachable from all nodes). LAG \
+                and the problems are as seen by the node that responds.
                 """
         )
 
@@ -44,13 +44,15 @@ struct ServersCommand: AsyncParsableCommand {
 
     struct Remove: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Removes a server from the list. To end the use of Kingbus, see kingbus-ctl leave.",
+            abstract: "Unregister a MySQL server.",
             discussion: """
-                Kingbus takes back the settings that it has saved at the server, and prints what stays. A replica still replicates from the \
-                nodes. A former primary that is not a replica again goes on starting read-only.
+                Kingbus reverts the settings that it persisted on the server, and prints what remains. A replica keeps replicating from \
+                the nodes. A former primary that has not rejoined as a replica still starts read-only.
 
-                The primary can only be removed as the last server. The cluster then continues to read from it, and its commits still wait \
-                for the cluster. Load balancers that ask the nodes refuse a server that is removed.
+                The primary can be removed only if it is the last server. The cluster then continues to read from it, and its commits \
+                still wait for the cluster's ACK. Load balancers that poll the nodes stop routing to a removed server.
+
+                To stop using Kingbus altogether, see kingbus-ctl leave.
 
                 EXAMPLES
                   kingbus-ctl servers remove db3
@@ -59,7 +61,7 @@ struct ServersCommand: AsyncParsableCommand {
 
         @OptionGroup var connection: ConnectionOptions
 
-        @Flag(help: "Do not ask. The command asks for a suspect server, and on a terminal for the primary.")
+        @Flag(help: "Do not ask for confirmation. The command prompts for a suspect server, and on a terminal for the primary.")
         var yes = false
 
         @Argument(help: "The server.")
@@ -73,11 +75,11 @@ struct ServersCommand: AsyncParsableCommand {
             if server.isSuspect == true {
                 var dialogue = connection.dialogue
                 dialogue.isConfirmed = yes
-                _ = try dialogue.allows("Forgets that \(name) may lack rows, so add it again only with --clone")
+                _ = try dialogue.allows("Discards the record that \(name) may be missing rows, so add it again only with --clone")
             }
             if servers.count == 1, !yes, StandardStreams.hasTerminal {
                 try connection.dialogue.confirm(
-                    "Load balancers that ask the nodes will refuse \(name), and its commits will still wait for the cluster")
+                    "Load balancers that poll the nodes will stop routing to \(name), and its commits will still wait for the cluster")
             }
             let notes = try await client.remove(server, isLast: servers.count == 1)
             try print(try await client.request(API.servers)) {
@@ -89,12 +91,14 @@ struct ServersCommand: AsyncParsableCommand {
 
     struct Rejoin: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Lets a held server replicate again, or accepts a suspect one.",
+            abstract: "Let a held server replicate again, or accept a suspect server.",
             discussion: """
-                kingbus-ctl servers list shows what it waits for. Transactions that only this server has are saved in a file and undone there.
+                A held server does not replicate until an operator acts; kingbus-ctl servers list shows why. The command saves the \
+                server's errant transactions to a file and rolls them back on that server.
 
-                A suspect server has crashed while it did not sync each commit, and may lack rows. With this command you accept that: the \
-                server gets readers again, and can be the primary. servers add --clone is the safe way.
+                A suspect server crashed while running with non-durable settings, and may be missing rows. With this command you accept \
+                that risk: the server receives read connections again and can be promoted. The safe alternative is to re-clone it with \
+                servers add --clone.
 
                 EXAMPLES
                   kingbus-ctl servers rejoin db1
@@ -103,10 +107,10 @@ struct ServersCommand: AsyncParsableCommand {
 
         @OptionGroup var connection: ConnectionOptions
 
-        @Flag(help: "Print what the command would do, and change nothing.")
+        @Flag(help: "Print what the command would do, without changing anything.")
         var dryRun = false
 
-        @Flag(help: "Do not ask. The command asks only on a terminal.")
+        @Flag(help: "Do not ask for confirmation. The command prompts only on a terminal.")
         var yes = false
 
         @Argument(help: "The server.")
@@ -120,8 +124,8 @@ struct ServersCommand: AsyncParsableCommand {
             (dialogue.isDryRun, dialogue.isConfirmed) = (dryRun, yes)
             let change =
                 isSuspect
-                ? "Uses \(name) again, ALTHOUGH IT MAY LACK ROWS. If it is also held, undoes the transactions that only it has"
-                : "If \(name) is held, undoes the transactions that only it has, and lets it replicate"
+                ? "Puts \(name) back in service, ALTHOUGH IT MAY BE MISSING ROWS. If it is also held, rolls back its errant transactions"
+                : "If \(name) is held, rolls back its errant transactions and resumes replication"
             return try dialogue.allows(change, needsYes: false)
         }
 
@@ -132,13 +136,13 @@ struct ServersCommand: AsyncParsableCommand {
             let answer = try await client.request(API.rejoinServer(name))
             let server = try answer.decoded().servers.first { $0.name == name }
             guard server?.isSuspect != true else {
-                throw ToolError(.failure, "Kingbus has yet to find out whether \(name) has crashed", hint: "try again in a few seconds")
+                throw ToolError(.failure, "Kingbus has not yet determined whether \(name) crashed", hint: "try again in a few seconds")
             }
             try print(answer) {
-                if known?.isSuspect == true { return "\(name) is no longer suspect; rows that it has lost stay missing\n" }
-                guard server?.standing != .member else { return "\(name) replicates, or is the primary\n" }
+                if known?.isSuspect == true { return "\(name) is no longer suspect; any rows that it lost are still missing\n" }
+                guard server?.standing != .member else { return "\(name) is replicating, or is the primary\n" }
                 guard server?.version == nil else { return "\(name) is being prepared to replicate (see kingbus-ctl servers list)\n" }
-                return "\(name) may rejoin, but Kingbus gets no answer from it; if it was set up again, use servers add --clone\n"
+                return "\(name) is allowed to rejoin, but it does not respond; if it was reinstalled, use servers add --clone\n"
             }
             return .success
         }
@@ -162,7 +166,9 @@ extension ServersAnswer {
                 ] + columns.map { $0.cell(server) ?? Wording.absent })
         }
         var lines = ["", "automatic failover is \(automatic ? "on" : "off")" + (paused.map { ", but paused: \($0)" } ?? "")]
-        if let server = servers.first(where: { $0.name == next }) { lines.append("\(server.name) would be next: \(server.choice ?? "")") }
+        if let server = servers.first(where: { $0.name == next }) {
+            lines.append("\(server.name) would be promoted next: \(server.choice ?? "")")
+        }
         lines += (maintenance ?? []).map(\.line)
         if let waitsFor { lines.append("waiting for \(waitsFor)") }
         lines += ServerTable.lines(about: servers, \.problems)

@@ -17,7 +17,9 @@ struct ClusterLine: Encodable, Sendable {
     /// Asks all known clusters at the same time.
     static func all(_ options: ConnectionOptions) async throws(ToolError) -> [ClusterLine] {
         let names = KnownClusters().names
-        guard !names.isEmpty else { throw ToolError(.usage, "no cluster is known here", hint: "kingbus-ctl apply FILE makes one known") }
+        guard !names.isEmpty else {
+            throw ToolError(.usage, "no cluster is registered on this host", hint: "register one with kingbus-ctl apply FILE")
+        }
         let logLevel = options.logLevel
         return await withTaskGroup(of: ClusterLine.self) { group in
             for name in names {

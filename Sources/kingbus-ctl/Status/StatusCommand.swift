@@ -6,14 +6,15 @@ import Job
 struct StatusCommand: RepeatedCommand {
     static let configuration = CommandConfiguration(
         commandName: "status",
-        abstract: "Shows the state of the cluster, as the first node that answers and has a leader sees it.",
+        abstract: "Show the status of the cluster.",
         discussion: """
-            If the leader or the primary has just changed, this waits up to two seconds until the change is complete.
+            The status comes from the first node that responds and has a leader. If the leader or the primary has just changed, the \
+            command waits up to two seconds for the change to complete.
 
-            The last lines show whether the application can commit, the most urgent cause, and what to do. Alerts that follow from a \
-            cause share one line. The page alerts.md of the manual explains the codes in brackets. If commits hang, see runbook.md.
+            The last lines show whether the application can commit, the most urgent cause, and what to do. Alerts that result from a cause \
+            share one line. The codes in brackets are explained in alerts.md in the manual. If commits hang, see runbook.md.
 
-            Long lists and GTID sets are shortened. --output json has them in full, but not the registered MySQL servers: see \
+            Long lists and GTID sets are truncated. --output json shows them in full, but omits the registered MySQL servers: see \
             kingbus-ctl servers list.
 
             EXAMPLES
@@ -23,7 +24,7 @@ struct StatusCommand: RepeatedCommand {
               kingbus-ctl status --admin http://n1:8707,http://n2:8707 --output json
 
             EXIT CODES
-              0 healthy, 2 degraded (the last lines say why), 69 no node answers, 77 not permitted
+              0 healthy, 2 degraded (the last lines say why), 69 no node responds, 77 not permitted
             """
     )
 
@@ -33,7 +34,7 @@ struct StatusCommand: RepeatedCommand {
     @OptionGroup var connection: ConnectionOptions
     @OptionGroup var repetition: Repetition
 
-    @Flag(help: "Print one line for each cluster that -c knows.")
+    @Flag(help: "Print one line for each cluster that can be selected with -c.")
     var all = false
 
     func validate() throws {

@@ -66,14 +66,14 @@ struct StatusText {
         var words = ["\(upstream.state), \(upstream.port.map { "\(HostPort(host: host, port: $0))" } ?? "\(host):\(Wording.absent)")"]
         // Without a connection, the node does not know whether commits wait for it.
         if upstream.state == .running {
-            words.append(upstream.listens == true ? "only listens" : upstream.semiSync ? "semi-sync" : "no semi-sync")
+            words.append(upstream.listens == true ? "listen-only" : upstream.semiSync ? "semi-sync" : "no semi-sync")
         }
         if let bytes = upstream.lagBytes { words.append("behind by \(Wording.bytes(bytes))") }
         if let seconds = upstream.lagSeconds { words.append(Wording.seconds(seconds)) }
         var rows = [("upstream", words.joined(separator: ", "))]
         if let reason = upstream.reason, !status.hasUpstreamFailure { rows.append(("", Wording.brief(reason))) }
-        if !upstream.missingGTIDSet.isEmpty { rows.append(("missing there", Wording.briefSet(upstream.missingGTIDSet))) }
-        if !upstream.errantGTIDSet.isEmpty { rows.append(("only here", Wording.briefSet(upstream.errantGTIDSet))) }
+        if !upstream.missingGTIDSet.isEmpty { rows.append(("purged upstream", Wording.briefSet(upstream.missingGTIDSet))) }
+        if !upstream.errantGTIDSet.isEmpty { rows.append(("missing upstream", Wording.briefSet(upstream.errantGTIDSet))) }
         return rows
     }
 
@@ -83,7 +83,7 @@ struct StatusText {
         guard all.count > Self.maxReplicas else { return ReplicaTable.text(all) }
         let slowest = all.sorted { $0.lagTransactions ?? .max > $1.lagTransactions ?? .max }.prefix(Self.maxReplicas)
         return ReplicaTable.text(Array(slowest))
-            + "… and \(all.count - slowest.count) more, none of them further behind; kingbus-ctl replicas lists all\n"
+            + "… and \(all.count - slowest.count) more, none with a larger backlog; kingbus-ctl replicas lists all\n"
     }
 
     /// All proxies, or the silent ones and those with the lowest epochs if there are many.
@@ -92,7 +92,7 @@ struct StatusText {
         func rank(_ proxy: ProxyStatus) -> (Int, UInt64, String) { (proxy.following ? 1 : 0, proxy.epoch, proxy.name) }
         let ordered = proxies.sorted { rank($0) < rank($1) }
         for proxy in ordered.prefix(maxProxies) {
-            table.add([proxy.name, "\(proxy.epoch)", proxy.following ? "follows" : "silent for \(Wording.age(proxy.silentSeconds))"])
+            table.add([proxy.name, "\(proxy.epoch)", proxy.following ? "following" : "no contact for \(Wording.age(proxy.silentSeconds))"])
         }
         let rest = proxies.count - maxProxies
         return table.text + (rest > 0 ? "… and \(rest) more; --output json lists all\n" : "")
@@ -140,11 +140,11 @@ extension ServersAnswer {
         guard hasLeader else { return [("failover", Self.withoutLeader)] }
         var rows: [(String, String)] = []
         if let next {
-            let time = failoverSeconds.map { "would take about \(Wording.seconds($0)) after a crash" } ?? "would wait for its backlog"
-            rows.append(("failover", "to \(next), \(time)" + (automatic && paused == nil ? "" : "; only on request")))
+            let time = failoverSeconds.map { "would take about \(Wording.seconds($0)) after a crash" } ?? "would wait for its apply backlog"
+            rows.append(("failover", "to \(next), \(time)" + (automatic && paused == nil ? "" : "; manual only")))
         }
         if let target = settings?.targetLag {
-            let effect = delay > 0 ? "delays commits by \(Int(min(delay, 1) * 1000 + 0.5)) ms" : "delays no commit"
+            let effect = delay > 0 ? "delays commits by \(Int(min(delay, 1) * 1000 + 0.5)) ms" : "is not delaying commits"
             rows.append(("target lag", "\(Wording.age(target)); flow control \(effect)"))
         }
         return rows

@@ -5,19 +5,19 @@ import Common
 struct WaitCommand: CtlCommand {
     static let configuration = CommandConfiguration(
         commandName: "wait",
-        abstract: "Waits until the cluster, its replicas or its archive have certain transactions.",
+        abstract: "Wait until the cluster, its replicas or its archive have the specified transactions.",
         discussion: """
             --for committed   any node reports that the transactions are committed
-            --for applied     the first node that answers has applied them
+            --for applied     the first node that responds has applied them
             --for replicas    they are committed, at least one replica is connected, and all connected replicas have received everything
-            --for archive     the archive has them, so that they outlast all nodes
+            --for archive     the archive has them, so that they survive the loss of all nodes
 
             EXAMPLES
               kingbus-ctl wait --gtid "$(mysql -NBe 'SELECT @@gtid_executed')" --timeout 30s
               kingbus-ctl wait --gtid 3e11fa47-71ca-11e1-9e33-c80aa9429562:1-23 --for replicas
 
             EXIT CODES
-              0 done, 69 no node answered in the whole time, 75 timed out (the message says what is missing), 77 not permitted
+              0 done, 69 no node responded before the timeout, 75 timed out (the message says what is missing), 77 not permitted
             """
     )
 
@@ -36,7 +36,7 @@ struct WaitCommand: CtlCommand {
     var goal = WaitCondition.Goal.committed
 
     @Option(
-        help: ArgumentHelp("The longest time to wait, as 500ms, 30s, 5m, 1h. (default: 60s)", valueName: "time"),
+        help: ArgumentHelp("Maximum time to wait, such as 500ms, 30s, 5m, 1h. (default: 60s)", valueName: "time"),
         transform: WaitTime.init(typed:))
     var timeout: WaitTime?
 
@@ -107,7 +107,7 @@ struct WaitCommand: CtlCommand {
         to condition: inout WaitCondition, _ status: StatusAnswer, _ endpoint: String
     ) throws(ToolError) -> String? {
         do throws(CodecError) { return try condition.obstacle(in: status) } catch {
-            throw ToolError(.failure, "\(endpoint): its executed GTID set cannot be read: \(error)")
+            throw ToolError(.failure, "\(endpoint): cannot parse its executed GTID set: \(error)")
         }
     }
 }

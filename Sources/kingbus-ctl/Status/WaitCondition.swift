@@ -23,7 +23,7 @@ struct WaitCondition {
     /// What to do after a timeout.
     private(set) var hint = Self.waitingHint
 
-    private static let waitingHint = "wait longer with --timeout"
+    private static let waitingHint = "increase --timeout to wait longer"
 
     init(goal: Goal, wanted: GTIDSet) {
         self.goal = goal
@@ -36,7 +36,7 @@ struct WaitCondition {
     mutating func obstacle(in status: StatusAnswer) throws(CodecError) -> String? {
         let executed = try GTIDSet(parsing: status.executedGTIDSet)
         let missing = wanted.subtracting(executed)
-        guard missing.isEmpty else { return "\(status.node) lacks \(Wording.shortened(missing))" }
+        guard missing.isEmpty else { return "\(status.node) is missing \(Wording.shortened(missing))" }
         if goal == .archive {
             // After a reset of the primary, its new transactions have the GTIDs of archived ones.
             guard status.upstream.state != .blocked else { return "the upstream is blocked: \(status.upstream.reason ?? "see the status")" }
@@ -53,17 +53,17 @@ struct WaitCondition {
     }
 
     private mutating func obstacle(in archive: ArchiveAnswer?, at node: String) throws(CodecError) -> String? {
-        guard let archive else { return "\(node) knows no archive" }
+        guard let archive else { return "\(node) has no archive configured" }
         let reason = archive.reason.map { " (\($0))" } ?? ""
-        guard let text = archive.archivedGTIDSet else { return "\(node) does not know what the archive has\(reason)" }
+        guard let text = archive.archivedGTIDSet else { return "\(node) does not know which transactions are archived\(reason)" }
         // What was uploaded earlier proves nothing while the leader cannot see it.
         let isSeen = archive.state == .writing || archive.state == .paused && archive.nodes.contains { $0.reachesStore == true }
         guard isSeen else { return "the archive's state is \(archive.state)\(reason)" }
         // The archived set includes these. A backup with exactly them can be rolled forward, but no older one.
         let purged = try GTIDSet(parsing: archive.purgedGTIDSet ?? "")
         if !wanted.isEmpty, wanted != purged, wanted.isSubset(of: purged) {
-            hint = "waiting does not help; a backup with these transactions is too old for the archive, so make a new one"
-            return "the archive begins only after \(purged)"
+            hint = "waiting will not help; a backup with these transactions is too old for the archive, so take a new backup"
+            return "the archive starts only after \(purged)"
         }
         let (archived, lost) = (try GTIDSet(parsing: text), try GTIDSet(parsing: archive.lostGTIDSet ?? ""))
         let missing = wanted.subtracting(archived.subtracting(lost)).subtracting(passed(of: lost, in: archived.union(lost)))
@@ -71,8 +71,8 @@ struct WaitCondition {
         hint =
             (holes + [lost]).allSatisfy { missing.intersection($0).isEmpty }
             ? Self.waitingHint
-            : "the archive has a hole or a gap there, which new uploads do not fill; kingbus-ctl archive verify repairs what it can"
-        return missing.isEmpty ? nil : "the archive lacks \(Wording.shortened(missing))\(reason)"
+            : "the archive has a gap there, which new uploads will not fill; kingbus-ctl archive verify repairs what it can"
+        return missing.isEmpty ? nil : "the archive is missing \(Wording.shortened(missing))\(reason)"
     }
 
     /// The gaps that the wanted set has left behind: it has all their transactions, and all earlier ones. A backup with it does not need them.
@@ -91,10 +91,10 @@ struct WaitCondition {
     private func obstacle(at replica: ReplicaStatus, _ index: UInt64, _ members: [MemberStatus]) -> String? {
         guard replica.lagTransactions == 0 else {
             let transactions = replica.lagTransactions.map { "\($0)" } ?? "an unknown number of"
-            return "replica \(replica.id) at \(replica.node) is behind by \(transactions) transactions"
+            return "replica \(replica.id) on \(replica.node) lags by \(transactions) transactions"
         }
         // The status of a node's replicas is as old as that node's last report.
         let applied = members.first { $0.name == replica.node }?.appliedIndex ?? 0
-        return applied >= index ? nil : "\(replica.node) has not reported yet what replica \(replica.id) was sent"
+        return applied >= index ? nil : "\(replica.node) has not yet reported what it sent to replica \(replica.id)"
     }
 }

@@ -55,7 +55,7 @@ struct JSONRows: Decodable {
             for row in rows.dropFirst() { table.add([row.name, row.value]) }
             return table.text
         } catch {
-            throw ToolError(.failure, "the answer is not a JSON object (\(error))", hint: "print it with --output json")
+            throw ToolError(.failure, "the response is not a JSON object (\(error))", hint: "print it with --output json")
         }
     }
 }

@@ -150,10 +150,11 @@ struct ClusterPicture {
     private static func alert(_ member: MemberStatus, _ address: String, _ failure: ToolError?, isHeard: Bool) -> AlertAnswer {
         AlertAnswer(
             code: .memberUnreachable, subject: member.name,
-            message: "member \(member.name) does not answer: \(failure?.message ?? address)"
-                + (isHeard ? "; other members heard it in the last seconds" : ""),
+            message: "member \(member.name) does not respond: \(failure?.message ?? address)"
+                + (isHeard ? "; other members heard from it in the last few seconds" : ""),
             hint: isHeard
-                ? "If this stays so, the node runs, but its admin port cannot be reached from here." : "Check that kingbus-node runs there."
+                ? "If this persists, the node is running, but its admin port is unreachable from this host."
+                : "Check that kingbus-node is running on that host."
         )
     }
 }

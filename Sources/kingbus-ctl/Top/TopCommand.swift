@@ -6,15 +6,15 @@ import Job
 struct TopCommand: CtlCommand {
     static let configuration = CommandConfiguration(
         commandName: "top",
-        abstract: "Shows the cluster in the terminal, and redraws it every second.",
+        abstract: "Show a live view of the cluster, refreshed every second.",
         discussion: """
-            It shows the members, the upstream, alerts with what to do, the registered MySQL servers with the next primary, maintenance, \
-            the latest events of the history, and the lag of consumers and replicas. A replica that has gone stays for an hour. \
-            A node that does not answer is unreachable after two seconds at most.
+            The view shows the members, the upstream, alerts with suggested actions, the registered MySQL servers and the next failover \
+            candidate, maintenance, the latest history events, and the lag of consumers and replicas. A disconnected replica stays listed \
+            for an hour. A node that does not respond is shown as unreachable within two seconds.
 
             KEYS
-              q  end
-              p  pause, or continue
+              q  quit
+              p  pause or resume
 
             EXAMPLES
               kingbus-ctl top
@@ -31,7 +31,7 @@ struct TopCommand: CtlCommand {
 
     @OptionGroup var connection: ConnectionOptions
 
-    @Flag(help: "Print one view and end. This is the default if the output is not a terminal, or is JSON.")
+    @Flag(help: "Print the view once and exit. This is the default if the output is not a terminal, or is JSON.")
     var once = false
 
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
@@ -56,13 +56,13 @@ struct TopCommand: CtlCommand {
             if !isPaused { shown = poll.read { $0.view(at: .now) } }
             let size = LiveScreen.size
             if let shown {
-                let note = isPaused ? "paused; p continues, q ends" : "p pauses, q ends"
+                let note = isPaused ? "paused; p resumes, q quits" : "p pauses, q quits"
                 LiveScreen.draw(
                     TopText(view: shown, palette: palette, cluster: connection.cluster).lines(
                         columns: size.columns, rows: size.rows, note: note))
             } else {
                 let failures = poll.read(\.failures) ?? []
-                LiveScreen.draw(["no node has answered yet; q ends"] + failures.map(\.message))
+                LiveScreen.draw(["no node has responded yet; q quits"] + failures.map(\.message))
             }
             return false
         }

@@ -28,7 +28,8 @@ struct TopText {
         let status = view.status
         if let seconds = view.silentSeconds {
             return [
-                "cluster \(status.clusterName ?? status.clusterID ?? Wording.absent): \(palette.bad("no node has answered for \(Int(seconds)) s"))"
+                "cluster \(status.clusterName ?? status.clusterID ?? Wording.absent): "
+                    + palette.bad("no node has responded for \(Int(seconds)) s")
             ]
         }
         var table = Table(["leader", "\(status.leader ?? "none"), term \(status.term)"])
@@ -47,7 +48,7 @@ struct TopText {
 
     /// `db2 is next; automatic after 3 s`. The reason for a pause comes last, because a narrow window cuts it.
     private static func text(_ failover: TopView.Failover) -> String {
-        let next = failover.next.map { "\($0) is next; " } ?? (failover.settings == nil ? "" : "no server is next; ")
+        let next = failover.next.map { "\($0) is next; " } ?? (failover.settings == nil ? "" : "no candidate; ")
         guard failover.automatic else { return next + "not automatic" }
         if let reason = failover.paused { return next + "paused: \(reason)" }
         return next + "automatic" + (failover.settings.map { " after \($0.detectAfter) s" } ?? "")
@@ -125,7 +126,7 @@ struct TopText {
 
     private var consumers: [String] {
         guard !view.consumers.isEmpty else { return [] }
-        var table = Table(["CONSUMER", "STATE", "CONNECTED", "UNSENT", "KEPT FOR IT", "RATE"])
+        var table = Table(["CONSUMER", "STATE", "CONNECTED", "UNSENT", "RETAINED", "RATE"])
         for consumer in view.consumers {
             table.add([
                 consumer.name, "\(consumer.state)", consumer.connected ? "yes" : "no", Wording.transactions(consumer.lagTransactions),

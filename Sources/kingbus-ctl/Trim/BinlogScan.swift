@@ -44,8 +44,8 @@ struct BinlogScan: ~Copyable {
             guard error.code != .unsupported else {
                 throw ToolError(
                     .failure, file: String(path[..<(path.lastIndex(of: "/") ?? path.endIndex)]),
-                    "the server's logs are encrypted (binlog_encryption=ON), and encrypted files cannot be cut",
-                    hint: "start the server as it is; kingbus-ctl servers list then shows what happens to the transactions that only it has"
+                    "the server's binlogs are encrypted (binlog_encryption=ON), and encrypted files cannot be trimmed",
+                    hint: "start the server as it is; kingbus-ctl servers list then shows how its unacknowledged transactions are handled"
                 )
             }
         }

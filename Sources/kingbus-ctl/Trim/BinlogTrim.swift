@@ -41,12 +41,13 @@ struct BinlogTrim {
         // The server must not start before this is done.
         defer { withExtendedLifetime(stopped) {} }
         let binlog = try CrashedBinlog(try stopped.lastBinlog(index: index))
-        guard binlog.head.isInUse else { return Result(reason: "the server was shut down in good order") }
+        guard binlog.head.isInUse else { return Result(reason: "the server was shut down cleanly") }
         guard try !stopped.hasBypassMark else {
-            return Result(reason: "it has the mark of a bypass, so its last commits may have been reported", needsAttention: true)
+            return Result(
+                reason: "the server has a bypass marker, so its last commits may have been confirmed to clients", needsAttention: true)
         }
         guard let earlier = binlog.head.earlier else {
-            return Result(reason: "\(binlog.path) does not list the transactions of earlier files", needsAttention: true)
+            return Result(reason: "\(binlog.path) does not list the GTIDs of earlier files", needsAttention: true)
         }
         let surplus: GTIDSet
         let answer: TrimAnswer
@@ -87,7 +88,7 @@ struct BinlogTrim {
 
     private static func set(_ answer: TrimAnswer) throws(ToolError) -> GTIDSet {
         do throws(CodecError) { return try GTIDSet(parsing: answer.gtidSet) } catch {
-            throw ToolError(.failure, "the cluster's answer is not a GTID set: \(error.reason)")
+            throw ToolError(.failure, "the cluster's response is not a GTID set: \(error.reason)")
         }
     }
 }

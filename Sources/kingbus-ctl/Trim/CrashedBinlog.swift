@@ -26,8 +26,10 @@ struct CrashedBinlog {
     func reasonToKeep(_ surplus: GTIDSet, answeredAt: UInt64?) throws(ToolError) -> String? {
         var scan = try BinlogScan(path, watching: surplus, after: answeredAt.map(LastAnswer.init))
         while try scan.next() != nil {}
-        if let gtid = scan.order.reported { return "the server has reported \(gtid) as done, because its client has committed again" }
-        return scan.late.map { "the server may have reported \($0) as done: \(LastAnswer.objection)" }
+        if let gtid = scan.order.reported {
+            return "\(gtid) must have been confirmed to its client, because that client committed again afterwards"
+        }
+        return scan.late.map { "the server may have confirmed \($0) to its client: \(LastAnswer.objection)" }
     }
 
     /// Cuts transactions from the end of the file, and keeps them in another one. MySQL then rolls them back when it starts.
@@ -44,7 +46,7 @@ struct CrashedBinlog {
         let copy = "\(folder)/kingbus-cut-\(first.gtid.description.replacing(":", with: "-")).binlog"
         try keep(from: first.offset, in: copy)
         // The name of the copy must survive a failure of the machine as well.
-        guard OutputFile.syncFolder(of: copy) else { throw Self.systemError("its folder cannot be synced", copy) }
+        guard OutputFile.syncFolder(of: copy) else { throw Self.systemError("cannot fsync its directory", copy) }
         try truncate(to: first.offset)
         return copy
     }
@@ -61,7 +63,7 @@ struct CrashedBinlog {
                     "the cluster has the transaction \(found.gtid), but not \(first.gtid) before it")
             }
         }
-        guard let first else { throw ToolError(.failure, file: path, "the transactions \(surplus) are not in it") }
+        guard let first else { throw ToolError(.failure, file: path, "the file does not contain the transactions \(surplus)") }
         return first
     }
 
@@ -70,7 +72,7 @@ struct CrashedBinlog {
         var input = try ByteInput(path: path)
         var output = try OutputFile(path: copy, mode: 0o600)
         var beginning = BinlogMagic.plain
-        guard try input.fill(atLeast: head.end) >= head.end else { throw ToolError(.damaged, file: path, "its first event is cut off") }
+        guard try input.fill(atLeast: head.end) >= head.end else { throw ToolError(.damaged, file: path, "the first event is truncated") }
         // The end position 0 shows readers that the events have the positions of another file.
         do throws(CodecError) {
             try FormatDescriptionEvent.encode(
@@ -87,9 +89,11 @@ struct CrashedBinlog {
 
     private func truncate(to size: UInt64) throws(ToolError) {
         let descriptor = open(path, O_WRONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { throw Self.systemError("it cannot be opened for writing", path) }
+        guard descriptor >= 0 else { throw Self.systemError("cannot open the file for writing", path) }
         defer { close(descriptor) }
-        guard ftruncate(descriptor, off_t(size)) == 0, fsync(descriptor) == 0 else { throw Self.systemError("it cannot be cut", path) }
+        guard ftruncate(descriptor, off_t(size)) == 0, fsync(descriptor) == 0 else {
+            throw Self.systemError("cannot truncate the file", path)
+        }
     }
 
     private static func systemError(_ reason: String, _ path: String) -> ToolError {

@@ -27,17 +27,19 @@ final class StoppedServer {
     static func open(_ directory: String) throws(ToolError) -> StoppedServer {
         let directory = directory.count > 1 && directory.hasSuffix("/") ? String(directory.dropLast()) : directory
         let identity = "\(directory)/auto.cnf"
-        guard let uuid = serverUUID(in: try text(identity)) else { throw ToolError(.failure, file: identity, "it has no server-uuid") }
+        guard let uuid = serverUUID(in: try text(identity)) else {
+            throw ToolError(.failure, file: identity, "the file has no server-uuid")
+        }
         // InnoDB locks its first file while the server runs.
         let data = "\(directory)/ibdata1"
         let lock = Glibc.open(data, O_RDWR | O_CLOEXEC)
-        guard lock >= 0 else { throw ToolError(.failure, file: data, "it cannot be opened: \(String(cString: strerror(errno)))") }
+        guard lock >= 0 else { throw ToolError(.failure, file: data, "cannot open the file: \(String(cString: strerror(errno)))") }
         var whole = flock()
         whole.l_type = Int16(F_WRLCK)
         whole.l_whence = Int16(SEEK_SET)
         guard fcntl(lock, F_SETLK, &whole) == 0 else {
             close(lock)
-            throw ToolError(.failure, file: data, "the server runs", hint: "run this command before it starts, as in the page rejoin.md")
+            throw ToolError(.failure, file: data, "the server is running", hint: "run this command before mysqld starts; see rejoin.md")
         }
         return StoppedServer(directory, uuid, lock: lock)
     }
@@ -75,7 +77,7 @@ final class StoppedServer {
     /// - Parameter index: the file of `--log-bin-index`; nil to look for it in the data directory.
     func lastBinlog(index: String?) throws(ToolError) -> String {
         if let index {
-            guard let last = try lastFile(of: index) else { throw ToolError(.failure, file: index, "it names no file") }
+            guard let last = try lastFile(of: index) else { throw ToolError(.failure, file: index, "the index file lists no binlog") }
             return last
         }
         let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
@@ -93,8 +95,8 @@ final class StoppedServer {
         if found.isEmpty, let failure { throw failure }
         guard found.count == 1 else {
             throw ToolError(
-                .failure, file: directory, found.isEmpty ? "it has no binary log" : "it has several binary logs",
-                hint: "name the file of the server's log_bin_index with --log-bin-index")
+                .failure, file: directory, found.isEmpty ? "no binlog was found" : "several sets of binlogs were found",
+                hint: "specify the server's log_bin_index file with --log-bin-index")
         }
         return found[0]
     }

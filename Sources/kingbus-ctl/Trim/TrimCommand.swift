@@ -7,21 +7,22 @@ import Terminal
 struct TrimCommand: CtlCommand {
     static let configuration = CommandConfiguration(
         commandName: "trim",
-        abstract: "Removes what only a crashed primary has from its binary log, before it starts again.",
+        abstract: "Remove unacknowledged transactions from a crashed primary's binlog before it restarts.",
         discussion: """
-            Run this on the server's machine before each start of mysqld, as the same user:
+            Run this command on the server's host before each start of mysqld, as the same user:
 
               ExecStartPre=-/usr/bin/kingbus-ctl servers trim /var/lib/mysql
 
-            If another server has become the primary, the last transactions of the crashed one may be missing in the cluster. The server has not \
-            reported them to clients as done. This command removes them from the last file of the binary log, and keeps them in a file named \
-            kingbus-cut-….binlog in the data directory. MySQL then rolls them back, and the server can replicate at once.
+            If another server has been promoted, the cluster may not have the last transactions of the crashed primary. These transactions \
+            were never confirmed to clients. The command removes them from the last binlog file and saves them in kingbus-cut-….binlog in \
+            the data directory. MySQL then rolls them back during crash recovery, and the server can replicate immediately.
 
-            Nothing is changed if the server was shut down in good order, is still the primary, has accepted clients since it was replaced, or \
-            if the cluster does not answer. The server can start in any case. A binary log that is encrypted (binlog_encryption=ON) cannot be trimmed.
+            Nothing is changed if the server was shut down cleanly, is still the primary, or has accepted clients since it was replaced, \
+            or if the cluster does not respond. The server can start in any case. An encrypted binlog (binlog_encryption=ON) cannot be \
+            trimmed.
 
             EXIT CODES
-              0 the transactions were removed, or nothing had to be; 1 the server's files cannot be used
+              0 the transactions were removed, or there was nothing to remove, 1 the server's files cannot be used
             """
     )
 
@@ -31,11 +32,11 @@ struct TrimCommand: CtlCommand {
     var directory: String
 
     @Option(
-        help: ArgumentHelp("The file of the server's log_bin_index. (default: the one in the data directory)", valueName: "file"))
+        help: ArgumentHelp("The server's log_bin_index file. (default: the one in the data directory)", valueName: "file"))
     var logBinIndex: String?
 
     @Option(
-        help: ArgumentHelp("After a crash, the longest time to wait for a node and for the failover. (default: 30s)", valueName: "time"),
+        help: ArgumentHelp("After a crash, the maximum time to wait for a node and for the failover. (default: 30s)", valueName: "time"),
         transform: WaitTime.init(typed:))
     var timeout: WaitTime?
 
@@ -47,17 +48,17 @@ struct TrimCommand: CtlCommand {
                 claim: { (name, content) async throws(ToolError) in
                     try await client.call(API.trimServer(name), content)
                 })
-        } catch { throw ToolError(.failure, "nothing was cut: \(error)") }
+        } catch { throw ToolError(.failure, "nothing was trimmed: \(error)") }
         switch connection.output {
         case .json: StandardStreams.write(try JSON.encode(result) + [UInt8(ascii: "\n")])
         case .table:
             if let file = result.keptIn {
-                StandardStreams.write(Array("cut from the binary log: \(result.gtidSet)\nkept in \(file)\n".utf8))
+                StandardStreams.write(Array("trimmed from the binlog: \(result.gtidSet)\nsaved in \(file)\n".utf8))
             }
         }
         if let reason = result.reason {
             let level = result.needsAttention ? LogLevel.warning : .notice
-            level.logLine("nothing was cut: \(reason)", tool: "kingbus-ctl", threshold: connection.logLevel)
+            level.logLine("nothing was trimmed: \(reason)", tool: "kingbus-ctl", threshold: connection.logLevel)
         }
         return .success
     }

@@ -6,12 +6,12 @@ import Job
 struct UpstreamCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "upstream",
-        abstract: "Shows or changes the MySQL server that the cluster reads the binlog from.",
+        abstract: "Show or change the MySQL server that the cluster reads the binlog from.",
         subcommands: [Show.self, Set.self, Switch.self, Start.self, Stop.self, Skip.self, Acknowledge.self]
     )
 
     struct Show: CtlCommand {
-        static let configuration = CommandConfiguration(abstract: "Shows the upstream and the state of the connection to it.")
+        static let configuration = CommandConfiguration(abstract: "Show the upstream and the state of the connection to it.")
 
         @OptionGroup var connection: ConnectionOptions
 
@@ -24,19 +24,19 @@ struct UpstreamCommand: AsyncParsableCommand {
 
     struct Set: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Sets the upstream, and other servers to use if it fails.",
+            abstract: "Set the upstream server and optional fallback servers.",
             discussion: """
-                Kingbus reads from the first server that it can use. It cannot use a server that does not answer, lacks transactions that \
+                Kingbus reads from the first usable server. A server is not usable if it does not respond, is missing transactions that \
                 Kingbus has, or replicates from Kingbus.
 
-                A URL takes the options of MySQL's clients: ssl-mode, ssl-ca, and ssl-cert with ssl-key for an account that requires a \
-                client certificate. Each node reads these files from its own disk, under the same paths, before each connection.
+                A URL accepts the MySQL client options ssl-mode and ssl-ca, and ssl-cert with ssl-key for an account that requires a \
+                client certificate. Each node reads these files from the same paths on its own disk before each connection.
 
-                The password is taken from --password-file, else from the environment (KINGBUS_UPSTREAM_PASSWORD or MYSQL_PWD). Without \
-                either, the command asks for it. If an upstream is set already, the command also asks before it replaces it.
+                The password is read from --password-file, then from the environment (KINGBUS_UPSTREAM_PASSWORD or MYSQL_PWD); otherwise \
+                the command prompts for it. If an upstream is already set, the command asks for confirmation before replacing it.
 
-                If Kingbus reads from a server now, the command first tries the new ones. If it can use none of them, and none will catch up \
-                soon, the upstream stays as it is, and the error gives the reasons.
+                If Kingbus is currently reading from a server, the command first tests the new servers. If none of them is usable or about \
+                to catch up, the upstream is left unchanged, and the error lists the reasons.
 
                 EXAMPLES
                   kingbus-ctl upstream set mysql://repl@db1:3306
@@ -48,13 +48,13 @@ struct UpstreamCommand: AsyncParsableCommand {
         @OptionGroup var confirmation: Confirmation
 
         @Argument(
-            help: ArgumentHelp("Servers, as mysql://user@host:port?ssl-mode=required. The first is tried first.", valueName: "url"))
+            help: ArgumentHelp("Servers, as mysql://user@host:port?ssl-mode=required. They are tried in this order.", valueName: "url"))
         var urls: [String]
 
         @Option(help: ArgumentHelp("A file with the user's password.", valueName: "file"))
         var passwordFile: String?
 
-        @Flag(help: "Replace the upstream even if none of the new servers can be read from now.")
+        @Flag(help: "Replace the upstream even if none of the new servers is currently usable.")
         var force = false
 
         func validate() throws {
@@ -66,10 +66,10 @@ struct UpstreamCommand: AsyncParsableCommand {
             let current = try await client.call(API.upstream)
             let list = candidates.urls.joined(separator: ", ")
             if !current.urls.isEmpty {
-                let change = "Replaces the upstream \(current.urls.joined(separator: ", ")) by \(list)"
+                let change = "Replaces the upstream \(current.urls.joined(separator: ", ")) with \(list)"
                 guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             } else if confirmation.dryRun {
-                _ = try connection.dialogue(with: confirmation).allows("Sets the upstream \(list)")
+                _ = try connection.dialogue(with: confirmation).allows("Sets the upstream to \(list)")
                 return .success
             }
             let change = UpstreamChange(
@@ -82,7 +82,7 @@ struct UpstreamCommand: AsyncParsableCommand {
     }
 
     struct Start: CtlCommand {
-        static let configuration = CommandConfiguration(abstract: "Starts to read from the upstream again.")
+        static let configuration = CommandConfiguration(abstract: "Resume reading from the upstream.")
 
         @OptionGroup var connection: ConnectionOptions
 
@@ -94,10 +94,11 @@ struct UpstreamCommand: AsyncParsableCommand {
 
     struct Acknowledge: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Decides whether the cluster acknowledges the commits of a semi-synchronous upstream, or only listens.",
+            abstract: "Enable or disable sending semi-sync ACKs to the upstream.",
             discussion: """
-                A new cluster only listens if its upstream has other semi-synchronous replicas. With on, one acknowledgement of the cluster is \
-                enough for a commit, so these replicas may lack it. servers add also switches this on.
+                If its upstream has other semi-sync replicas, a new cluster is listen-only: it reads the binlog but sends no ACKs. With \
+                on, the cluster's ACK alone is enough for a commit, so the other replicas may not have received it. servers add also \
+                enables ACKs.
 
                 EXAMPLES
                   kingbus-ctl upstream acknowledge on
@@ -115,11 +116,11 @@ struct UpstreamCommand: AsyncParsableCommand {
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let change =
                 state == .on
-                ? "Acknowledges commits; the upstream then reports them although its other replicas may lack them"
-                : "Acknowledges no more commits; they wait for the upstream's other semi-synchronous replicas, also if there are none"
+                ? "Enables semi-sync ACKs; the upstream then confirms commits to clients even if its other replicas do not have them"
+                : "Disables semi-sync ACKs; commits then wait for the upstream's other semi-sync replicas, even if there are none"
             guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             try print(try await client.request(API.setAcknowledging, AcknowledgeChange(enabled: state == .on))) {
-                state == .on ? "the cluster acknowledges commits\n" : "the cluster only listens\n"
+                state == .on ? "the cluster acknowledges commits\n" : "the cluster is listen-only and sends no semi-sync ACKs\n"
             }
             return .success
         }
@@ -127,11 +128,11 @@ struct UpstreamCommand: AsyncParsableCommand {
 
     struct Skip: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Continues without transactions that no server can send any more.",
+            abstract: "Skip transactions that are no longer available from any server.",
             discussion: """
-                Use this if the upstream has purged transactions that Kingbus never received. That happens after SET GLOBAL gtid_purged = \
-                '+…', which restored dumps contain. Kingbus then counts the transactions as executed and purged, and continues with the \
-                next ones. A replica that does not have them needs the same: SET GLOBAL gtid_purged = '+…'.
+                Use this command if the upstream has purged transactions that Kingbus never received. This happens after SET GLOBAL \
+                gtid_purged = '+…', which is part of restored SQL dumps. Kingbus then treats the transactions as executed and purged, and \
+                continues with the next ones. On a replica that does not have them, also run SET GLOBAL gtid_purged = '+…'.
 
                 EXAMPLES
                   kingbus-ctl upstream skip --gtid 11111111-1111-1111-1111-111111111111:1-50
@@ -143,7 +144,7 @@ struct UpstreamCommand: AsyncParsableCommand {
         @Option(help: ArgumentHelp("The transactions, as a GTID set.", valueName: "set"))
         var gtid: String
 
-        @Flag(help: "Accept the gap even if no server of the upstream reports that it has purged the transactions.")
+        @Flag(help: "Accept the gap even if no upstream server reports the transactions as purged.")
         var force = false
 
         func validate() throws {
@@ -159,9 +160,9 @@ struct UpstreamCommand: AsyncParsableCommand {
 
     struct Stop: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Stops reading from the upstream until you start it again.",
+            abstract: "Stop reading from the upstream until you start it again.",
             discussion: """
-                Replicas get no new transactions in the meantime. With semi-sync, clients of the upstream wait for an acknowledgement.
+                Replicas receive no new transactions in the meantime. With semi-sync, commits on the upstream block waiting for an ACK.
                 """
         )
 
@@ -172,7 +173,7 @@ struct UpstreamCommand: AsyncParsableCommand {
             let isAwaited = try await client.call(API.status).upstream.semiSync
             let change =
                 "Stops reading from the upstream; replicas get no new transactions"
-                + (isAwaited ? ", and all commits at the primary wait" : "")
+                + (isAwaited ? ", and all commits on the primary block" : "")
             guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             try print(try await client.request(API.stopUpstream)) { "upstream stopped\n" }
             return .success

@@ -6,15 +6,15 @@ import MySQLWire
 extension UpstreamCommand {
     struct Switch: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Reads from another server, after a comparison of its transactions with those of the cluster.",
+            abstract: "Switch the upstream to another server after comparing GTID sets.",
             discussion: """
-                The new server must have all transactions that Kingbus has, and none that only it has. Otherwise the command prints \
-                the difference and changes nothing, unless you accept it with --force. If the new server still receives transactions, the \
-                command first gives it some seconds to catch up. The new server replaces all servers of the upstream, and the command waits \
-                until the cluster reads from it.
+                The new server must have all transactions that Kingbus has, and no errant transactions. Otherwise the command prints the \
+                difference and changes nothing, unless you accept the difference with --force. If the new server is still receiving \
+                transactions, the command first gives it a few seconds to catch up. The new server replaces all configured upstream \
+                servers, and the command waits until the cluster reads from it.
 
-                Even with --force, these servers are refused, because replicas would miss transactions: one that has other transactions \
-                under the same GTIDs, one that has lost its own, and one that has purged transactions that Kingbus lacks.
+                Even with --force, a server is refused if it has different transactions under the same GTIDs, has lost its own \
+                transactions, or has purged transactions that Kingbus is missing, because replicas would miss transactions.
 
                 The password is taken from the same places as for upstream set.
 
@@ -36,11 +36,14 @@ extension UpstreamCommand {
         @Option(help: ArgumentHelp("A file with the user's password.", valueName: "file"))
         var passwordFile: String?
 
-        @Flag(help: "Accept that the server lacks transactions that Kingbus has, or has additional ones, which all replicas will get.")
+        @Flag(
+            help: """
+                Accept a server that is missing transactions that Kingbus has, or has extra transactions, which all replicas will receive.
+                """)
         var force = false
 
         @Option(
-            help: ArgumentHelp("The longest time to wait, as 500ms, 30s, 5m, 1h. (default: 60s)", valueName: "time"),
+            help: ArgumentHelp("Maximum time to wait, such as 500ms, 30s, 5m, 1h. (default: 60s)", valueName: "time"),
             transform: WaitTime.init(typed:))
         var timeout: WaitTime?
 
@@ -85,8 +88,8 @@ extension UpstreamCommand {
                 if let address, address == wanted, upstream.state == .running { return address }
                 guard .now < deadline else {
                     throw ToolError(
-                        .timedOut, "the upstream was changed, but nothing is read from it yet: \(upstream.reason ?? "\(upstream.state)")",
-                        hint: "kingbus-ctl status shows when it is")
+                        .timedOut, "the upstream was changed, but reading has not started yet: \(upstream.reason ?? "\(upstream.state)")",
+                        hint: "check the progress with kingbus-ctl status")
                 }
                 try? await Task.sleep(for: Self.pollInterval)
             }

@@ -13,19 +13,19 @@ struct UpstreamURLs: Hashable {
     init(parsing texts: [String]) throws(ToolError) {
         for text in texts {
             guard !text.hasPrefix("-") else {
-                throw ToolError(.usage, "an option is unknown", hint: "see kingbus-ctl upstream --help")
+                throw ToolError(.usage, "unknown option", hint: "see kingbus-ctl upstream --help")
             }
             let url: MySQLURL
             // The error does not repeat the text, which may contain a password.
             do { url = try MySQLURL(parsing: text) } catch { throw ToolError(.usage, error.reason) }
             guard !url.user.isEmpty else {
-                throw ToolError(.usage, "\(url.withoutPassword) has no user", hint: "write mysql://user@host:port")
+                throw ToolError(.usage, "\(url.withoutPassword) has no user", hint: "use the form mysql://user@host:port")
             }
             if let found = url.password {
                 guard password == nil || password == found else {
                     throw ToolError(
                         .usage, "the URLs have different passwords",
-                        hint: "all servers must accept the same one; give it with --password-file")
+                        hint: "all servers must accept the same password; specify it with --password-file")
                 }
                 password = found
             }
@@ -39,11 +39,11 @@ struct UpstreamURLs: Hashable {
     func password(file: String?, _ logLevel: LogLevel) throws(ToolError) -> String? {
         if password != nil {
             LogLevel.warning.logLine(
-                "other users of this machine can see a password in a URL; use --password-file", tool: "kingbus-ctl", threshold: logLevel)
+                "other users on this host can see a password in a URL; use --password-file", tool: "kingbus-ctl", threshold: logLevel)
         }
         if let file { return try SecretFile.read(file) }
         if let password { return password }
         for variable in ["KINGBUS_UPSTREAM_PASSWORD", "MYSQL_PWD"] { if let value = getenv(variable) { return String(cString: value) } }
-        return PasswordInput.ask("Password of the upstream's user: ")?.withBytes { String(decoding: $0, as: UTF8.self) }
+        return PasswordInput.ask("Password of the upstream user: ")?.withBytes { String(decoding: $0, as: UTF8.self) }
     }
 }

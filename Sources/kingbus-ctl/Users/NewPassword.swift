@@ -8,7 +8,7 @@ import Terminal
 struct NewPassword: ParsableArguments {
     private static let minLength = 12
 
-    @Option(help: ArgumentHelp("A file with the password in its first line (default: ask for it).", valueName: "file"))
+    @Option(help: ArgumentHelp("A file with the password on its first line (default: prompt).", valueName: "file"))
     var passwordFile: String?
 
     /// - Parameter warn: gets the reason if only other clients than MySQL's replicas can use the password.
@@ -18,16 +18,16 @@ struct NewPassword: ParsableArguments {
         guard !password.contains("\u{fffd}") else { throw ToolError(.usage, "the password is not valid UTF-8") }
         ReplicaPassword.objection(toByteCount: password.utf8.count).map(warn)
         if password.count < Self.minLength {
-            warn("a password with fewer than \(Self.minLength) characters can be guessed, and this one reads all rows")
+            warn("a password with fewer than \(Self.minLength) characters can be guessed, and this user can read every row in the binlog")
         }
         return password
     }
 
     private func typed(for user: String) throws(ToolError) -> String {
         guard let first = PasswordInput.ask("New password of \(user): "), !first.isEmpty else {
-            throw ToolError(.usage, "no password is given", hint: "name a file with --password-file")
+            throw ToolError(.usage, "no password was given", hint: "specify a file with --password-file")
         }
-        guard PasswordInput.ask("The same again: ") == first else { throw ToolError(.usage, "the two passwords differ") }
+        guard PasswordInput.ask("Repeat the password: ") == first else { throw ToolError(.usage, "the passwords do not match") }
         return first.withBytes { String(decoding: $0, as: UTF8.self) }
     }
 }

@@ -7,21 +7,21 @@ import Job
 struct RotateCommand: CtlCommand {
     static let configuration = CommandConfiguration(
         commandName: "rotate",
-        abstract: "Changes the passwords that the cluster can change itself, while clients write.",
+        abstract: "Rotate the passwords that the cluster manages, without interrupting writes.",
         discussion: """
-            servers is the password of Kingbus's user at the MySQL servers. The command writes the new one to the cluster's password-file. \
-            The old one works until all servers have the new one.
+            servers is the password of the Kingbus account on the MySQL servers. The command writes the new password to the cluster's \
+            password-file. The old password stays valid until all servers have the new one.
 
-            replicas is the password with which the registered servers log in at the nodes. Each copy of a server's data has it.
+            replicas is the password that the registered servers use to log in to the nodes. Every copy of a server's data contains it.
 
-            For other users, see users passwd. For the tokens, the authority and the secret, see init --renew.
+            For other users, see users passwd. For the tokens, the CA and the secret, see init --renew.
 
             EXAMPLES
               kingbus-ctl -c shop rotate
               kingbus-ctl -c shop rotate replicas --yes
 
             EXIT CODES
-              0 the old passwords are refused, 2 a server is away or delayed: run the command again later
+              0 the old passwords no longer work, 2 a server is unreachable or delayed: run the command again later
             """
     )
 
@@ -31,7 +31,9 @@ struct RotateCommand: CtlCommand {
     @Argument(help: ArgumentHelp("The passwords to change. (default: both)", valueName: "password"))
     var passwords: [RotateJob.Password] = []
 
-    @Option(help: ArgumentHelp("The file that gets the new password of Kingbus's user. (default: that of the cluster)", valueName: "file"))
+    @Option(
+        help: ArgumentHelp(
+            "The file to write the Kingbus account's new password to. (default: the cluster's password-file)", valueName: "file"))
     var passwordFile: String?
 
     func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {

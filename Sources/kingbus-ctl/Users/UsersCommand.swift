@@ -7,7 +7,7 @@ import Job
 struct UsersCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "users",
-        abstract: "Shows or changes the users that replicas and tools log in as at the MySQL port.",
+        abstract: "Manage the users with which replicas and CDC tools log in to the nodes' MySQL port.",
         discussion: """
             Changes apply to all nodes.
 
@@ -20,7 +20,7 @@ struct UsersCommand: AsyncParsableCommand {
 
     struct List: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Shows the users, and how many replicas are connected as each.")
+            abstract: "Show the users and the number of replicas connected as each.")
 
         @OptionGroup var connection: ConnectionOptions
 
@@ -33,10 +33,10 @@ struct UsersCommand: AsyncParsableCommand {
 
     struct Add: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Adds a user.",
+            abstract: "Add a user.",
             discussion: """
-                As long as there are no users, nodes that listen on 127.0.0.1 accept every user and password, unless they have \
-                --mysql-require-user. That ends with the first user.
+                Until the first user is added, nodes that listen on 127.0.0.1 accept any user name and password, unless they run with \
+                --mysql-require-user.
 
                 EXAMPLES
                   kingbus-ctl users add cdc
@@ -51,7 +51,7 @@ struct UsersCommand: AsyncParsableCommand {
         @Argument(help: "The user's name.")
         var name: String
 
-        @Flag(help: "Let the user ask for the definitions of tables, as canal and go-mysql do. See users definitions.")
+        @Flag(help: "Allow the user to query table definitions, as canal and go-mysql do. See users definitions.")
         var definitions = false
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
@@ -60,7 +60,7 @@ struct UsersCommand: AsyncParsableCommand {
             let answer = try await client.request(API.addUser, addition)
             try print(answer) { () throws(ToolError) in
                 let isFirst = try answer.decoded().users.count == 1
-                return "user \(name) added\n" + (isFirst ? "it is the only user: nobody else can log in any more\n" : "")
+                return "user \(name) added\n" + (isFirst ? "this is the only user: no other user can log in from now on\n" : "")
             }
             if let warning = try answer.decoded().warning { warn(warning) }
             return .success
@@ -69,12 +69,14 @@ struct UsersCommand: AsyncParsableCommand {
 
     struct Passwd: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Changes a user's password.",
+            abstract: "Change a user's password.",
             discussion: """
-                Without --keep-old, the old password stops working at once for new logins. With it, both passwords work until the time is \
-                over, so that you can change the replicas one after the other. Only the last password is kept, not the ones before it.
+                Without --keep-old, the old password immediately stops working for new logins. With --keep-old, both passwords work for \
+                the specified time, so that you can update the replicas one at a time. Only the previous password is kept, not earlier \
+                ones.
 
-                To change the time, run the command again with the same new password. Without --keep-old, this disables the old password.
+                To change that time, run the command again with the same new password. Doing so without --keep-old disables the old \
+                password.
 
                 EXAMPLES
                   kingbus-ctl users passwd repl --password-file new.txt --keep-old 1d
@@ -90,11 +92,12 @@ struct UsersCommand: AsyncParsableCommand {
         var name: String
 
         @Option(
-            help: ArgumentHelp("How long the old password still works, as 12h or 1d.", valueName: "time"), transform: AgeAmount.init(typed:)
+            help: ArgumentHelp("How long the old password stays valid, such as 12h or 1d.", valueName: "time"),
+            transform: AgeAmount.init(typed:)
         )
         var keepOld: AgeAmount?
 
-        @Flag(help: "Also end all connections of the user. Without it, they stay open.")
+        @Flag(help: "Also close all connections of the user. By default, they stay open.")
         var disconnect = false
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
@@ -103,7 +106,7 @@ struct UsersCommand: AsyncParsableCommand {
             let answer = try await client.request(API.changePassword, change)
             try print(answer) { () throws(ToolError) in
                 let end = try answer.decoded().users.first { $0.name == name }?.oldPasswordUntil
-                return "password of \(name) set; \(end.map { "the old one works until \($0)" } ?? "no older one works")\n"
+                return "password of \(name) set; \(end.map { "the old one works until \($0)" } ?? "no older password works")\n"
             }
             return .success
         }
@@ -111,13 +114,13 @@ struct UsersCommand: AsyncParsableCommand {
 
     struct Definitions: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Decides whether a user may ask for the definitions of tables.",
+            abstract: "Allow or forbid a user to query table definitions.",
             discussion: """
-                Nodes pass this user's SHOW DATABASES, SHOW TABLES, SHOW CREATE TABLE, SHOW COLUMNS, DESCRIBE and SHOW INDEX to the upstream, \
-                and simple SELECTs of definitions from information_schema. \
-                They never read rows there. The change applies at once, also to open connections.
+                The nodes forward this user's SHOW DATABASES, SHOW TABLES, SHOW CREATE TABLE, SHOW COLUMNS, DESCRIBE and SHOW INDEX \
+                statements to the upstream, as well as simple SELECTs of definitions from information_schema. They never read table rows \
+                there. The change takes effect immediately, including for open connections.
 
-                The command warns if the upstream's user lacks a privilege for these statements.
+                The command warns if the upstream user is missing a privilege for these statements.
 
                 EXAMPLES
                   kingbus-ctl users definitions canal on
@@ -145,9 +148,9 @@ struct UsersCommand: AsyncParsableCommand {
 
     struct Remove: CtlCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Removes a user.",
+            abstract: "Remove a user.",
             discussion: """
-                Its connections are ended at all nodes. The last user cannot be removed.
+                The user's connections are closed on all nodes. The last user cannot be removed.
 
                 EXAMPLES
                   kingbus-ctl users remove cdc
@@ -166,10 +169,10 @@ struct UsersCommand: AsyncParsableCommand {
                 throw ToolError(.failure, "there is no user '\(name)'", hint: "kingbus-ctl users list shows all users")
             }
             let answer = try await client.request(API.removeUser(name))
-            var connected = "\(Wording.count(user.replicas, "reader was", "readers were")) connected as \(name)"
+            var connected = "\(Wording.count(user.replicas, "binlog client was", "binlog clients were")) connected as \(name)"
             // Nodes before release 0.7.0 end no connections.
             let isEnded = user.replicas == 0 ? true : try await client.call(API.status).hasRotation
-            connected += isEnded ? ", and lost the connection\n" : "; restart the nodes that run an older release to end that\n"
+            connected += isEnded ? ", and lost the connection\n" : "; restart the nodes that run an older release to disconnect them\n"
             try print(answer) { "user \(name) removed\n" + (user.replicas > 0 ? connected : "") }
             return .success
         }

@@ -96,7 +96,7 @@ struct Agreement {
         var lines: [String] = []
         if let difference {
             let sides = groups.map { $0.joined(separator: ", ") }.joined(separator: " | ")
-            let place = "entry \(difference.index) on" + (difference.isFirst ? "" : ", or an earlier one that is purged")
+            let place = "entry \(difference.index) onward" + (difference.isFirst ? "" : ", or from an earlier entry that was purged")
             lines.append("the logs differ from \(place): \(sides)")
         } else if compared.count == 1 {
             lines.append("\(compared[0].name) has the log up to entry \(index): \(Wording.set(gtidSet))")

@@ -23,8 +23,8 @@ struct ClusterVerification {
             let index = lowest.node.appliedIndex
         else {
             throw ToolError(
-                .unreachable, "no member answers: \(candidates.compactMap(\.node.problem).joined(separator: ", "))",
-                hint: "name the nodes' --admin-listen addresses with --admin")
+                .unreachable, "no member responds: \(candidates.compactMap(\.node.problem).joined(separator: ", "))",
+                hint: "specify the nodes' --admin-listen addresses with --admin")
         }
         for position in candidates.indices {
             guard let endpoint = candidates[position].endpoint else { continue }
@@ -75,14 +75,14 @@ struct ClusterVerification {
                 let status = try await API.status.read(from: endpoint, with: get)
                 guard status.node == member.name, status.clusterID == cluster.clusterID else {
                     // An address of --admin usually belongs to another member, which is no problem.
-                    if endpoint == known { node.problem = "'\(status.node)' answers at \(endpoint)" }
+                    if endpoint == known { node.problem = "a different node, '\(status.node)', responds at \(endpoint)" }
                     continue
                 }
                 node.admin = endpoint
                 node.appliedIndex = status.appliedIndex
                 node.executedGTIDSet = status.executedGTIDSet
                 guard status.appliedIndex > 0 else {
-                    node.problem = "it has not applied anything yet"
+                    node.problem = "no entries applied yet"
                     return Candidate(node: node, endpoint: nil)
                 }
                 node.problem = nil
@@ -91,7 +91,7 @@ struct ClusterVerification {
                 if endpoint == known { node.problem = error.message }
             }
         }
-        node.problem = node.problem ?? "no admin address is known"
+        node.problem = node.problem ?? "its admin address is unknown"
         return Candidate(node: node, endpoint: nil)
     }
 
