@@ -33,11 +33,11 @@ struct LoginName {
         self.user = user
         bounds = Result { () throws(Flaw) in
             guard name.utf8.count <= Self.maxBytes else {
-                throw Flaw(reason: "the name has more than \(Self.maxBytes) bytes, so the client may have cut off a part of it")
+                throw Flaw(reason: "the name exceeds \(Self.maxBytes) bytes, so the client may have truncated it")
             }
             let beforeEqualsSigns = user.lowercased().split(separator: "=", omittingEmptySubsequences: false).dropLast()
             guard !beforeEqualsSigns.contains(where: { Self.keys.contains(where: $0.hasSuffix) }) else {
-                throw Flaw(reason: "a bound must follow the user's name and a plus sign, as in repl+until=20261225T103000Z")
+                throw Flaw(reason: "a bound must follow the user name and a plus sign, as in repl+until=20261225T103000Z")
             }
             return first == parts.count ? nil : try Self.bounds(of: parts[first...])
         }
@@ -49,14 +49,14 @@ struct LoginName {
         for part in parts {
             let key = part.prefix { $0 != "=" }
             let value = part.dropFirst(key.count + 1)
-            guard seen.insert(key).inserted else { throw Flaw(reason: "'\(key)' is given twice") }
+            guard seen.insert(key).inserted else { throw Flaw(reason: "'\(key)' is specified twice") }
             switch key {
             case "since": bounds.since = try microseconds(value)
             case "until": bounds.until = try microseconds(value)
             case "before":
-                guard let gtid = try? GTID(parsing: value) else { throw Flaw(reason: "'\(value)' is not one GTID, such as UUID:23") }
+                guard let gtid = try? GTID(parsing: value) else { throw Flaw(reason: "'\(value)' is not a single GTID, such as UUID:23") }
                 bounds.before = gtid
-            default: throw Flaw(reason: "'\(part)' is not a bound; use since=TIME, until=TIME or before=GTID")
+            default: throw Flaw(reason: "'\(part)' is not a valid bound; use since=TIME, until=TIME or before=GTID")
             }
         }
         if let since = bounds.since, let until = bounds.until, since > until { throw Flaw(reason: "'since' is later than 'until'") }
@@ -66,6 +66,6 @@ struct LoginName {
     /// Reads `20261225T103000Z` or `20261225T103000.25Z`.
     private static func microseconds(_ text: Substring) throws(Flaw) -> UInt64 {
         if let time = CompactTime.microseconds(text) { return time }
-        throw Flaw(reason: "'\(text)' is not a time in UTC, such as 20261225T103000Z or 20261225T103000.25Z")
+        throw Flaw(reason: "'\(text)' is not a UTC time, such as 20261225T103000Z or 20261225T103000.25Z")
     }
 }

@@ -71,11 +71,11 @@ package final class MySQLService: Sendable {
         self.definitions = definitions
         self.findBoundary = findBoundary ?? { definitions.findBoundary(at: $0, completion: $1) }
         indexes = SegmentIndexCache(files: indexFiles, catalog: catalog) { error in
-            logger.warning("a file of the time index cannot be changed: \(error)")
+            logger.warning("failed to update a time index file: \(error)")
         }
         files = BinlogFiles(indexes) { error in
             catalog.suspect(error)
-            logger.error("the log cannot be read to find the upstream's binlog files in it: \(error)")
+            logger.error("failed to read the cluster log to list the upstream's binlog files: \(error)")
         }
     }
 
@@ -193,7 +193,10 @@ package final class MySQLService: Sendable {
                 let errant = held.subtracting(committed.snapshot.state.executed)
                 guard !errant.isEmpty else { return }
                 logger.warning(
-                    "a replica holds transactions that the cluster does not have: the cluster is behind the primary, or they were written on the replica or on a server that was lost",
+                    """
+                    a replica has transactions that the cluster does not have: either the cluster lags the primary, or they were \
+                    written on the replica or on a server that was lost
+                    """,
                     metadata: ["address": "\(address)", "gtids": "\(errant.text(upTo: GTIDSet.maxLoggedBytes))"])
             }
         }
@@ -213,7 +216,8 @@ package final class MySQLService: Sendable {
     package func endRevokedConnections(requiringTLS: Bool) {
         for ended in registry.close(where: { requiringTLS && !$0.isEncrypted || logins.isRevoked($0.user, generation: $0.generation) }) {
             logger.notice(
-                "a connection is ended, because its access has ended", metadata: ["user": "\(ended.user)", "address": "\(ended.address)"])
+                "closed a connection because its access was revoked or TLS is now required",
+                metadata: ["user": "\(ended.user)", "address": "\(ended.address)"])
         }
     }
 

@@ -38,7 +38,7 @@ extension ReplicaConnection {
             if !file.isEmpty { request.firstPlace = UpstreamPosition(file: file, offset: command.position) }
             beginDump(request, context)
         } catch {
-            sendError(DumpFailure.fatal("The GTID set of the request cannot be read: \(error)").packet, context)
+            sendError(DumpFailure.fatal("Invalid GTID set in the binlog dump request: \(error)").packet, context)
         }
     }
 
@@ -63,7 +63,7 @@ extension ReplicaConnection {
         metadata["error"] = "\(failure)"
         if !failure.missing.isEmpty { metadata["missing"] = "\(failure.missing.text(upTo: GTIDSet.maxLoggedBytes))" }
         let isNew = service.noteRefusal(of: request, from: client, because: failure)
-        if isNew { service.logger.notice("a dump was refused", metadata: metadata) }
+        if isNew { service.logger.notice("refused a binlog dump", metadata: metadata) }
         if request.gets(failure) { return sendError(failure.packet, context) }
         let resume = suspend(context) { self.close(context) }
         context.eventLoop.scheduleTask(in: Self.closeDelay) { resume() }

@@ -141,7 +141,7 @@ extension ReplicaConnection {
             return refuse(request, DumpFailure(error), context)
         }
         service.catalog.suspect(error)
-        service.logger.error("a dump cannot begin: \(error)", metadata: client.metadata)
+        service.logger.error("failed to start a binlog dump: \(error)", metadata: client.metadata)
         refuse(request, .unreadable, context)
     }
 }

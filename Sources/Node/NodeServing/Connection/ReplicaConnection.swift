@@ -201,12 +201,12 @@ final class ReplicaConnection: ChannelDuplexHandler {
     /// Why TLS with a client fails, by the name of the error. Clients show little more than that it has failed.
     private static let tlsRefusals = [
         "CERTIFICATE_VERIFY_FAILED":
-            "the client's certificate is not signed by an authority in --mysql-tls-ca, has expired, or is not valid yet",
-        "UNSUPPORTED_PROTOCOL": "the client has no TLS 1.2 or newer, like some builds of MySQL 5.7; \(withoutTLS)",
+            "the client's certificate is not signed by a CA in --mysql-tls-ca, has expired, or is not valid yet",
+        "UNSUPPORTED_PROTOCOL": "the client does not support TLS 1.2 or newer (as with some MySQL 5.7 builds); \(withoutTLS)",
         "NO_SHARED_CIPHER": "the client offers no TLS cipher that the node accepts; \(withoutTLS)",
     ]
     private static let withoutTLS =
-        "use a newer client, or --ssl-mode=disabled (at a replica: MASTER_SSL=0) if the node does not require TLS"
+        "use a newer client, or --ssl-mode=disabled (on a replica: MASTER_SSL=0) if the node does not require TLS"
 
     func close(_ context: ChannelHandlerContext) {
         guard phase != .closed else { return }
@@ -216,7 +216,7 @@ final class ReplicaConnection: ChannelDuplexHandler {
         service.registry.remove(client.id)
         if let dump {
             dump.stop()
-            service.logger.info("a replica's dump ended", metadata: client.metadata)
+            service.logger.info("a replica's binlog dump ended", metadata: client.metadata)
         }
         dump = nil
         context.close(promise: nil)
@@ -297,14 +297,14 @@ final class ReplicaConnection: ChannelDuplexHandler {
 
     private func refuse(_ flaw: LoginName.Flaw, _ context: ChannelHandlerContext) {
         let reason = TerminalText.escaped(flaw.reason, upTo: Refusals.maxReasonBytes)
-        let error = ErrorPacket(.accessDenied, "Access denied: the user name has no valid bounds: \(reason)")
+        let error = ErrorPacket(.accessDenied, "Access denied: invalid bounds in the user name: \(reason)")
         noteRefusedLogin(error)
         fail(error, context)
     }
 
     private func refuseUser(limit: Int, _ context: ChannelHandlerContext) {
         let user = TerminalText.escaped(client.user, upTo: Refusals.maxNameBytes)
-        let error = ErrorPacket(.tooManyUserConnections, "User \(user) has \(limit) connections already (--max-user-connections)")
+        let error = ErrorPacket(.tooManyUserConnections, "User \(user) already has \(limit) connections (--max-user-connections)")
         service.budget.onUserLimit(user, limit)
         service.refusals.note(Refusals.Reader(address: client.address, user: client.user), code: error.code, reason: error.message)
         fail(error, context)

@@ -98,7 +98,7 @@ final class ReplicaDump {
         var metadata = client.metadata
         metadata["server_id"] = "\(request.serverID)"
         metadata["server_uuid"] = "\(request.replicaUUID)"
-        service.logger.info("a replica's dump begins", metadata: metadata)
+        service.logger.info("a replica's binlog dump begins", metadata: metadata)
         if let halfHeartbeatPeriod {
             lastWrite = .now()
             repeatEvery(halfHeartbeatPeriod) { $0.beat() }
@@ -358,8 +358,8 @@ final class ReplicaDump {
         guard let waiting = try? context.channel.syncOptions?.getOption(.bufferedWritableBytes),
             progress.isStuck(sentBytes: sentBytes, waitingBytes: waiting)
         else { return }
-        let reason = "it has taken nothing for \(request.writeTimeoutSeconds) s (net_write_timeout)"
-        service.logger.notice("a replica's connection is ended: \(reason)", metadata: client.metadata)
+        let reason = "it has not read any data for \(request.writeTimeoutSeconds) s (net_write_timeout)"
+        service.logger.notice("closed a replica's connection: \(reason)", metadata: client.metadata)
         service.refusals.note(client.reader(of: request), code: .writeTimeout, reason: reason)
         onEnd(.closes)
     }
@@ -418,7 +418,7 @@ final class ReplicaDump {
     private func sendLast(_ failure: DumpFailure) {
         var metadata = client.metadata
         metadata["error"] = "\(failure)"
-        service.logger.notice("a dump was ended", metadata: metadata)
+        service.logger.notice("stopped a binlog dump", metadata: metadata)
         service.noteRefusal(of: request, from: client, because: failure)
         var buffer = context.channel.allocator.buffer(capacity: 1 << 10)
         var last = remainder ?? stream.map(StreamRemainder.init)
@@ -430,7 +430,7 @@ final class ReplicaDump {
 
     /// Not with error 1236, at which a replica stops for good. After a lost connection it asks again, here or at another node.
     private func breakOff(_ error: any Error) {
-        service.logger.error("a dump broke off: \(error)", metadata: client.metadata)
+        service.logger.error("a binlog dump failed: \(error)", metadata: client.metadata)
         stream = nil
         closeOnceSent()
     }

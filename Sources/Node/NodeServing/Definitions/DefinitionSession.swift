@@ -35,7 +35,7 @@ struct DefinitionSession {
         connection = try MySQLConnection(to: source.url, password: source.password, options: options)
         try connection.use(.definitions(lockWaitSeconds: Self.lockWaitSeconds))
         guard try connection.query("SELECT @@server_uuid").text(row: 0, column: 0) == source.serverUUID else {
-            throw ClientError(.unsupported, at: connection.endpoint, "it is not the server that wrote the log's last events")
+            throw ClientError(.unsupported, at: connection.endpoint, "it is not the server that wrote the latest events in the cluster log")
         }
         grants = try Grants(of: connection)
     }
@@ -55,7 +55,7 @@ struct DefinitionSession {
         case .refused(let error) where Self.interruptions.contains(error.code):
             throw ClientError(.server(error.code), at: connection.endpoint, error.message)
         case .refused(let error): return .failure(error)
-        case .ok: throw ClientError(.malformed, at: connection.endpoint, "its answer has no columns")
+        case .ok: throw ClientError(.malformed, at: connection.endpoint, "its response has no result set")
         }
     }
 
@@ -68,14 +68,14 @@ struct DefinitionSession {
     /// What the user cannot see, and the statement that corrects it; nil if nothing is missing.
     var missingGrants: String? {
         guard let select = grants.statementToSeeAllTables else { return nil }
-        let user = "the user at \(connection.endpoint)"
-        guard !grants.has("SELECT") else { return "\(user) cannot see every database; run there: \(select)" }
+        let user = "the upstream account on \(connection.endpoint)"
+        guard !grants.has("SELECT") else { return "\(user) cannot see all databases; on that server, run: \(select)" }
         // Servers refuse SHOW CREATE TABLE in performance_schema to a user with REFERENCES.
-        let enough = "is enough for canal if its black list has performance_schema"
+        let enough = "is enough for canal if performance_schema is on its blacklist"
         guard let references = grants.statement(for: ["REFERENCES"]) else {
-            return "\(user) has REFERENCES, which \(enough); for go-mysql, run there: \(select)"
+            return "\(user) has REFERENCES, which \(enough); for go-mysql, run on that server: \(select)"
         }
-        return "\(user) cannot see every table; run there: \(select); \(references) \(enough)"
+        return "\(user) cannot see all tables; on that server, run: \(select); \(references) \(enough)"
     }
 }
 

@@ -22,14 +22,18 @@ package struct DefinitionSource: Equatable, Sendable {
     ///   - isRead: whether the leader reads from the upstream now. If that changes, the source is another one, and is tried at once.
     ///   - isCutOff: whether this node has had no leader for a long time. The others may have replaced the primary since.
     package init(_ settings: ClusterSettings, isRead: Bool, isCutOff: Bool, _ sealer: Sealer) throws(Absence) {
-        guard !isCutOff else { throw Absence(reason: "this node has no leader, so it does not know the present upstream") }
+        guard !isCutOff else { throw Absence(reason: "this node has no leader, so the current upstream is unknown") }
         let upstream = settings.upstream
         guard !upstream.urls.isEmpty, let url = try? MySQLURL(parsing: upstream.urls[upstream.candidate ?? 0]),
             let serverUUID = upstream.facts["server_uuid"]
         else { throw Absence(reason: "the cluster has not read from an upstream yet") }
         // Such a server may have run DDL that the log will never have.
-        guard ![.closed, .chosen].contains(settings.failover.primary?.step) else { throw Absence(reason: "the primary is being replaced") }
-        guard !upstream.blocks.contains(where: { $0.serverUUID == serverUUID }) else { throw Absence(reason: "the upstream is barred") }
+        guard ![.closed, .chosen].contains(settings.failover.primary?.step) else {
+            throw Absence(reason: "a primary change is in progress")
+        }
+        guard !upstream.blocks.contains(where: { $0.serverUUID == serverUUID }) else {
+            throw Absence(reason: "the upstream is barred until an operator allows it")
+        }
         sealedPassword = upstream.sealedPassword
         guard let password = sealedPassword.isEmpty ? [] : try? sealer.open(sealedPassword, label: Sealer.serverPasswordLabel) else {
             throw Absence(reason: "the upstream's password cannot be decrypted")

@@ -127,7 +127,7 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
             return true
         } fail: { failure in
             // After "no such table" or an empty list, clients would skip rows.
-            let message: String = "This Kingbus binlog server cannot ask its upstream for definitions: \(failure.reason)"
+            let message: String = "This Kingbus binlog server cannot query its upstream for table definitions: \(failure.reason)"
             completion(failure.isLasting ? .error(ErrorPacket(.serverShutdown, message)) : .unavailable)
         }
         submit(job)
@@ -146,7 +146,7 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
 
     /// Checks the privileges of the upstream's user, for at most ``checkTime``. Returns a warning for a person; nil if nothing is missing.
     package func missingGrants() async -> String? {
-        let unchecked = "the privileges of the upstream's user cannot be checked"
+        let unchecked = "the privileges of the upstream account cannot be checked"
         let (warnings, continuation) = AsyncStream.makeStream(of: Optional<String>.self)
         let job = Job(deadline: Self.deadline(in: Self.answerTimeout), kind: .check) { session, _, _ in
             continuation.yield(session.missingGrants)
@@ -161,7 +161,7 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
         }
         defer { timer.cancel() }
         for await warning in warnings { return warning }
-        return "\(unchecked): it has not answered in time"
+        return "\(unchecked): the upstream did not respond in time"
     }
 
     private static func deadline(in time: TimeAmount) -> MonotonicTime { .inMilliseconds(UInt64(time.nanoseconds / 1_000_000)) }
@@ -179,7 +179,7 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
             }
             return true
         }
-        if !isTaken { job.fail(Failure("too many questions wait")) }
+        if !isTaken { job.fail(Failure("too many queries are queued")) }
     }
 
     // MARK: - On a connection's thread
@@ -208,7 +208,7 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
             }
             guard let failure, let reason else { continue }
             session = nil
-            if isNew { logger.warning("the upstream cannot be asked for the definitions of tables", metadata: ["reason": "\(reason)"]) }
+            if isNew { logger.warning("failed to query the upstream for table definitions", metadata: ["reason": "\(reason)"]) }
             job.fail(failure)
         }
     }
@@ -229,7 +229,7 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
 
     /// Returns the reason if the job gets no answer.
     private func perform(_ job: Job, in session: inout DefinitionSession?) -> Failure? {
-        guard .now < job.deadline else { return Failure("earlier questions have taken too long") }
+        guard .now < job.deadline else { return Failure("timed out waiting for earlier queries") }
         guard let find = monitor.locked({ self.source }) else { return Failure("the node is starting") }
         let source: DefinitionSource
         do { source = try find() } catch { return Failure(error.reason) }
@@ -269,7 +269,7 @@ package final class Definitions: @unchecked Sendable {  // All variables are use
             let longest = error.code == .refused(.accessDenied) ? Self.pauseMilliseconds.afterRefusal : Self.pauseMilliseconds.longest
             let next = last.map { min(2 * $0, longest) } ?? Self.pauseMilliseconds.first
             var failure: ClientError = error
-            failure.reason += "; after this failed login, the node pauses for \(next / 1000) s"
+            failure.reason += "; the node waits \(next / 1000) s before it tries to log in again"
             monitor.locked { pause = Pause(source: source, failure: Failure(failure), milliseconds: next, end: .inMilliseconds(next)) }
             throw failure
         }

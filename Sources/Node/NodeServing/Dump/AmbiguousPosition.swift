@@ -39,7 +39,7 @@ struct AmbiguousPosition: Sendable {
             else { continue }
             let isPresent = state.epoch == snapshot.state.epoch
             guard try count == Self.transactions(before: asked, in: segments(asked, nil), through: visible) else {
-                throw refusal(at: isPresent ? "the present primary" : "a former primary", whoseFileIs: place.file)
+                throw refusal(at: isPresent ? "the current primary" : "a former primary", whoseFileIs: place.file)
             }
             if isPresent { isSame = true }
         }
@@ -73,13 +73,13 @@ struct AmbiguousPosition: Sendable {
             let format = try format(in: segment, through: snapshot.visibleIndex)
             guard format.serverID != serverID || format.timestamp != created else { return }
             let place = meaning(in: snapshot.state).flatMap { $0.isAtOrAfter(snapshot.state.binlogEnd) ? $0 : nil }
-            throw refusal(at: "the present primary", whoseFileIs: place?.file)
+            throw refusal(at: "the current primary", whoseFileIs: place?.file)
         case .unknown(let reason):
             // The files of the node's list must stay readable when the primary is lost.
             guard asked.offset > BinlogDumpGTIDCommand.firstEventPosition else { return }
             throw DumpFailure.elsewhere(
-                "The primary has changed, and this node cannot ask the present one whether the position is from its own file '\(name)'; "
-                    + "try again. \(nodeAdvice) The reason: \(reason)")
+                "The primary has changed, and this node cannot check whether the position refers to the current primary's own "
+                    + "binlog '\(name)'; try again. \(nodeAdvice) Reason: \(reason)")
         }
     }
 
@@ -97,7 +97,7 @@ struct AmbiguousPosition: Sendable {
     }
 
     private var name: String { String(decoding: asked.file, as: UTF8.self) }
-    private var nodeAdvice: String { "If it is from Kingbus, ask for '\(Self.nodePrefix)\(name)'." }
+    private var nodeAdvice: String { "If the position came from Kingbus, request '\(Self.nodePrefix)\(name)'." }
 
     /// What the position means if it is from the upstream of an epoch, as readers see it.
     private func meaning(in state: LogState) -> UpstreamPosition? {
@@ -106,9 +106,9 @@ struct AmbiguousPosition: Sendable {
 
     /// - Parameter file: the name that readers see; nil if the log will never have that part of the server's file.
     private func refusal(at server: String, whoseFileIs file: [UInt8]?) -> DumpFailure {
-        let advice = file.map { "ask for '\(String(decoding: $0, as: UTF8.self))'" } ?? "read by GTID, or from that server"
+        let advice = file.map { "request '\(String(decoding: $0, as: UTF8.self))'" } ?? "replicate by GTID, or directly from that server"
         return .fatal(
-            "The primary has changed, and \(server) has this position in its own file '\(name)'. If it is from that server, \(advice). "
+            "The primary has changed, and \(server) also has this position in its own binlog '\(name)'. If it came from there, \(advice). "
                 + nodeAdvice)
     }
 

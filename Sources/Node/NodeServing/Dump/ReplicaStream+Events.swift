@@ -44,14 +44,14 @@ extension ReplicaStream {
             cursor.position.offset += UInt64(length)
             consumed += length
         }
-        guard consumed > 0 else { throw cursor.damaged("an event does not fit its entry") }
+        guard consumed > 0 else { throw cursor.damaged("an event extends past the end of its log entry") }
         return consumed
     }
 
     private func beginLargeEvent(_ header: EventHeader, into output: inout ByteBuffer) throws {
         let length = Int(header.eventLength)
         guard UInt64(length) <= cursor.reader.payloadRemaining, !header.type.opensGroup else {
-            throw cursor.damaged("an event of \(length) bytes does not fit its entry")
+            throw cursor.damaged("an event of \(length) bytes does not fit in its log entry")
         }
         guard !selection.isSkippingTransaction, try selection.hasReachedStart(eventBytes: UInt64(length)) else {
             if selection.isSkippingTransaction { selection.hasSkipped = true }
@@ -85,7 +85,7 @@ extension ReplicaStream {
             return false
         }
         guard UInt64(length) <= cursor.reader.payloadRemaining else {
-            throw cursor.damaged("an event of \(length) bytes does not fit its entry")
+            throw cursor.damaged("an event of \(length) bytes does not fit in its log entry")
         }
         if !writer.hasBegun || cursor.position.file != writer.replica.file {
             try writer.correctPosition(nextIsFormat: false, into: &output)

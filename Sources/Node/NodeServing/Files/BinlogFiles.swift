@@ -260,7 +260,7 @@ final class BinlogFiles: Sendable {
         let count = try reader.fillPayload(atLeast: EventHeader.byteCount)
         let header = try EventHeader(decoding: reader.payload(count))
         guard UInt64(header.eventLength) <= reader.payloadRemaining else {
-            throw LogError(.corruption, file: reader.segment.path, offset: reader.offset, "an event does not fit its entry")
+            throw LogError(.corruption, file: reader.segment.path, offset: reader.offset, "an event extends past the end of its log entry")
         }
         return header
     }

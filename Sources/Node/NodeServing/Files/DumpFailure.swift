@@ -20,7 +20,7 @@ struct DumpFailure: Error, CustomStringConvertible {
     /// The reason in the list of refused readers. It names only as many missing transactions as a person reads.
     var summary: String {
         guard !missing.isEmpty else { return packet.message }
-        return "it needs transactions that are purged: \(missing.text(upTo: Self.maxSummaryBytes))"
+        return "it requires transactions that have been purged: \(missing.text(upTo: Self.maxSummaryBytes))"
     }
 
     private static let maxSummaryBytes = 200
@@ -48,8 +48,8 @@ struct DumpFailure: Error, CustomStringConvertible {
     /// A registered server without syncs has lost GTIDs from the middle of its set.
     static func holes(_ holes: GTIDSet) -> DumpFailure {
         fatal(
-            "The replica has lost the GTIDs \(holes.text(upTo: maxSummaryBytes)) in a crash, and has later ones. Applying them again "
-                + "could destroy newer data. See kingbus-ctl status.")
+            "The replica lost the GTIDs \(holes.text(upTo: maxSummaryBytes)) in a crash, but has later ones. Reapplying the lost "
+                + "transactions could overwrite newer data. See kingbus-ctl status.")
     }
 
     /// A bounded reader is past the end of its dump.
@@ -57,13 +57,13 @@ struct DumpFailure: Error, CustomStringConvertible {
     /// - Parameter end: the transaction before which the dump ends.
     static func pastEnd(_ end: GTID) -> DumpFailure {
         fatal(
-            "The user name ends this dump before the transaction \(end), but the reader has this transaction already, or begins after it.")
+            "The bound in the user name stops this binlog dump before \(end), but the client already has that GTID or starts after it.")
     }
 
     /// The log's first file lacks the events that the reader asks for.
     static func beforeLog(_ start: UpstreamPosition) -> DumpFailure {
         fatal(
-            "\(unknownFile.packet.message); the log begins in '\(String(decoding: start.file, as: UTF8.self))' at position \(start.offset)")
+            "\(unknownFile.packet.message); the log starts in '\(String(decoding: start.file, as: UTF8.self))' at position \(start.offset)")
     }
 
     /// A replica shows about a thousand bytes of an error.
@@ -74,38 +74,38 @@ struct DumpFailure: Error, CustomStringConvertible {
     static let positionTooLow = fatal("Client requested source to start replication from position < 4")
     static let positionTooHigh = fatal("Client requested source to start replication from position > file size")
     static let insideEvent = fatal(
-        "binlog truncated in the middle of event; the position that was asked for is not the beginning of an event")
+        "binlog truncated in the middle of event; the requested position is not the start of an event")
     /// A replica stops at this error. Otherwise two replicas with the same identity would end each other's dumps forever.
     static let replaced = fatal("A replica with the same server_uuid/server_id as this replica has connected to the source")
     static let hasSurplus = fatal(
-        "This server was the primary and has transactions that the cluster does not have. They must be undone before it can replicate.")
+        "This former primary has transactions that the cluster does not have. They must be rolled back before it can replicate.")
     static let unknownFile = fatal("Could not find first log file name in binary log index file")
     /// Expanded events have other lengths than the file's. A reader that adds them up would save a wrong position, and later continue
     /// there.
     static let expandedByPosition = fatal(
-        "Compressed transactions are expanded for this consumer, which must therefore ask by GTID (SOURCE_AUTO_POSITION=1), not by file and position."
+        "Kingbus decompresses transactions for this consumer, so it must use GTIDs (SOURCE_AUTO_POSITION=1), not file and position."
     )
     /// The log has reached the place that the reader waited for, and no event begins there. The place may still be valid: the next request
     /// finds out, with the files that exist now.
-    static let passed = elsewhere("The events after the requested position have only now arrived; ask again.")
+    static let passed = elsewhere("The events after the requested position have just arrived; try again.")
     static let gap = elsewhere(
-        "This node lacks the next events, because its cluster has purged them in the meantime; connect to another one.")
+        "This node is missing the next events, because the cluster has purged them in the meantime; connect to another node.")
     static let behind = elsewhere(
-        "This node does not have that position yet, and cannot find out whether it exists; connect to another one.")
-    static let unreadable = elsewhere("This node cannot read its log at that position; connect to another one, or try again.")
+        "This node does not have the requested position yet, and cannot verify that it exists; connect to another node.")
+    static let unreadable = elsewhere("This node cannot read its log at that position; connect to another node, or try again.")
     static let cutOff = elsewhere(
-        "This node has no contact to a leader of its cluster, and has nothing that the replica lacks; connect to another one.")
+        "This node cannot reach a cluster leader, and has no new events for the replica; connect to another node.")
     static let tooManyArchiveDumps = elsewhere(
-        "This node serves \(ArchiveDumpLimiter.maxDumps) dumps from the archive already; connect to another one, or try again.")
+        "This node already serves \(ArchiveDumpLimiter.maxDumps) binlog dumps from the archive; connect to another node, or try again.")
     static let empty = elsewhere("Kingbus has received nothing from its upstream yet; try again later.")
 
     /// The store may answer later, or at another node.
     static func archiveUnavailable(_ reason: String) -> DumpFailure {
-        elsewhere("This node cannot read the archive now; connect to another one, or try again. The reason: \(reason)")
+        elsewhere("This node cannot read the archive now; connect to another node, or try again. Reason: \(reason)")
     }
 
     /// An object is missing or damaged. It is the same at all nodes, and nothing may be skipped.
-    static func archiveDamaged(_ reason: String) -> DumpFailure { fatal("The archive cannot give the next events: \(reason)") }
+    static func archiveDamaged(_ reason: String) -> DumpFailure { fatal("Cannot read the next events from the archive: \(reason)") }
 
     /// Error 1053. A replica treats it like a lost connection: it connects to the next of its sources, or tries again if there is only one.
     /// At error 1236 it would stop for good, and at most others it would continue to try here. For other readers, see

@@ -130,7 +130,7 @@ package final class SegmentIndexCache: Sendable {
     /// - Parameter next: the state that the next segment begins with, if the segment is closed.
     private func complete(_ builder: SegmentIndexBuilder, of segment: Segment, before next: LogState?) throws(LogError) -> SegmentIndex {
         guard let index = builder.index, next.map(index.belongs) ?? true else {
-            throw LogError(.corruption, file: segment.path, "the file's entries are not those that the log continues from")
+            throw LogError(.corruption, file: segment.path, "the file's entries do not match the start of the next segment")
         }
         return index
     }

@@ -52,7 +52,9 @@ struct SegmentSupply {
             guard let next = try prefetch?.take() ?? reader.recorded().segment(after: end) else { throw DumpFailure.gap }
             return (next.segment, SegmentSupply(catalog, from: next, of: reader))
         }
-        guard local.continues(end) else { throw ArchiveError(.damaged, segment.path, "the node's log does not continue this segment") }
+        guard local.continues(end) else {
+            throw ArchiveError(.damaged, segment.path, "the node's log does not continue from this archived segment")
+        }
         return (local, SegmentSupply(catalog))
     }
 }

@@ -31,7 +31,7 @@ struct PreparedStatements {
             throw SQLError(1461, "42000", "Can't create more than max_prepared_stmt_count statements (current value: \(Self.maxCount))")
         }
         guard textBytes + text.count <= Self.maxTextBytes else {
-            throw .tooComplex("the prepared statements of a session may take \(Self.maxTextBytes) bytes")
+            throw .tooComplex("the session's prepared statements would exceed \(Self.maxTextBytes) bytes")
         }
         let count = try SQLPreparedStatement(parsing: text.span.bytes, version: version).parameterCount
         lastID &+= 1
@@ -45,7 +45,7 @@ struct PreparedStatements {
     /// - Throws: ``SQLError`` if there is no such statement, or if a value has an unknown type.
     mutating func execute(_ id: UInt32, _ bytes: [UInt8]) throws(SQLError) -> (SQLPreparedStatement, [SQLValue]) {
         guard let entry = entries[id] else { throw Self.unknown(id, "mysqld_stmt_execute") }
-        guard !entry.hasLongData else { throw .unsupported("values of prepared statements that come in parts") }
+        guard !entry.hasLongData else { throw .unsupported("prepared statement parameters sent with COM_STMT_SEND_LONG_DATA") }
         let command: StatementExecuteCommand
         do {
             command = try StatementExecuteCommand(decoding: bytes.span.bytes, parameterCount: entry.parameterCount, known: entry.types)

@@ -34,12 +34,12 @@ extension SQLEvaluator {
 
     mutating func matches(_ text: String, _ pattern: String, _ escape: Character?, ignoresCase: Bool = true) throws(SQLError) -> Bool {
         guard let pattern = LikePattern(pattern, escape: escape, ignoresCase: ignoresCase) else {
-            throw .tooComplex("a LIKE pattern may have \(LikePattern.maxCharacters) characters")
+            throw .tooComplex("a LIKE pattern exceeds \(LikePattern.maxCharacters) characters")
         }
         try charge(text.utf8.count)
         let allowed = remainingWork / LikePattern.workBytesPerStep
         var steps = allowed
-        guard let isMatch = pattern.matches(text, steps: &steps) else { throw .tooComplex("matching LIKE takes too long") }
+        guard let isMatch = pattern.matches(text, steps: &steps) else { throw .tooComplex("LIKE matching takes too long") }
         try charge((allowed - steps) * LikePattern.workBytesPerStep)
         return isMatch
     }

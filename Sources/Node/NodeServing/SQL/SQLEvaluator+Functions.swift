@@ -23,7 +23,8 @@ extension SQLEvaluator {
     mutating func call(_ name: String, _ arguments: [SQLExpression]) throws(SQLError) -> SQLValue {
         guard let function = SQLFunction.table[name] else {
             let quoted = name.prefix(SQLLimits.maxQuotedCharacters)
-            throw SQLError(1305, "42000", "FUNCTION \(quoted) does not exist; this is a Kingbus binlog server, which knows only a few")
+            throw SQLError(
+                1305, "42000", "FUNCTION \(quoted) does not exist; this is a Kingbus binlog server, which supports only a few functions")
         }
         guard function.arity.contains(arguments.count) else {
             throw SQLError(1582, "42000", "Incorrect parameter count in the call to native function '\(name)'")

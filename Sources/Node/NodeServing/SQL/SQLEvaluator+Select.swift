@@ -89,13 +89,15 @@ extension SQLEvaluator {
         let schema: String = parts[parts.count - 2]
         if CatalogQuery.passes(schema: schema, table: parts[parts.count - 1]) {
             guard !facts.getsDefinitions else {
-                return .unsupported("this SELECT from '\(name)'; send it as UTF-8 text, without functions, joins, groups and subqueries")
+                return .unsupported("this SELECT from '\(name)'; send it as UTF-8 text, without functions, joins, GROUP BY or subqueries")
             }
             return SQLError(
-                1227, "42000", "Access denied; this is a Kingbus binlog server: '\(name)' needs kingbus-ctl users definitions USER on")
+                1227, "42000",
+                "Access denied; this is a Kingbus binlog server: to read '\(name)', run kingbus-ctl users definitions USER on")
         }
         guard SQLText.systemDatabases.contains(schema.lowercased()) else {
-            return SQLError(1142, "42000", "SELECT command denied for table '\(name)'; this is a Kingbus binlog server, which has no rows")
+            return SQLError(
+                1142, "42000", "SELECT command denied for table '\(name)'; this is a Kingbus binlog server, which has no table data")
         }
         return SQLError(1146, "42S02", "Table '\(name)' doesn't exist; this is a Kingbus binlog server, which has no tables")
     }

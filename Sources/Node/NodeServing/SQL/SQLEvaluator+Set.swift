@@ -31,7 +31,7 @@ extension SQLEvaluator {
             throw SQLError(
                 1227, "42000",
                 "Access denied; you need (at least one of) the SUPER or SYSTEM_VARIABLES_ADMIN privilege(s) for this operation;"
-                    + " this is a Kingbus binlog server, whose settings kingbus-ctl changes")
+                    + " this is a Kingbus binlog server: use kingbus-ctl to change its settings")
         }
     }
 

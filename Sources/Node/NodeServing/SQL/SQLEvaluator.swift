@@ -102,7 +102,7 @@ struct SQLEvaluator {
         case "FLUSH", "RESET", "PURGE", "STOP", "START", "CHANGE", "LOCK", "SHUTDOWN", "RESTART":
             SQLError(
                 1227, "42000",
-                "Access denied; this is a Kingbus binlog server: \(verb) is not open to SQL clients, kingbus-ctl administers the cluster")
+                "Access denied; this is a Kingbus binlog server: \(verb) is not allowed; use kingbus-ctl to administer the cluster")
         default: .unsupported("\(verb) statements")
         }
     }
@@ -115,7 +115,7 @@ struct SQLEvaluator {
         guard workBytes <= SQLLimits.maxWorkBytes else {
             throw SQLError(
                 3024, "HY000",
-                "Query execution was interrupted: it reads or makes more than \(SQLLimits.maxWorkBytes) bytes on a Kingbus binlog server")
+                "Query execution was interrupted: a Kingbus binlog server processes at most \(SQLLimits.maxWorkBytes) bytes per statement")
         }
     }
 

@@ -29,10 +29,10 @@ struct SessionVariables: Hashable, Sendable {
         let old = user[name].map { byteCount(name, $0) } ?? 0
         let total = userByteCount - old + byteCount(name, value)
         guard total <= Self.maxUserVariableBytes else {
-            throw .tooComplex("the user variables of a session may take \(Self.maxUserVariableBytes) bytes")
+            throw .tooComplex("the session's user variables would exceed \(Self.maxUserVariableBytes) bytes")
         }
         guard old > 0 || user.count < Self.maxUserVariables else {
-            throw .tooComplex("a session may have \(Self.maxUserVariables) user variables")
+            throw .tooComplex("more than \(Self.maxUserVariables) user variables in the session")
         }
         user[name] = value
         userByteCount = total

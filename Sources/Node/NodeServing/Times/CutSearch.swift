@@ -214,7 +214,7 @@ package struct CutSearch: Sendable {
     func cause(of error: any Error) -> any Error {
         guard let cause = error as? ArchiveError ?? (error as? LogError)?.cause as? ArchiveError else { return error }
         guard cause.code == .missing, (try? archiveCatalog())?.lacksTimeline == true else { return cause }
-        return ArchiveError(.temporary, cause.object, "this node finds neither this object nor the archive's timeline")
+        return ArchiveError(.temporary, cause.object, "this node cannot find this object or the archive's timeline")
     }
 
     private func cut(at time: UInt64, in segment: IndexedSegment) throws(LogError) -> Cut? {

@@ -84,7 +84,7 @@ extension SegmentReader {
     mutating func nextEventHeader() throws(LogError) -> EventHeader {
         let count = try fillPayload(atLeast: EventHeader.byteCount)
         guard let header = try? EventHeader(decoding: payload(count)), UInt64(header.eventLength) <= payloadRemaining else {
-            throw LogError(.corruption, file: segment.path, offset: offset, "an event does not fit its entry")
+            throw LogError(.corruption, file: segment.path, offset: offset, "an event extends past the end of its log entry")
         }
         return header
     }
