@@ -128,7 +128,7 @@ extension ArchiveFindings {
             default: throw fields.unknownField()
             }
         }
-        guard holes.count <= Self.maxHoles else { throw CodecError(.invalid, at: 0, "the archive has too many holes") }
+        guard holes.count <= Self.maxHoles else { throw CodecError(.invalid, at: 0, "the archive has too many gaps") }
     }
 }
 
@@ -160,7 +160,7 @@ extension ArchiveFindings.Hole {
             default: throw fields.unknownField()
             }
         }
-        guard first < end else { throw CodecError(.invalid, at: 0, "a hole of the archive ends before it begins") }
+        guard first < end else { throw CodecError(.invalid, at: 0, "a gap in the archive has an invalid range") }
         (indexes, self.gtids, self.reason) = (first..<end, gtids, reason)
     }
 }

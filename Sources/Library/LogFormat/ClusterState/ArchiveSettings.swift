@@ -162,7 +162,7 @@ extension ArchiveSettings {
             }
         }
         guard !timelines.isEmpty, floor <= archivedBelow else {
-            throw CodecError(.invalid, at: 0, "the archive has no timeline, or ends before it begins")
+            throw CodecError(.invalid, at: 0, "the archive has no timeline, or an invalid range")
         }
     }
 }

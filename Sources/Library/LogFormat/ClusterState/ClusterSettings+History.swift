@@ -57,8 +57,10 @@ extension ClusterSettings {
 
     private func otherEvents(since old: ClusterSettings) -> [HistoryEvent] {
         var messages: [String] = []
-        if name != old.name { messages.append("the cluster's name is \(name)") }
-        if archive?.url != old.archive?.url { messages.append(archive.map { "the archive is \($0.url)" } ?? "the archive is off") }
+        if name != old.name { messages.append("the cluster name was set to \(name)") }
+        if archive?.url != old.archive?.url {
+            messages.append(archive.map { "the archive was set to \($0.url)" } ?? "the archive was disabled")
+        }
         return messages.map { HistoryEvent(.settings, $0) }
     }
 }
@@ -70,46 +72,48 @@ extension FailoverSettings {
         let name = step.server
         switch (last.step, step.step) {
         case (.open, .leaving):
-            let message = "\(name) is to be replaced" + (step.target.isEmpty ? "" : " with \(step.target)")
+            let message = "switchover started from \(name)" + (step.target.isEmpty ? "" : " to \(step.target)")
             return [HistoryEvent(.leaving, message, subject: name, from: name, to: step.target, cause: .request)]
         case (.leaving, .open):
-            let message = "the change was given up, and \(name) stays the primary"
+            let message = "the switchover was aborted; \(name) remains the primary"
             return [HistoryEvent(.failed, message, subject: name, from: name, to: last.target, cause: .request)]
         case (.open, .closed), (.leaving, .closed):
             // Its clients have waited that much longer than the change takes.
-            let silence = step.cause == .silence ? ", for at least \(policy.detectSeconds) s" : ""
+            let silence = step.cause == .silence ? " for at least \(policy.detectSeconds) s" : ""
             let crash =
-                step.hasCrashed ? policy.crashMilliseconds.map { ", and its machine refused connections for at least \($0) ms" } : nil
-            let message = "\(name) is closed: \(step.cause.text)\(crash ?? silence)"
+                step.hasCrashed ? policy.crashMilliseconds.map { ", and its host refused connections for at least \($0) ms" } : nil
+            let message = "Kingbus no longer acknowledges commits from \(name): \(step.cause.text)\(crash ?? silence)"
             return [HistoryEvent(.closed, message, subject: name, from: name, to: step.target, cause: step.cause)]
         case (.chosen, .open):
-            let message = name == step.former ? "\(name) is the primary again" : "\(name) is the primary instead of \(step.former)"
+            let message = name == step.former ? "\(name) is the primary again" : "\(name) was promoted to replace \(step.former)"
             return [HistoryEvent(.promoted, message, subject: name, from: step.former, to: name, cause: step.cause)]
         default: return []
         }
     }
 
     fileprivate func serverEvents(since old: FailoverSettings) -> [HistoryEvent] {
-        var events = old.servers.filter { self[$0.name] == nil }.map { HistoryEvent(.server, "\($0.name) is removed", subject: $0.name) }
+        var events = old.servers.filter { self[$0.name] == nil }.map { HistoryEvent(.server, "\($0.name) was removed", subject: $0.name) }
         for server in servers {
             func add(_ kind: HistoryEvent.Kind, _ text: String) {
                 events.append(HistoryEvent(kind, "\(server.name) \(text)", subject: server.name))
             }
             guard let last = old[server.name] else {
-                add(.server, "is registered: \(server.summary)")
+                add(.server, "was registered: \(server.summary)")
                 continue
             }
-            if last.summary != server.summary { add(.server, "is changed: \(server.summary)") }
-            if last.serverUUID != server.serverUUID { add(.server, "is replaced with the server \(server.serverUUID)") }
-            if last.isLeaving != server.isLeaving { add(.server, server.isLeaving ? "is being given back" : "stays") }
+            if last.summary != server.summary { add(.server, "was updated: \(server.summary)") }
+            if last.serverUUID != server.serverUUID { add(.server, "now has server_uuid \(server.serverUUID)") }
+            if last.isLeaving != server.isLeaving {
+                add(.server, server.isLeaving ? "is being detached from Kingbus" : "is no longer being detached")
+            }
             if last.durability != .suspect, server.durability == .suspect { add(.held, "is suspect: \(Durability.suspicion)") }
             if last.durability == .suspect, server.durability != .suspect { add(.server, "is no longer suspect") }
             guard last.standing != server.standing else { continue }
             switch server.standing {
-            case .held: add(.held, "waits for a person: \(server.reason)")
-            case .undone: add(.undone, "has undone the transactions that only it had: \(server.surplus)")
-            case .member where openPrimary?.name != server.name: add(.rejoined, "replicates again")
-            case .fenced where last.standing == .held: add(.server, "may rejoin")
+            case .held: add(.held, "is held until an operator acts: \(server.reason)")
+            case .undone: add(.undone, "had its unacknowledged transactions rolled back: \(server.surplus)")
+            case .member where openPrimary?.name != server.name: add(.rejoined, "is replicating again")
+            case .fenced where last.standing == .held: add(.server, "is no longer held and may rejoin")
             default: break
             }
         }
@@ -120,12 +124,14 @@ extension FailoverSettings {
         // Removing the last server resets everything.
         guard primary != nil else { return [] }
         var events: [HistoryEvent] = []
-        if isAutomatic != old.isAutomatic { events.append(HistoryEvent(.settings, "automatic failover is \(isAutomatic ? "on" : "off")")) }
+        if isAutomatic != old.isAutomatic {
+            events.append(HistoryEvent(.settings, "automatic failover was \(isAutomatic ? "enabled" : "disabled")"))
+        }
         if policy.asSetByPeople != old.policy.asSetByPeople {
-            events.append(HistoryEvent(.settings, "the settings of failover are changed: \(policy.summary)"))
+            events.append(HistoryEvent(.settings, "the failover settings were changed: \(policy.summary)"))
         }
         for ended in old.maintenance where !maintenance.contains(where: { $0.server == ended.server }) {
-            events.append(HistoryEvent(.maintenance, "the maintenance of \(ended.subject) has ended", subject: ended.server))
+            events.append(HistoryEvent(.maintenance, "maintenance of \(ended.subject) ended", subject: ended.server))
         }
         for new in maintenance {
             let last = old.maintenance.first { $0.server == new.server }
@@ -141,20 +147,20 @@ extension UpstreamSettings {
     /// - Parameter isPrimary: whether it is the primary among registered servers. Its changes have events of their own then.
     fileprivate func events(since old: UpstreamSettings, isPrimary: Bool) -> [HistoryEvent] {
         var messages = blocks.filter { block in !old.blocks.contains { $0.serverUUID == block.serverUUID } }
-            .map { "a server of the upstream is barred: \($0.message)" }
+            .map { "an upstream server is barred (not used until an operator allows it): \($0.message)" }
         if case let lost = acceptedLoss.subtracting(old.acceptedLoss), !lost.isEmpty {
-            messages.append("the upstream may lack these transactions from now on: \(lost)")
+            messages.append("the upstream is now allowed to be missing these transactions: \(lost)")
         }
         if (acknowledging == .off) != (old.acknowledging == .off) {
-            messages.append(acknowledging == .off ? "the cluster only listens" : "the cluster acknowledges commits")
+            messages.append(acknowledging == .off ? "the cluster no longer acknowledges commits" : "the cluster now acknowledges commits")
         }
         if !isPrimary {
             if urls != old.urls {
-                messages.append(urls.isEmpty ? "there is no upstream" : "the upstream is \(urls.joined(separator: " "))")
+                messages.append(urls.isEmpty ? "the upstream was removed" : "the upstream was set to \(urls.joined(separator: " "))")
             }
-            if isStarted != old.isStarted { messages.append("the upstream is \(isStarted ? "started" : "stopped")") }
+            if isStarted != old.isStarted { messages.append("replication from the upstream was \(isStarted ? "started" : "stopped")") }
             if let last = old.facts["server_uuid"], let uuid = facts["server_uuid"], uuid != last {
-                messages.append("the log continues with the server \(uuid) instead of \(last)")
+                messages.append("the upstream's server_uuid changed from \(last) to \(uuid)")
             }
         }
         return messages.map { HistoryEvent(.upstream, $0) }
@@ -163,28 +169,28 @@ extension UpstreamSettings {
 
 extension Membership {
     fileprivate func events(since old: Membership) -> [HistoryEvent] {
-        let removed = old.members.filter { last in !members.contains { $0.isSame(as: last) } }.map { ($0.name, "is removed") }
+        let removed = old.members.filter { last in !members.contains { $0.isSame(as: last) } }.map { ($0.name, "was removed") }
         let changed = members.compactMap { member -> (String, String)? in
             let role = member.role == .voter ? "a voter" : "a learner"
             guard let last = old.members.first(where: { $0.isSame(as: member) }) else {
-                return (member.name, "is added as \(role) at \(member.peerAddress)")
+                return (member.name, "was added as \(role) at \(member.peerAddress)")
             }
-            if last.role != member.role { return (member.name, "is \(role)") }
-            return last.peerAddress == member.peerAddress ? nil : (member.name, "has moved to \(member.peerAddress)")
+            if last.role != member.role { return (member.name, "is now \(role)") }
+            return last.peerAddress == member.peerAddress ? nil : (member.name, "moved to \(member.peerAddress)")
         }
-        return (removed + changed).map { HistoryEvent(.member, "the member \($0) \($1)", subject: $0) }
+        return (removed + changed).map { HistoryEvent(.member, "member \($0) \($1)", subject: $0) }
     }
 }
 
 extension PrimaryStep.Cause {
-    /// Completes "the primary is closed: …".
+    /// Completes "Kingbus no longer acknowledges commits from the primary: …".
     package var text: String {
         switch self {
-        case .first, .request: "another one was asked for"
-        case .silence: "it no longer answers"
+        case .first, .request: "a primary change was requested"
+        case .silence: "it was unresponsive"
         case .loss: "it has lost transactions"
         case .stuck: "it cannot commit"
-        case .adoption: "another one was promoted by hand"
+        case .adoption: "another server was promoted manually"
         }
     }
 }

@@ -49,7 +49,7 @@ extension DrillRecord {
     private static func selection(decoding bytes: RawSpan) throws(CodecError) -> Selection {
         var fields = TaggedFieldReader(bytes)
         guard let name = try fields.next()?.string, fields.tag == Tag.name else {
-            throw CodecError(.invalid, at: 0, "the drills of a selection do not begin with its name")
+            throw CodecError(.invalid, at: 0, "a restore drill record does not start with the name of its selection")
         }
         var selection = Selection(name: name)
         while let value = try fields.next() { try read(value, of: fields, into: &selection) }

@@ -13,7 +13,7 @@ package enum Durability: Hashable, Sendable {
     case suspect
 
     /// Why a server is ``suspect``, as a clause.
-    package static let suspicion: String = "it may lack rows, because it crashed while it did not sync each commit"
+    package static let suspicion: String = "it may be missing rows, because it crashed while running with non-durable settings"
 }
 
 /// The time from one start of a MySQL server to its end.

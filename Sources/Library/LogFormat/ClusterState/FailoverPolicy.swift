@@ -197,7 +197,7 @@ extension FailoverPolicy {
         guard Self.detectRange.contains(detectSeconds), stuckSeconds.map(Self.stuckRange.contains) != false,
             Self.maxPerHourRange.contains(maxPerHour), refusedMilliseconds.map(Self.refusedRange.contains) != false,
             targetLagSeconds.map(Self.targetLagRange.contains) != false
-        else { throw CodecError(.invalid, at: 0, "a setting of failover is out of its range") }
+        else { throw CodecError(.invalid, at: 0, "a failover setting is out of range") }
     }
 }
 

@@ -485,7 +485,7 @@ extension PrimaryStep {
             default: throw fields.unknownField()
             }
         }
-        guard epoch > 0, !server.isEmpty else { throw CodecError(.invalid, at: 0, "a step of a failover lacks its epoch or server") }
+        guard epoch > 0, !server.isEmpty else { throw CodecError(.invalid, at: 0, "a failover step is missing its epoch or server") }
     }
 }
 

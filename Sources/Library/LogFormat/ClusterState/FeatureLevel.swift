@@ -83,13 +83,14 @@ extension FeatureLevel {
             self = level
             return
         }
-        guard number > Self.supported.rawValue else { throw CodecError(.invalid, at: 0, "there is no feature level \(number)") }
+        guard number > Self.supported.rawValue else { throw CodecError(.invalid, at: 0, "invalid feature level \(number)") }
         let name = try reader.bytes(reader.remaining).array
         let isReadable = (1...Self.maxReleaseBytes).contains(name.count) && name.allSatisfy { (0x21...0x7e).contains($0) }
         let release = isReadable ? "release \(String(decoding: name, as: UTF8.self)) or newer" : "a newer release"
         throw CodecError(
             .unsupported, at: 0,
-            "the cluster uses feature level \(number), which needs \(release) of Kingbus; this is \(kingbusVersion), with level \(Self.supported.rawValue)"
+            "the cluster uses feature level \(number), which requires \(release) of Kingbus; "
+                + "this is \(kingbusVersion), which supports level \(Self.supported.rawValue)"
         )
     }
 }
@@ -112,44 +113,44 @@ extension ClusterSettings {
 
     /// Every field of the settings above 11, and every later field of their users, consumers and upstream.
     public static let additions = [
-        Addition("what is known about the upstream's servers", .two) { settings in
+        Addition("recording details of the upstream servers", .two) { settings in
             !settings.upstream.facts.isEmpty || settings.upstream.factsEpoch > 0 || !settings.upstream.blocks.isEmpty
         },
         // Older builds refuse such a URL when they are to pull from it.
-        Addition("compression in an upstream's URL", .two) { $0.upstream.hasURL { $0.compression != nil } },
-        Addition("a client certificate in an upstream's URL", .two) { $0.upstream.hasURL { $0.sslCertificate != nil } },
-        Addition("an old password that still works", .three) { $0.users.contains { $0.oldPassword != nil } },
+        Addition("compression in an upstream URL", .two) { $0.upstream.hasURL { $0.compression != nil } },
+        Addition("a client certificate in an upstream URL", .two) { $0.upstream.hasURL { $0.sslCertificate != nil } },
+        Addition("retaining an old password", .three) { $0.users.contains { $0.oldPassword != nil } },
         Addition("a registered MySQL server", .four) { $0.failover != FailoverSettings() },
-        Addition("a user that gets table definitions", .five) { $0.users.contains(where: \.getsDefinitions) },
-        Addition("a setting of failover", .five) { $0.failover.policy != FailoverPolicy() },
+        Addition("a user with access to table definitions", .five) { $0.users.contains(where: \.getsDefinitions) },
+        Addition("a failover setting", .five) { $0.failover.policy != FailoverPolicy() },
         Addition("maintenance", .five) { !$0.failover.maintenance.isEmpty },
         Addition("a zone", .five) { $0.failover.servers.contains { !$0.zone.isEmpty } },
         Addition("the list of scheduled events", .five) { $0.failover.scheduledEvents != ScheduledEvents() },
-        Addition("this cause of a failover", .five) { [.stuck, .adoption].contains($0.failover.primary?.cause) },
+        Addition("this failover cause", .five) { [.stuck, .adoption].contains($0.failover.primary?.cause) },
         Addition("the history", .five) { $0.history != History() },
         Addition("an archive", .five) { $0.archive != nil },
-        Addition("a failover that stays in its zone", .six) { !$0.failover.policy.crossesZones },
+        Addition("restricting failover to one zone", .six) { !$0.failover.policy.crossesZones },
         Addition("a detached archive", .six) { $0.archive?.isDetached == true },
-        Addition("what the archive's check has found", .six) { $0.archive.map { $0.findings != ArchiveFindings() } ?? false },
-        Addition("the rate of the archive's check", .six) { $0.archive.map { $0.checkRate != ArchiveSettings.defaultCheckRate } ?? false },
-        Addition("the record of a drill", .six) { $0.drill != DrillRecord() },
-        Addition("a name of the cluster", .six) { !$0.name.isEmpty },
-        Addition("a cluster that only listens", .six) { $0.upstream.acknowledging != .undecided },
-        Addition("a login of the registered servers", .six) { !$0.sealedServerLogin.isEmpty },
-        Addition("the record of a server's former settings", .six) { !$0.formerSettings.isEmpty },
-        Addition("giving a server back", .six) { $0.failover.servers.contains(where: \.isLeaving) },
-        Addition("the time of a primary's last answer", .seven) { $0.failover.servers.contains { $0.answeredAt != nil } },
-        Addition("the cause of a hold", .seven) { $0.failover.servers.contains { $0.holdCause != nil } },
-        Addition("a time for refused connections", .seven) { $0.failover.policy.refusalTime != .unset },
-        Addition("the record of a crash", .seven) { $0.failover.primary?.hasCrashed == true },
-        Addition("the record of a bypass", .seven) { !$0.failover.bypasses.isEmpty },
-        Addition("the epoch of a primary that has left", .seven) { $0.failover.retiredEpoch > 0 },
-        Addition("a setting for TLS", .seven) { $0.tls != TLSSettings() },
-        Addition("the record of former passwords", .seven) { !$0.sealedFormerPasswords.isEmpty },
-        Addition("ending a user's connections", .seven) { $0.users.contains { $0.generation > 0 } },
-        Addition("a drill's selection, window or age", .seven) { $0.drill.selections.contains(where: \.needsLevelSeven) },
-        Addition("keeping the log for a recovery", .seven) { !$0.recoveryHolds.isEmpty },
-        Addition("the record of a server without syncs", .eight) { $0.failover.servers.contains { $0.durability != .synced } },
+        Addition("recording archive check results", .six) { $0.archive.map { $0.findings != ArchiveFindings() } ?? false },
+        Addition("the archive check rate", .six) { $0.archive.map { $0.checkRate != ArchiveSettings.defaultCheckRate } ?? false },
+        Addition("recording a restore drill", .six) { $0.drill != DrillRecord() },
+        Addition("a cluster name", .six) { !$0.name.isEmpty },
+        Addition("choosing whether the cluster acknowledges commits", .six) { $0.upstream.acknowledging != .undecided },
+        Addition("a login for the registered servers", .six) { !$0.sealedServerLogin.isEmpty },
+        Addition("recording a server's original settings", .six) { !$0.formerSettings.isEmpty },
+        Addition("detaching a server from Kingbus", .six) { $0.failover.servers.contains(where: \.isLeaving) },
+        Addition("recording when a primary last responded", .seven) { $0.failover.servers.contains { $0.answeredAt != nil } },
+        Addition("recording why a server is held", .seven) { $0.failover.servers.contains { $0.holdCause != nil } },
+        Addition("the refused-after setting", .seven) { $0.failover.policy.refusalTime != .unset },
+        Addition("recording a crash", .seven) { $0.failover.primary?.hasCrashed == true },
+        Addition("recording a bypass", .seven) { !$0.failover.bypasses.isEmpty },
+        Addition("recording the epoch of a detached primary", .seven) { $0.failover.retiredEpoch > 0 },
+        Addition("a TLS setting", .seven) { $0.tls != TLSSettings() },
+        Addition("recording former passwords", .seven) { !$0.sealedFormerPasswords.isEmpty },
+        Addition("closing a user's connections", .seven) { $0.users.contains { $0.generation > 0 } },
+        Addition("a restore drill's selection, window or age", .seven) { $0.drill.selections.contains(where: \.needsLevelSeven) },
+        Addition("retaining the log for a recovery", .seven) { !$0.recoveryHolds.isEmpty },
+        Addition("recording a server's non-durable settings", .eight) { $0.failover.servers.contains { $0.durability != .synced } },
         Addition("flow control", .eight) { $0.failover.policy.targetLagSeconds != nil },
     ]
 
@@ -162,7 +163,7 @@ extension ClusterSettings {
 
         package init(name: String, level: FeatureLevel) { (self.name, self.level) = (name, level) }
 
-        public var description: String { "\(name) needs all members to run \(level.release) or newer" }
+        public var description: String { "\(name) requires all members to run \(level.release) or newer" }
     }
 
     /// Checks that everything that is set may be written at the settings' own level.

@@ -182,7 +182,7 @@ extension History {
             default: throw fields.unknownField()
             }
         }
-        guard lastNumber < UInt64.max / 2 else { throw CodecError(.invalid, at: 0, "no event has the number \(lastNumber)") }
+        guard lastNumber < UInt64.max / 2 else { throw CodecError(.invalid, at: 0, "invalid history event number \(lastNumber)") }
     }
 }
 

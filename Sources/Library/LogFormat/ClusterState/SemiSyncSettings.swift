@@ -64,19 +64,19 @@ public struct SemiSyncSettings: Hashable, Sendable {
             weaknesses.append(Weakness(name: variable.name, value: variable.value, rightValue: rightValue, meaning: meaning))
         }
         if let timeout = found(.timeout), UInt64(timeout.value) ?? 0 < Self.minTimeout {
-            add(timeout, "4294967295", "After this time without an acknowledgement, the server reports commits that only it has.")
+            add(timeout, "4294967295", "After this timeout, the server confirms commits to clients without a semi-sync ACK.")
         }
         if let wait = found(.waitNoReplica), wait.value != "ON" {
-            add(wait, "ON", "While Kingbus is not connected, the server reports commits that only it has.")
+            add(wait, "ON", "While Kingbus is disconnected, the server confirms commits to clients without a semi-sync ACK.")
         }
         if let count = found(.waitCount), count.value != "1" {
-            add(count, "1", "The whole cluster counts as one replica. Commits wait for other replicas too, or for them alone.")
+            add(count, "1", "The whole cluster counts as one replica. Commits also wait for other replicas, or only for them.")
         }
         if let point = found(.waitPoint), point.value != "AFTER_SYNC" {
-            add(point, "AFTER_SYNC", "Other clients read changes that only this server has.")
+            add(point, "AFTER_SYNC", "Other clients can read changes that are not yet replicated.")
         }
         if let sync = values.first(where: { $0.name == Self.syncBinlog }), sync.value != "1" {
-            add(sync, "1", "If its machine fails, the server can lose transactions that Kingbus and the replicas have.")
+            add(sync, "1", "If its host crashes, the server can lose transactions that Kingbus and the replicas already have.")
         }
         return weaknesses
     }

@@ -102,16 +102,16 @@ extension SegmentIndex {
     /// - Throws: ``CodecError`` if the bytes are damaged, of another version, or contradict each other.
     package init(decoding bytes: RawSpan) throws(CodecError) {
         guard (Self.checksumBytes...Self.maxEncodedBytes).contains(bytes.byteCount) else {
-            throw CodecError(.invalid, at: 0, "no index has \(bytes.byteCount) bytes")
+            throw CodecError(.invalid, at: 0, "invalid index size of \(bytes.byteCount) bytes")
         }
         let covered = bytes.byteCount - Self.checksumBytes
         let content = bytes.extracting(0..<covered)
         guard CRC32C.checksum(of: content) == UInt32(littleEndian: bytes.unsafeLoadUnaligned(fromByteOffset: covered, as: UInt32.self))
-        else { throw CodecError(.checksumMismatch, at: covered, "the index's CRC-32C is wrong") }
+        else { throw CodecError(.checksumMismatch, at: covered, "index checksum mismatch (CRC-32C)") }
         var reader = ByteReader(content)
         let magic = try reader.uint32()
         guard magic == Self.magicWithParts || magic == Self.magicWithoutParts else {
-            throw CodecError(.unsupported, at: 0, "the index is of another version")
+            throw CodecError(.unsupported, at: 0, "unsupported index version")
         }
         let firstIndex = try reader.uint64()
         var marks: [Mark] = []
@@ -121,7 +121,7 @@ extension SegmentIndex {
         }
         let end = try Self.place(&reader, after: marks.last?.place)
         let parts = magic == Self.magicWithParts ? try Self.parts(&reader, after: firstIndex, before: end) : nil
-        guard reader.isAtEnd else { throw CodecError(.invalid, at: reader.offset, "\(reader.remaining) bytes follow the index") }
+        guard reader.isAtEnd else { throw CodecError(.invalid, at: reader.offset, "\(reader.remaining) unexpected bytes after the index") }
         guard (marks.first?.place ?? end).index - 1 == firstIndex else {
             throw CodecError(.invalid, at: 0, "the index does not begin after the segment entry")
         }
@@ -136,7 +136,7 @@ extension SegmentIndex {
         let file = try reader.lengthEncodedBytes().array
         let format = try reader.lengthEncodedBytes().array
         guard index > previous?.index ?? 1, offset > previous?.offset ?? 0, offset <= Int64.max, file.count <= EntryHeader.maxFileNameBytes
-        else { throw CodecError(.invalid, at: start, "a place of the index is out of order or out of bounds") }
+        else { throw CodecError(.invalid, at: start, "a position in the index is out of order or out of bounds") }
         if !format.isEmpty { _ = try FormatDescriptionEvent(decoding: format.span.bytes) }
         return Place(
             index: index, offset: offset, chain: chain, file: file, position: position,
@@ -146,17 +146,17 @@ extension SegmentIndex {
     private static func mark(at place: Place, _ reader: inout ByteReader) throws(CodecError) -> Mark {
         let start = reader.offset
         let flags = try reader.uint8()
-        guard flags & ~(ordinaryFlag | timesFlag) == 0 else { throw CodecError(.invalid, at: start, "a mark has unknown flags") }
+        guard flags & ~(ordinaryFlag | timesFlag) == 0 else { throw CodecError(.invalid, at: start, "an index mark has unknown flags") }
         var mark = Mark(place: place, isOrdinary: flags & ordinaryFlag != 0)
         if flags & timesFlag != 0 {
             let (lowest, highest) = (try reader.uint64(), try reader.uint64())
-            guard lowest <= highest else { throw CodecError(.invalid, at: start, "the times of a mark are out of order") }
+            guard lowest <= highest else { throw CodecError(.invalid, at: start, "the timestamps of an index mark are out of order") }
             mark.times = lowest...highest
         }
         let gtids = try reader.lengthEncodedBytes()
         mark.gtids = try GTIDSet(decoding: gtids)
         let count = Int(try reader.uint8())
-        guard count <= Mark.maxServerIDs else { throw CodecError(.invalid, at: start, "a mark has \(count) server ids") }
+        guard count <= Mark.maxServerIDs else { throw CodecError(.invalid, at: start, "an index mark has too many server ids (\(count))") }
         for _ in 0..<count { mark.serverIDs.append(try reader.uint32()) }
         return mark
     }
@@ -170,7 +170,9 @@ extension SegmentIndex {
             var part = try FilePart(
                 file: file, start: reader.uint64(), end: reader.uint64(), firstIndex: reader.uint64(), last: event(&reader), isHead: false)
             let flags = try reader.uint8()
-            guard flags & ~(headFlag | openingFlag) == 0 else { throw CodecError(.invalid, at: start, "a part has unknown flags") }
+            guard flags & ~(headFlag | openingFlag) == 0 else {
+                throw CodecError(.invalid, at: start, "a part of the index has unknown flags")
+            }
             part.isHead = flags & headFlag != 0
             if flags & openingFlag != 0 { part.opening = try FilePart.Opening(formatEnd: reader.uint64(), event: event(&reader)) }
             let first = part.opening?.event ?? part.last

@@ -88,7 +88,9 @@ public struct EntryHeader: Hashable, Sendable {
     /// - Throws: ``CodecError`` if the bytes are too few, a field is out of range or the header's CRC-32C is wrong.
     public init(decoding body: RawSpan, sharing previous: EntryHeader? = nil) throws(CodecError) {
         var reader = ByteReader(body)
-        guard try reader.uint32() == Self.magic else { throw CodecError(.invalid, at: 0, "no entry header: the magic number is missing") }
+        guard try reader.uint32() == Self.magic else {
+            throw CodecError(.invalid, at: 0, "invalid entry header: the magic number is missing")
+        }
         let kindByte = try reader.uint8()
         let chunkByte = try reader.uint8()
         let nameLength = Int(try reader.uint16())
@@ -106,7 +108,7 @@ public struct EntryHeader: Hashable, Sendable {
         chain = Chain(low: try reader.uint64(), high: try reader.uint64())
         let covered = reader.offset
         guard CRC32C.checksum(of: body.extracting(0..<covered)) == (try reader.uint32()) else {
-            throw CodecError(.checksumMismatch, at: covered, "the entry header's CRC-32C is wrong")
+            throw CodecError(.checksumMismatch, at: covered, "entry header checksum mismatch (CRC-32C)")
         }
         try reader.skip(Self.durableMarkByteCount)
         // Checked after the checksum: a flipped bit must not look like a newer version.
@@ -117,11 +119,11 @@ public struct EntryHeader: Hashable, Sendable {
             throw CodecError(.unsupported, at: 5, "chunk position \(chunkByte) is unknown")
         }
         guard chunk == .whole || kind == .events else {
-            throw CodecError(.invalid, at: 5, "chunk position \(chunkByte) is impossible in an entry of kind \(kind)")
+            throw CodecError(.invalid, at: 5, "invalid chunk position \(chunkByte) in an entry of kind \(kind)")
         }
-        guard index > 0, index < .max else { throw CodecError(.invalid, at: 16, "no entry has the index \(index)") }
+        guard index > 0, index < .max else { throw CodecError(.invalid, at: 16, "invalid entry index \(index)") }
         guard payloadLength <= Self.maxPayloadBytes else {
-            throw CodecError(.invalid, at: 48, "a payload of \(payloadLength) bytes is larger than an entry may be")
+            throw CodecError(.invalid, at: 48, "a payload of \(payloadLength) bytes exceeds the maximum entry size")
         }
         self.kind = kind
         self.chunk = chunk

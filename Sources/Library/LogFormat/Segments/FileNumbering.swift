@@ -93,7 +93,7 @@ package struct FileNumbering: Hashable, Sendable {
             default: throw fields.unknownField()
             }
         }
-        guard let first, let served, let lowest else { throw CodecError(.invalid, at: 0, "the numbering of files is incomplete") }
+        guard let first, let served, let lowest else { throw CodecError(.invalid, at: 0, "the file numbering is incomplete") }
         (self.first, self.served, self.lowest) = (first, served, lowest)
     }
 }

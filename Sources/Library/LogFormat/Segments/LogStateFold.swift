@@ -58,7 +58,9 @@ extension LogState {
             purgeFloor = floor
         case .events: try foldEvents(header, effects)
         case .abort:
-            guard let run = openRun else { throw CodecError(.invalid, at: 0, "entry \(header.index) aborts a run, and none is open") }
+            guard let run = openRun else {
+                throw CodecError(.invalid, at: 0, "entry \(header.index) aborts a transaction, but none is open")
+            }
             abortedRunIndex = run.index
             openRun = nil
         }
@@ -67,12 +69,14 @@ extension LogState {
     }
 
     private func checkFollows(_ header: EntryHeader) throws(CodecError) {
-        guard header.index == index &+ 1 else { throw CodecError(.invalid, at: 0, "entry \(header.index) follows entry \(index)") }
+        guard header.index == index &+ 1 else {
+            throw CodecError(.invalid, at: 0, "entry \(header.index) is out of sequence after entry \(index)")
+        }
         guard header.term >= term else {
-            throw CodecError(.invalid, at: 0, "entry \(header.index) has term \(header.term), its predecessor \(term)")
+            throw CodecError(.invalid, at: 0, "entry \(header.index) has term \(header.term), lower than the previous entry's term \(term)")
         }
         guard header.chain == header.chain(after: chain) else {
-            throw CodecError(.invalid, at: 0, "entry \(header.index) does not continue the chain: the logs differ at or before it")
+            throw CodecError(.invalid, at: 0, "entry \(header.index) breaks the checksum chain: the logs diverge at or before this entry")
         }
     }
 
@@ -93,7 +97,7 @@ extension LogState {
         guard openRun == nil else { throw CodecError(.invalid, at: 0, "segment entry \(header.index) is inside a transaction") }
         var state = try LogState(decoding: payload)
         if let difference = difference(from: state) {
-            throw CodecError(.invalid, at: 0, "segment entry \(header.index) contradicts the entries before it: \(difference)")
+            throw CodecError(.invalid, at: 0, "segment entry \(header.index) does not match the preceding entries in \(difference)")
         }
         try state.enterSegment(header)
         self = state
@@ -102,17 +106,17 @@ extension LogState {
     /// The first part of a segment entry's state that contradicts this one. A segment entry may begin a new epoch and add lost
     /// transactions. All other differences are errors.
     private func difference(from state: LogState) -> String? {
-        if state.index != index || state.term != term || state.chain != chain { return "its place in the log" }
+        if state.index != index || state.term != term || state.chain != chain { return "its log position" }
         if state.clusterID != clusterID { return "the cluster id" }
         if state.serverID != serverID || state.serverUUID != serverUUID { return "the server id" }
         if state.membership != membership { return "the members" }
         if state.settings != settings { return "the settings" }
         if state.purgeFloor != purgeFloor { return "the purge floor" }
-        if state.abortedRunIndex != abortedRunIndex { return "the aborted run" }
-        if state.segment != segment { return "the segment before it" }
+        if state.abortedRunIndex != abortedRunIndex { return "the aborted transaction" }
+        if state.segment != segment { return "the previous segment" }
         if state.epoch < epoch { return "the epoch" }
         if state.epoch == epoch, state.hasFilePrefix != hasFilePrefix || state.fileNumbering != fileNumbering {
-            return "the names of the upstream's files"
+            return "the upstream's file names"
         }
         if !lost.isSubset(of: state.lost) { return "the lost GTIDs" }
         if state.executed != executed.union(state.lost) { return "the executed GTIDs" }
@@ -133,12 +137,12 @@ extension LogState {
             openRun = OpenRun(index: header.index, offset: segment.byteCount, gtid: effects.gtids.first)
         case .middle:
             guard openRun != nil else {
-                throw CodecError(.invalid, at: 0, "entry \(header.index) continues a transaction, and none is open")
+                throw CodecError(.invalid, at: 0, "entry \(header.index) continues a transaction, but none is open")
             }
             openRun?.lastIndex = header.index
             openRun?.lastOffset = segment.byteCount
         case .end:
-            guard let run = openRun else { throw CodecError(.invalid, at: 0, "entry \(header.index) ends a transaction, and none is open") }
+            guard let run = openRun else { throw CodecError(.invalid, at: 0, "entry \(header.index) ends a transaction, but none is open") }
             if let gtid = run.gtid { executed.insert(gtid) }
             openRun = nil
         }

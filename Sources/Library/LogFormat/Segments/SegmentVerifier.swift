@@ -146,7 +146,8 @@ public struct SegmentVerifier: Sendable {
     /// Checks that the file may end here.
     public func end() throws(SegmentFlaw) {
         guard !isAtEntryEnd else { return }
-        throw flaw(.damage, isAtBeginning ? "the file ends before the end of its segment entry" : "the file ends inside an entry")
+        throw flaw(
+            .damage, isAtBeginning ? "the file ends before its segment entry is complete" : "the file ends in the middle of an entry")
     }
 
     /// Checks the part that the bytes begin with.
@@ -189,7 +190,7 @@ public struct SegmentVerifier: Sendable {
         if left == 0 {
             guard has(EventHeader.byteCount, bytes) else { return 0 }
             guard let event = try? EventHeader(decoding: bytes), event.type == type else {
-                throw flaw(.damage, "the binlog header lacks its \(type) event")
+                throw flaw(.damage, "the binlog header is missing its \(type) event")
             }
             left = UInt64(event.eventLength)
         }
@@ -217,9 +218,9 @@ public struct SegmentVerifier: Sendable {
         entry = stored
         entryOffset = offset
         part = .payload
-        guard stored.durableMark != nil else { throw flaw(.damage, "the entry's durable mark is not intact") }
+        guard stored.durableMark != nil else { throw flaw(.damage, "the entry's durable mark is corrupt") }
         guard (header.kind == .segment) == isAtBeginning else {
-            throw flaw(.contradiction, "a file begins with a segment entry, and has no other one")
+            throw flaw(.contradiction, "a file must start with a segment entry and contain no other segment entry")
         }
         left = header.payloadLength + UInt64(stored.trailerByteCount)
         hasEventPayload = header.kind.hasEventPayload
@@ -247,10 +248,10 @@ public struct SegmentVerifier: Sendable {
             do throws(CodecError) {
                 let event = try EventHeader(decoding: rest)
                 let length = Int(event.eventLength)
-                guard UInt64(length) <= room else { throw CodecError(.truncated, at: 0, "the payload ends inside an event") }
+                guard UInt64(length) <= room else { throw CodecError(.truncated, at: 0, "the payload ends in the middle of an event") }
                 if EventEffects.needsBody(of: event.type) {
                     guard length <= Self.maxEventBytes else {
-                        throw CodecError(.invalid, at: 0, "an event of type \(event.type) has \(length) bytes")
+                        throw CodecError(.invalid, at: 0, "a \(event.type) event of \(length) bytes is too large")
                     }
                     guard has(length, rest) else { return position }
                     try effects.take(event, event: rest.extracting(0..<length))
@@ -284,12 +285,12 @@ public struct SegmentVerifier: Sendable {
         defer { swap(&payload, &self.payload) }
         let content = payload.span.bytes.extracting(0..<payload.count - (hasEventPayload ? 0 : entry.trailerByteCount))
         guard header.payloadChecksum == (hasEventPayload ? digest : CRC32C.checksum(of: content)) else {
-            throw flaw(.damage, "the payload's CRC-32C is wrong")
+            throw flaw(.damage, "payload checksum mismatch (CRC-32C)")
         }
         if content.byteCount < payload.count {
             let stored = UInt32(littleEndian: payload.span.bytes.unsafeLoadUnaligned(fromByteOffset: content.byteCount, as: UInt32.self))
             guard stored == CRC32.checksum(of: content, continuing: entry.eventChecksum) else {
-                throw flaw(.damage, "the event's CRC-32 is wrong")
+                throw flaw(.damage, "event checksum mismatch (CRC-32)")
             }
         }
         if let eventError { throw flaw(eventError, otherwise: .contradiction) }
@@ -319,7 +320,7 @@ public struct SegmentVerifier: Sendable {
         }
         guard UInt64(head.count) == entryOffset, CRC32C.checksum(of: head.span.bytes) == headDigest, start.checksum == entry.checksum,
             start.serverID == entry.serverID
-        else { throw flaw(.damage, "the binlog header is not the one that belongs to the segment entry") }
+        else { throw flaw(.damage, "the binlog header does not match the segment entry") }
         startState = start
     }
 

@@ -54,7 +54,7 @@ extension Membership {
             }
         }
         guard !member.name.isEmpty, member.incarnation != 0 else {
-            throw CodecError(.invalid, at: 0, "a member lacks its name or incarnation")
+            throw CodecError(.invalid, at: 0, "a member is missing its name or incarnation")
         }
         return member
     }

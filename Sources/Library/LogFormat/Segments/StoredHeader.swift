@@ -34,12 +34,12 @@ public struct StoredHeader: Hashable, Sendable {
     ) throws(CodecError) {
         let event = try EventHeader(decoding: span)
         guard event.type == .ignorable, event.flags == .ignorable, event.timestamp == 0, event.endPosition == 0 else {
-            throw CodecError(.invalid, at: 0, "the event is not one that holds an entry's header")
+            throw CodecError(.invalid, at: 0, "the event does not contain an entry header")
         }
         let body = span.extracting(EventHeader.byteCount..<span.byteCount)
         header = try EntryHeader(decoding: body, sharing: previous)
         guard serverID == nil || event.serverID == serverID else {
-            throw CodecError(.invalid, at: EventHeader.serverIDOffset, "the entry's server id is not the cluster's")
+            throw CodecError(.invalid, at: EventHeader.serverIDOffset, "the entry's server id does not match the cluster's")
         }
         self.serverID = event.serverID
         let mark = header.durableMark(in: body)
@@ -48,14 +48,16 @@ public struct StoredHeader: Hashable, Sendable {
         let inside = header.kind.hasEventPayload ? 0 : header.payloadLength
         let algorithm = checksum ?? (UInt64(event.eventLength) == UInt64(end) + inside ? .none : .crc32)
         guard UInt64(event.eventLength) == UInt64(end + algorithm.byteCount) + inside else {
-            throw CodecError(.invalid, at: EventHeader.eventLengthOffset, "the event's length is not its entry header's")
+            throw CodecError(.invalid, at: EventHeader.eventLengthOffset, "the event length does not match the entry header")
         }
         self.checksum = algorithm
         eventChecksum = CRC32.checksum(of: span.extracting(0..<end))
         guard header.kind.hasEventPayload, algorithm == .crc32 else { return }
-        guard span.byteCount >= byteCount else { throw CodecError(.truncated, at: span.byteCount, "the file ends inside the entry") }
+        guard span.byteCount >= byteCount else {
+            throw CodecError(.truncated, at: span.byteCount, "the file ends in the middle of the entry")
+        }
         let stored = UInt32(littleEndian: span.unsafeLoadUnaligned(fromUncheckedByteOffset: end, as: UInt32.self))
-        guard stored == eventChecksum else { throw CodecError(.checksumMismatch, at: end, "the event's CRC-32 is wrong") }
+        guard stored == eventChecksum else { throw CodecError(.checksumMismatch, at: end, "event checksum mismatch (CRC-32)") }
     }
 
     /// Bytes before the payload.
