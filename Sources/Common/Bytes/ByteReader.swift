@@ -22,7 +22,7 @@ public struct ByteReader: ~Escapable {
 
     @usableFromInline @inline(never)
     func truncated(_ count: Int) -> CodecError {
-        CodecError(.truncated, at: offset, "needs \(count) bytes, \(remaining) are left")
+        CodecError(.truncated, at: offset, "expected \(count) bytes, but only \(remaining) remain")
     }
 
     /// Moves past `count` bytes.
@@ -84,7 +84,7 @@ public struct ByteReader: ~Escapable {
         case 0xfc: return UInt64(try uint16())
         case 0xfd: return UInt64(try uint24())
         case 0xfe: return try uint64()
-        default: throw CodecError(.invalid, at: offset - 1, "0x\(String(first, radix: 16)) begins no length-encoded integer")
+        default: throw CodecError(.invalid, at: offset - 1, "invalid first byte 0x\(String(first, radix: 16)) in a length-encoded integer")
         }
     }
 
@@ -124,7 +124,7 @@ public struct ByteReader: ~Escapable {
             }
             end += 1
         }
-        throw CodecError(.truncated, at: offset, "a zero-terminated string has no zero byte")
+        throw CodecError(.truncated, at: offset, "a null-terminated string has no terminator")
     }
 }
 

@@ -14,7 +14,7 @@ public enum BinlogMagic {
     public static func check(_ head: RawSpan) throws(CodecError) {
         let magic = head.extracting(0..<min(head.byteCount, byteCount)).array
         guard magic != encrypted else {
-            throw CodecError(.unsupported, at: 0, "the file is encrypted (binlog_encryption=ON), which is not read")
+            throw CodecError(.unsupported, at: 0, "the file is encrypted (binlog_encryption=ON), which is not supported")
         }
         guard magic == plain else {
             throw CodecError(.invalid, at: 0, "not a binlog file: it does not begin with the magic number fe 62 69 6e")

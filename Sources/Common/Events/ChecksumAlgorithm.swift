@@ -38,12 +38,13 @@ private func checksumWithoutInUseFlag(of eventBody: RawSpan) -> UInt32 {
 public func verifyChecksum(event: RawSpan) throws(CodecError) {
     let end = event.byteCount - ChecksumAlgorithm.crc32.byteCount
     guard end >= EventHeader.byteCount else {
-        throw CodecError(.truncated, at: event.byteCount, "an event of \(event.byteCount) bytes has no room for a checksum")
+        throw CodecError(.truncated, at: event.byteCount, "an event of \(event.byteCount) bytes is too short for a checksum")
     }
     let stored = UInt32(littleEndian: event.unsafeLoadUnaligned(fromByteOffset: end, as: UInt32.self))
     let computed = eventChecksum(of: event.extracting(0..<end))
     guard stored == computed else {
         throw CodecError(
-            .checksumMismatch, at: end, "the event's CRC32 is \(String(stored, radix: 16)), its bytes have \(String(computed, radix: 16))")
+            .checksumMismatch, at: end,
+            "event checksum mismatch (stored CRC32 \(String(stored, radix: 16)), computed \(String(computed, radix: 16)))")
     }
 }

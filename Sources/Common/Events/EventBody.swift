@@ -34,11 +34,11 @@ extension CodecError {
     static func eventLength(_ length: UInt32, found byteCount: Int) -> CodecError {
         CodecError(
             length > byteCount ? .truncated : .invalid, at: EventHeader.eventLengthOffset,
-            "the header says \(length) bytes, the event has \(byteCount)")
+            "the event header specifies \(length) bytes, but the event has \(byteCount)")
     }
 
     @inline(never)
     static func noRoomForChecksum(at offset: Int) -> CodecError {
-        CodecError(.truncated, at: offset, "the event has no room for its checksum")
+        CodecError(.truncated, at: offset, "the event is too short for its checksum")
     }
 }

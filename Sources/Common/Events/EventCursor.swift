@@ -33,6 +33,6 @@ public struct EventCursor: ~Escapable {
     @usableFromInline @inline(never)
     func truncated(_ header: EventHeader) -> CodecError {
         CodecError(
-            .truncated, at: first, "an event of \(header.eventLength) bytes does not fit the \(bytes.byteCount - first) that are left")
+            .truncated, at: first, "an event of \(header.eventLength) bytes is truncated: only \(bytes.byteCount - first) bytes remain")
     }
 }

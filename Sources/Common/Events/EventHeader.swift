@@ -56,12 +56,12 @@ public struct EventHeader: Hashable, Sendable {
 
     @usableFromInline @inline(never)
     static func truncated(_ count: Int) -> CodecError {
-        CodecError(.truncated, at: count, "an event header needs \(byteCount) bytes, \(count) are there")
+        CodecError(.truncated, at: count, "the event header is truncated: expected \(byteCount) bytes, found \(count)")
     }
 
     @usableFromInline @inline(never)
     static func tooShort(_ length: UInt32) -> CodecError {
-        CodecError(.invalid, at: eventLengthOffset, "an event claims to be \(length) bytes long, less than its header")
+        CodecError(.invalid, at: eventLengthOffset, "invalid event length \(length): shorter than the event header")
     }
 
     /// Returns the offset at which the event begins in its file. The header has only the low 32 bits of the end position. So this is the

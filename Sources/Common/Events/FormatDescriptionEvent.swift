@@ -44,12 +44,13 @@ public struct FormatDescriptionEvent: Hashable, Sendable {
     public init(decoding event: RawSpan) throws(CodecError) {
         guard try EventHeader(decoding: event).type != .startV3 else {
             throw CodecError(
-                .unsupported, at: EventHeader.typeOffset, "a binlog of MySQL 4.1 or older (\(EventType.startV3)) is not read")
+                .unsupported, at: EventHeader.typeOffset, "binlogs of MySQL 4.1 or older (\(EventType.startV3)) are not supported")
         }
         var reader = ByteReader(try eventBody(event, is: .formatDescription, checksum: .none))
         let version = try reader.uint16()
         guard version == Self.binlogVersion else {
-            throw CodecError(.unsupported, at: EventHeader.byteCount, "binlog version \(version) is not read, only \(Self.binlogVersion)")
+            throw CodecError(
+                .unsupported, at: EventHeader.byteCount, "unsupported binlog version \(version) (expected \(Self.binlogVersion))")
         }
         var name = ByteReader(try reader.bytes(Self.serverVersionByteCount))
         serverVersion = try name.nullTerminated().string
@@ -58,7 +59,7 @@ public struct FormatDescriptionEvent: Hashable, Sendable {
         guard Int(headerLength) == EventHeader.byteCount else {
             throw CodecError(
                 .unsupported, at: Self.createdOffset + 4,
-                "event headers of \(headerLength) bytes are not read, only \(EventHeader.byteCount)")
+                "unsupported event header length \(headerLength) (expected \(EventHeader.byteCount))")
         }
         guard ServerVersion(parsing: serverVersion).writesChecksumAlgorithm else {
             checksum = nil
@@ -69,7 +70,7 @@ public struct FormatDescriptionEvent: Hashable, Sendable {
         postHeaderLengths = try reader.bytes(reader.remaining - trailer).array
         let number = try reader.uint8()
         guard let algorithm = ChecksumAlgorithm(rawValue: number) else {
-            throw CodecError(.unsupported, at: event.byteCount - trailer, "checksum algorithm \(number) is not known")
+            throw CodecError(.unsupported, at: event.byteCount - trailer, "unknown checksum algorithm \(number)")
         }
         checksum = algorithm
     }

@@ -61,7 +61,9 @@ public struct GTIDEvent: Hashable, Sendable {
         let numberOffset = EventHeader.byteCount + reader.offset
         let number = try reader.uint64()
         if isAnonymous {
-            guard number == 0 else { throw CodecError(.invalid, at: numberOffset, "an anonymous group has the number \(number)") }
+            guard number == 0 else {
+                throw CodecError(.invalid, at: numberOffset, "an anonymous GTID event has the nonzero transaction number \(number)")
+            }
         } else {
             gtid = try Self.gtid(source: source, tag: .none, number: number, at: numberOffset)
         }
@@ -141,7 +143,7 @@ public struct GTIDEvent: Hashable, Sendable {
 
     private static func gtid(source: SourceID, tag: GTIDTag, number: UInt64, at offset: Int) throws(CodecError) -> GTID {
         guard let gtid = GTID(source: source, tag: tag, number: number) else {
-            throw CodecError(.invalid, at: offset, "\(number) is no number that a GTID can have")
+            throw CodecError(.invalid, at: offset, "invalid GTID transaction number \(number)")
         }
         return gtid
     }

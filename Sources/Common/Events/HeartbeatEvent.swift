@@ -44,7 +44,7 @@ public struct HeartbeatEvent: ~Escapable {
             throw CodecError(.invalid, at: EventHeader.typeOffset, "expected a heartbeat, found \(header.type)")
         }
         guard fileName.byteCount > 0 else {
-            throw CodecError(.invalid, at: EventHeader.byteCount, "a heartbeat names no file")
+            throw CodecError(.invalid, at: EventHeader.byteCount, "a heartbeat event has no file name")
         }
     }
 

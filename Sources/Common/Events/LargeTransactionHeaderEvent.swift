@@ -23,7 +23,7 @@ public struct LargeTransactionHeaderEvent: Hashable, Sendable {
         guard version == Self.version else {
             throw CodecError(
                 .unsupported, at: EventHeader.byteCount,
-                "version \(version) of a LARGE_TRANSACTION_HEADER is not known, only \(Self.version)")
+                "unsupported LARGE_TRANSACTION_HEADER version \(version) (expected \(Self.version))")
         }
         endingOffset = try reader.uint64()
         endingType = EventType(rawValue: try reader.uint8())

@@ -10,7 +10,9 @@ public struct PreviousGTIDsEvent: ~Escapable {
     public init(decoding event: RawSpan, checksum: ChecksumAlgorithm) throws(CodecError) {
         encodedSet = try eventBody(event, is: .previousGTIDs, checksum: checksum)
         guard encodedSet.byteCount >= 8 else {
-            throw CodecError(.truncated, at: event.byteCount, "an encoded GTID set needs 8 bytes, \(encodedSet.byteCount) are there")
+            throw CodecError(
+                .truncated, at: event.byteCount,
+                "the encoded GTID set is truncated: expected at least 8 bytes, found \(encodedSet.byteCount)")
         }
     }
 

@@ -53,7 +53,7 @@ public struct QueryEvent: ~Escapable {
         database = try reader.bytes(databaseLength)
         let terminator = EventHeader.byteCount + reader.offset
         guard try reader.uint8() == 0 else {
-            throw CodecError(.invalid, at: terminator, "the database name of a QUERY event has no zero byte behind it")
+            throw CodecError(.invalid, at: terminator, "the database name of a QUERY event is not null-terminated")
         }
         queryByteCount = head.bodyByteCount - reader.offset
         query = reader.rest()

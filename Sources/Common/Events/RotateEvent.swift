@@ -16,7 +16,7 @@ public struct RotateEvent: ~Escapable {
         position = try reader.uint64()
         fileName = reader.rest()
         guard fileName.byteCount > 0 else {
-            throw CodecError(.truncated, at: EventHeader.byteCount + 8, "a ROTATE event names no file")
+            throw CodecError(.truncated, at: EventHeader.byteCount + 8, "a ROTATE event has no file name")
         }
     }
 

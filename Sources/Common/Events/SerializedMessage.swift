@@ -18,15 +18,15 @@ struct SerializedMessage: ~Escapable {
         reader = ByteReader(span)
         let version = try reader.variableLengthInteger()
         guard version == Self.formatVersion else {
-            throw CodecError(.unsupported, at: 0, "version \(version) of the serialization format is not known")
+            throw CodecError(.unsupported, at: 0, "unknown serialization format version \(version)")
         }
         let length = try reader.variableLengthInteger()
         let fieldsThatMatter = try reader.variableLengthInteger()
         guard length <= UInt64(span.byteCount), length >= UInt64(reader.offset) else {
-            throw CodecError(.truncated, at: reader.offset, "a message of \(length) bytes in \(span.byteCount)")
+            throw CodecError(.truncated, at: reader.offset, "invalid message length \(length) in a buffer of \(span.byteCount) bytes")
         }
         guard fieldsThatMatter <= UInt64(fieldCount) else {
-            throw CodecError(.unsupported, at: reader.offset, "field \(fieldsThatMatter - 1) is not known and must not be ignored")
+            throw CodecError(.unsupported, at: reader.offset, "field \(fieldsThatMatter - 1) is unknown and cannot be ignored")
         }
         end = Int(length)
     }
@@ -58,7 +58,7 @@ struct SerializedMessage: ~Escapable {
     mutating func byte() throws(CodecError) -> UInt8 {
         let offset = reader.offset
         guard let value = UInt8(exactly: try reader.variableLengthInteger()) else {
-            throw CodecError(.invalid, at: offset, "a byte exceeds 255")
+            throw CodecError(.invalid, at: offset, "a one-byte value exceeds 255")
         }
         return value
     }
@@ -67,7 +67,8 @@ struct SerializedMessage: ~Escapable {
     mutating func string() throws(CodecError) -> RawSpan {
         let length = try reader.variableLengthInteger()
         guard length <= UInt64(reader.remaining) else {
-            throw CodecError(.truncated, at: reader.offset, "a string of \(length) bytes, \(reader.remaining) are left")
+            throw CodecError(
+                .truncated, at: reader.offset, "a string of \(length) bytes is truncated: only \(reader.remaining) bytes remain")
         }
         return try reader.bytes(Int(length))
     }

@@ -106,7 +106,7 @@ public struct TransactionBoundary: Hashable, Sendable {
             return isOpen ? .continues : .outside
         default:
             guard header.flags.contains(.ignorable) else {
-                throw CodecError(.unsupported, at: EventHeader.typeOffset, "event type \(header.type.rawValue) is not known")
+                throw CodecError(.unsupported, at: EventHeader.typeOffset, "unknown event type \(header.type.rawValue)")
             }
             return isOpen ? .continues : .outside
         }
@@ -135,7 +135,7 @@ public struct TransactionBoundary: Hashable, Sendable {
         var reader = TransactionStatementReader(event.query)
         let kind = reader.statement()
         if kind != .other, !event.isComplete, reader.isAtTextEnd {
-            throw CodecError(.truncated, at: head.byteCount, "the first \(head.byteCount) bytes end among the words that decide")
+            throw CodecError(.truncated, at: head.byteCount, "the first \(head.byteCount) bytes are not enough to classify the statement")
         }
         switch kind {
         case .begin:
@@ -143,7 +143,7 @@ public struct TransactionBoundary: Hashable, Sendable {
         case .xaStart:
             let xid = reader.argument()
             guard event.isComplete, 1...XARun.maxXIDByteCount ~= xid.byteCount else {
-                throw CodecError(.invalid, at: head.byteCount, "an XA START names an XID of \(xid.byteCount) bytes")
+                throw CodecError(.invalid, at: head.byteCount, "invalid XID of \(xid.byteCount) bytes in XA START")
             }
             let action = try begin(header)
             xaRun = XARun(xid: xid.array)
@@ -184,10 +184,10 @@ public struct TransactionBoundary: Hashable, Sendable {
         let place =
             switch state {
             case .outside: "outside any transaction"
-            case .opened: "right behind a GTID event"
-            case .preparing: "before the statement that the events before it prepare"
+            case .opened: "directly after a GTID event"
+            case .preparing: "between a statement's context events and the statement"
             case .inside: "inside an open transaction"
             }
-        return CodecError(.invalid, at: EventHeader.typeOffset, "a \(header.type) event stands \(place)")
+        return CodecError(.invalid, at: EventHeader.typeOffset, "unexpected \(header.type) event \(place)")
     }
 }

@@ -23,7 +23,7 @@ public struct XAPrepareEvent: ~Escapable {
         guard globalLength <= Self.maxPartLength, branchLength <= Self.maxPartLength else {
             throw CodecError(
                 .invalid, at: EventHeader.byteCount + 5,
-                "an XID's parts have at most \(Self.maxPartLength) bytes, not \(globalLength) and \(branchLength)")
+                "invalid XID: gtrid has \(globalLength) bytes and bqual \(branchLength); the maximum is \(Self.maxPartLength) each")
         }
         globalID = try reader.bytes(Int(globalLength))
         branchQualifier = try reader.bytes(Int(branchLength))

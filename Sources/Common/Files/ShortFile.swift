@@ -28,8 +28,8 @@ package enum ShortFile {
         defer { close(descriptor) }
         var status = stat()
         guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT != S_IFCHR else { return [] }
-        guard status.st_mode & S_IFMT == S_IFREG else { throw Failure(reason: "it is not an ordinary file") }
-        guard status.st_mode & S_IWOTH == 0 else { throw Failure(reason: "everyone may write it; run chmod 600 \(path)") }
+        guard status.st_mode & S_IFMT == S_IFREG else { throw Failure(reason: "it is not a regular file") }
+        guard status.st_mode & S_IWOTH == 0 else { throw Failure(reason: "it is world-writable; run chmod 600 \(path)") }
         guard status.st_size <= maxBytes else { throw Failure(reason: "it is larger than \(maxBytes >> 20) MiB") }
         return try read(from: descriptor, upTo: Int(status.st_size))
     }

@@ -79,19 +79,19 @@ extension GTIDSet {
         var reader = ByteReader(span)
         let word = try reader.uint64()
         guard let format = Format(rawValue: UInt8(truncatingIfNeeded: word >> 56)) else {
-            throw CodecError(.unsupported, at: 7, "GTID set encoding \(word >> 56) is not known")
+            throw CodecError(.unsupported, at: 7, "unknown GTID set encoding \(word >> 56)")
         }
         let count: UInt64
         switch format {
         case .untagged: count = word & Self.untaggedCountMask
         case .tagged:
             guard UInt8(truncatingIfNeeded: word) == format.rawValue else {
-                throw CodecError(.invalid, at: 0, "the two format marks of a GTID set differ")
+                throw CodecError(.invalid, at: 0, "the two format markers of a GTID set differ")
             }
             count = word >> 8 & Self.taggedCountMask
         }
         guard count <= UInt64(reader.remaining / format.minEntryByteCount) else {
-            throw CodecError(.truncated, at: 0, "\(count) sources cannot fit into \(reader.remaining) bytes")
+            throw CodecError(.truncated, at: 0, "the GTID set is truncated: \(count) UUIDs do not fit in \(reader.remaining) bytes")
         }
         var builder = GTIDSetBuilder()
         for _ in 0..<count {
@@ -100,7 +100,7 @@ extension GTIDSet {
             try Self.appendRanges(of: TSID(source: source, tag: tag), from: &reader, to: &builder)
         }
         guard reader.isAtEnd else {
-            throw CodecError(.invalid, at: reader.offset, "\(reader.remaining) bytes follow the GTID set")
+            throw CodecError(.invalid, at: reader.offset, "\(reader.remaining) unexpected bytes after the GTID set")
         }
         self = builder.build()
     }
@@ -109,7 +109,7 @@ extension GTIDSet {
         let start = reader.offset
         let length = try reader.uint8()
         guard length & 1 == 0, Int(length >> 1) <= GTIDTag.maxByteCount else {
-            throw CodecError(.invalid, at: start, "a tag has at most \(GTIDTag.maxByteCount) characters")
+            throw CodecError(.invalid, at: start, "a GTID tag exceeds \(GTIDTag.maxByteCount) characters")
         }
         let characters = try reader.bytes(Int(length >> 1))
         do {
@@ -125,7 +125,7 @@ extension GTIDSet {
         let start = reader.offset
         let count = try reader.uint64()
         guard count <= UInt64(reader.remaining / rangeByteCount) else {
-            throw CodecError(.truncated, at: start, "\(count) ranges cannot fit into \(reader.remaining) bytes")
+            throw CodecError(.truncated, at: start, "the GTID set is truncated: \(count) intervals do not fit in \(reader.remaining) bytes")
         }
         var minLower = GTID.validNumbers.lowerBound
         for _ in 0..<count {
@@ -133,7 +133,8 @@ extension GTIDSet {
             let lower = try reader.uint64()
             let end = try reader.uint64()
             guard lower >= minLower, lower < end, end <= GTID.validNumbers.upperBound + 1 else {
-                throw CodecError(.invalid, at: start, "the range from \(lower) up to \(end) is empty, out of bounds or out of order")
+                throw CodecError(
+                    .invalid, at: start, "the GTID interval from \(lower) up to \(end) is empty, out of bounds or out of order")
             }
             builder.append(ClosedRange(uncheckedBounds: (lower, end - 1)), to: tsid)
             minLower = end + 1

@@ -32,7 +32,7 @@ extension GTIDSet {
                 }
                 reader.skipWhitespace()
             }
-            guard reader.isAtEnd || reader.consume(",") else { throw reader.invalid("expected ':', ',' or the end") }
+            guard reader.isAtEnd || reader.consume(",") else { throw reader.invalid("expected ':', ',' or end of input") }
             reader.skipWhitespace()
         }
         self = builder.build()

@@ -29,11 +29,11 @@ public struct GTIDTag: Hashable, Sendable {
     /// - Throws: `CodecError` with the offset of the first invalid byte.
     public init(characters span: RawSpan) throws(CodecError) {
         guard span.byteCount <= Self.maxByteCount else {
-            throw CodecError(.invalid, at: 0, "a tag has at most \(Self.maxByteCount) characters, not \(span.byteCount)")
+            throw CodecError(.invalid, at: 0, "a GTID tag has \(span.byteCount) characters; the maximum is \(Self.maxByteCount)")
         }
         for index in 0..<span.byteCount {
             guard let character = Self.normalized(span.byte(at: index), isFirst: index == 0) else {
-                throw CodecError(.invalid, at: index, "a tag is made of letters, digits and _, and does not begin with a digit")
+                throw CodecError(.invalid, at: index, "a GTID tag must consist of letters, digits and _, and must not start with a digit")
             }
             set(character, at: index)
         }

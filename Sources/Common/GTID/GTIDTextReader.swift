@@ -39,7 +39,7 @@ struct GTIDTextReader: ~Escapable {
     }
 
     func expectEnd() throws(CodecError) {
-        guard isAtEnd else { throw invalid("expected the end") }
+        guard isAtEnd else { throw invalid("expected end of input") }
     }
 
     /// A UUID of 36 characters.
@@ -104,9 +104,9 @@ struct GTIDTextReader: ~Escapable {
         let digits = offset - start
         offset = start
         guard digits > 0 else { throw invalid("expected a number") }
-        guard digits == 1 || span.byte(at: start) != UInt8(ascii: "0") else { throw invalid("a number does not begin with 0") }
+        guard digits == 1 || span.byte(at: start) != UInt8(ascii: "0") else { throw invalid("a number must not have leading zeros") }
         guard !overflow, bounds.contains(value) else {
-            throw invalid("a number is between \(bounds.lowerBound) and \(bounds.upperBound) here")
+            throw invalid("expected a number between \(bounds.lowerBound) and \(bounds.upperBound)")
         }
         offset = start + digits
         return value

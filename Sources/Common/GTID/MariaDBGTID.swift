@@ -31,9 +31,9 @@ public struct MariaDBGTID: Hashable, Sendable {
     /// Reads a GTID that others may follow.
     init(from reader: inout GTIDTextReader) throws(CodecError) {
         domain = UInt32(try reader.number(in: 0...UInt64(UInt32.max)))
-        guard reader.consume("-") else { throw reader.invalid("expected '-' behind the domain") }
+        guard reader.consume("-") else { throw reader.invalid("expected '-' after the domain ID") }
         server = UInt32(try reader.number(in: 0...UInt64(UInt32.max)))
-        guard reader.consume("-") else { throw reader.invalid("expected '-' behind the server") }
+        guard reader.consume("-") else { throw reader.invalid("expected '-' after the server ID") }
         sequence = try reader.number(in: 0...UInt64.max)
     }
 

@@ -34,12 +34,12 @@ public struct MariaDBGTIDSet: Hashable, Sendable {
             let first = try MariaDBGTID(from: &reader)
             let last = reader.consume(":") ? try reader.number(in: GTID.validNumbers) : first.sequence
             guard GTID.validNumbers.contains(first.sequence), first.sequence <= last else {
-                throw reader.invalid("\(first.sequence) to \(last) is no range of sequence numbers")
+                throw reader.invalid("invalid sequence number range \(first.sequence) to \(last)")
             }
             found[Origin(first), default: []].append(first.sequence...last)
             reader.skipWhitespace()
             if reader.isAtEnd { break }
-            guard reader.consume(",") else { throw reader.invalid("expected ',' or the end") }
+            guard reader.consume(",") else { throw reader.invalid("expected ',' or end of input") }
             reader.skipWhitespace()
         }
         ranges = found.mapValues { GTIDRanges(merging: $0) }

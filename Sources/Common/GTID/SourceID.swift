@@ -46,7 +46,7 @@ public struct SourceID: Hashable, Sendable {
     /// - Throws: `CodecError` if the span does not have 16 bytes.
     public init(decoding span: RawSpan) throws(CodecError) {
         guard span.byteCount == Self.byteCount else {
-            throw CodecError(.invalid, at: 0, "a server UUID has \(Self.byteCount) bytes, here are \(span.byteCount)")
+            throw CodecError(.invalid, at: 0, "a server UUID must have \(Self.byteCount) bytes, found \(span.byteCount)")
         }
         var reader = ByteReader(span)
         try self.init(from: &reader)

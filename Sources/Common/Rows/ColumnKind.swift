@@ -60,7 +60,7 @@ public enum ColumnKind: Hashable, Sendable {
         let shortPrefix: UInt8 = metadata > 255 ? 2 : 1
         let isBinary = column.charset == .binary
         func invalid() -> CodecError {
-            CodecError(.invalid, at: 0, "column type \(column.type.rawValue) with metadata \(metadata)")
+            CodecError(.invalid, at: 0, "invalid metadata \(metadata) for column type \(column.type.rawValue)")
         }
         switch column.type {
         case .tiny: self = .integer(byteCount: 1, isUnsigned: column.isUnsigned ?? false)
@@ -99,8 +99,8 @@ public enum ColumnKind: Hashable, Sendable {
         case .geometry: self = .geometry(prefix: prefix)
         case .vector: self = .vector(prefix: prefix)
         case .null: self = .null
-        case .decimal: throw CodecError(.unsupported, at: 0, "DECIMAL of a server before 5.0 is not read")
-        default: throw CodecError(.unsupported, at: 0, "column type \(column.type.rawValue) is not known")
+        case .decimal: throw CodecError(.unsupported, at: 0, "the DECIMAL format from before MySQL 5.0 is not supported")
+        default: throw CodecError(.unsupported, at: 0, "unknown column type \(column.type.rawValue)")
         }
         guard isPossible else { throw invalid() }
     }

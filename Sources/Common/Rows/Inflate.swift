@@ -25,5 +25,5 @@ enum Inflate {
         return output
     }
 
-    private static var damaged: CodecError { CodecError(.invalid, at: 0, "compressed bytes that cannot be expanded") }
+    private static var damaged: CodecError { CodecError(.invalid, at: 0, "failed to decompress a compressed value") }
 }

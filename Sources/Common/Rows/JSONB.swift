@@ -71,7 +71,9 @@ package enum JSONB {
                 guard bytes.count >= fixedLength else { throw JSONB.damaged }
                 return UnsafeRawBufferPointer(rebasing: bytes[..<fixedLength])
             }
-            guard type == JSONB.string || type == JSONB.opaque else { throw CodecError(.invalid, at: 0, "binary JSON of type \(type)") }
+            guard type == JSONB.string || type == JSONB.opaque else {
+                throw CodecError(.invalid, at: 0, "invalid binary JSON type \(type)")
+            }
             // An opaque value has its own type before its length.
             let skipped = type == JSONB.opaque ? 1 : 0
             guard bytes.count > skipped else { throw JSONB.damaged }
@@ -105,7 +107,7 @@ package enum JSONB {
             depth = value.depth
             bytes = value.bytes
             count = 0
-            guard depth < JSONB.maxDepth else { throw CodecError(.invalid, at: 0, "JSON nested deeper than \(JSONB.maxDepth)") }
+            guard depth < JSONB.maxDepth else { throw CodecError(.invalid, at: 0, "JSON is nested deeper than \(JSONB.maxDepth) levels") }
             guard bytes.count >= 2 * width else { throw JSONB.damaged }
             count = integer(0, width: width)
             let size = integer(width, width: width)
@@ -149,7 +151,7 @@ package enum JSONB {
         throw damaged
     }
 
-    static var damaged: CodecError { CodecError(.invalid, at: 0, "binary JSON goes past its end") }
+    static var damaged: CodecError { CodecError(.invalid, at: 0, "binary JSON is truncated or corrupt") }
 }
 
 /// The JSON null that stands for a document without bytes. It is never freed.

@@ -110,7 +110,7 @@ struct JSONBWriter {
 
     private mutating func spend(_ count: Int) throws(CodecError) {
         budget -= count
-        if budget < 0 { throw CodecError(.invalid, at: 0, "values of binary JSON overlap") }
+        if budget < 0 { throw CodecError(.invalid, at: 0, "corrupt binary JSON: values overlap") }
     }
 
     /// Whether parsing the text of the value gives the same value.
@@ -162,7 +162,7 @@ struct JSONBWriter {
             let data = try JSONB.variableLength(UnsafeRawBufferPointer(rebasing: value.bytes.dropFirst()))
             try spend(data.count)
             try write(opaque: type, data, asSQL: asSQL, &sink)
-        default: throw CodecError(.invalid, at: 0, "binary JSON of type \(value.type)")
+        default: throw CodecError(.invalid, at: 0, "invalid binary JSON type \(value.type)")
         }
     }
 
@@ -202,7 +202,7 @@ struct JSONBWriter {
             case JSONB.null: sink.append(asSQL ? "NULL" : "null")
             case JSONB.true: sink.append("true")
             case JSONB.false: sink.append("false")
-            default: throw CodecError(.invalid, at: 0, "JSON literal \(bytes[0])")
+            default: throw CodecError(.invalid, at: 0, "invalid JSON literal \(bytes[0])")
             }
         case JSONB.int16, JSONB.int32, JSONB.int64:
             if asSQL { sink.append("CAST(") }

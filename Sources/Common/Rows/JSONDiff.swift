@@ -19,7 +19,7 @@ struct JSONDiff {
         var diffs: [JSONDiff] = []
         while !reader.isAtEnd {
             guard let operation = Operation(rawValue: try reader.uint8()) else {
-                throw CodecError(.invalid, at: reader.offset - 1, "a change to JSON of no known kind")
+                throw CodecError(.invalid, at: reader.offset - 1, "unknown operation in a partial JSON update")
             }
             let path = try next(&reader, of: bytes)
             let value = operation == .remove ? UnsafeRawBufferPointer(start: nil, count: 0) : try next(&reader, of: bytes)
@@ -69,7 +69,7 @@ struct JSONDiff {
         sink.overwrite(start..<start + 1) { $0[0] = type ?? 0 }
     }
 
-    private var misfit: CodecError { CodecError(.invalid, at: 0, "a change to \(path), which the JSON value does not have") }
+    private var misfit: CodecError { CodecError(.invalid, at: 0, "a partial JSON update refers to the missing path \(path)") }
 
     private func apply(_ value: JSONNode?, to node: inout JSONNode, leg: Int, _ steps: inout Int) throws(CodecError) {
         guard leg < legs.count else {
@@ -81,7 +81,7 @@ struct JSONDiff {
         // Removes the second reference to the elements. Otherwise a change would copy them.
         node = .stored(JSONB.Value(document: UnsafeRawBufferPointer(start: nil, count: 0)))
         steps -= container.runCount
-        if steps < 0 { throw CodecError(.invalid, at: 0, "changes to JSON without end") }
+        if steps < 0 { throw CodecError(.invalid, at: 0, "a partial JSON update is too complex to apply") }
         var key: [UInt8] = []
         var place: JSONContainer.Place?
         switch legs[leg] {

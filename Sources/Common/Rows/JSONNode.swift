@@ -35,7 +35,7 @@ enum JSONNode {
             }
             if isInSmall { return nil }
             guard try container.append(to: &sink, isLarge: true, before: end) else {
-                throw CodecError(.invalid, at: 0, "JSON that is larger than a document can be")
+                throw CodecError(.invalid, at: 0, "the JSON document exceeds the maximum size")
             }
             return container.isObject ? JSONB.largeObject : JSONB.largeArray
         }
@@ -221,7 +221,7 @@ struct JSONContainer {
 extension ByteSink {
     /// Appends bytes. Throws if the sink would then have more than `end` bytes.
     fileprivate mutating func append(_ bytes: UnsafeRawBufferPointer, before end: Int) throws(CodecError) {
-        guard bytes.count <= end - count else { throw CodecError(.invalid, at: 0, "values of binary JSON overlap") }
+        guard bytes.count <= end - count else { throw CodecError(.invalid, at: 0, "corrupt binary JSON: values overlap") }
         append(bytes)
     }
 

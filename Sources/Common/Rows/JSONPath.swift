@@ -10,7 +10,7 @@ struct JSONPath: Hashable, Sendable {
     /// Reads a path without wildcards.
     init(parsing text: UnsafeRawBufferPointer) throws(CodecError) {
         var offset = 1
-        func invalid() -> CodecError { CodecError(.invalid, at: offset, "no JSON path: \(String(decoding: text, as: UTF8.self))") }
+        func invalid() -> CodecError { CodecError(.invalid, at: offset, "invalid JSON path: \(String(decoding: text, as: UTF8.self))") }
         guard text.first == UInt8(ascii: "$") else { throw invalid() }
         while offset < text.count {
             guard legs.count < JSONB.maxDepth else { throw invalid() }
@@ -67,12 +67,12 @@ struct JSONPath: Hashable, Sendable {
             case UInt8(ascii: "u"):
                 guard offset + 4 <= text.count,
                     let unit = UInt32(String(decoding: text[offset..<offset + 4], as: UTF8.self), radix: 16), unit & 0xf800 != 0xd800
-                else { throw CodecError(.invalid, at: offset, "an escape in a JSON path") }
+                else { throw CodecError(.invalid, at: offset, "invalid escape sequence in a JSON path") }
                 sink.append(scalar: unit)
                 offset += 4
             default: sink.append(escape)
             }
         }
-        throw CodecError(.invalid, at: offset, "a string in a JSON path does not end")
+        throw CodecError(.invalid, at: offset, "unterminated string in a JSON path")
     }
 }

@@ -128,7 +128,7 @@ public struct RowDecoder {
         let rows = try RowsEvent(decoding: event, checksum: checksum, postHeaderLength: format.postHeaderLength(of: type))
         if rows.tableID == Self.dummyTableID { return nil }
         guard let table else {
-            throw CodecError(.invalid, at: EventHeader.byteCount, "rows of table id \(rows.tableID), which nothing has named")
+            throw CodecError(.invalid, at: EventHeader.byteCount, "no TABLE_MAP event for table id \(rows.tableID)")
         }
         let plan: RowPlan
         if let known = table.rows?.plan, known.fits(rows) {

@@ -41,7 +41,8 @@ public final class RowPlan: @unchecked Sendable {
     public init(table: TableMapEvent, event: RowsEvent, isMariaDB: Bool = false, namesLabels: Bool = false) throws(CodecError) {
         guard table.columns.count == event.columnCount else {
             throw CodecError(
-                .invalid, at: EventHeader.byteCount, "rows of \(event.columnCount) columns for a table of \(table.columns.count)")
+                .invalid, at: EventHeader.byteCount,
+                "the row event has \(event.columnCount) columns, but the table has \(table.columns.count)")
         }
         var columns: [ColumnPlan] = []
         var labels: [LabelTable] = []

@@ -33,7 +33,7 @@ extension RowReader {
         guard next == new.count else {
             throw CodecError(
                 .invalid, at: afterRange.lowerBound,
-                "column \(new.columns[next].index + 1) of `\(plan.table.database)`.`\(plan.table.table)` is in the after image alone")
+                "column \(new.columns[next].index + 1) of `\(plan.table.database)`.`\(plan.table.table)` is only in the after image")
         }
     }
 }

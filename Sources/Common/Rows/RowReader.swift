@@ -41,7 +41,7 @@ public struct RowReader: ~Copyable, ~Escapable {
         guard plan.fits(event), event.rows.upperBound <= bytes.byteCount, bytes.byteCount <= Int(UInt32.max),
             let start = bytes.withUnsafeBytes(\.baseAddress)
         else {
-            throw CodecError(.invalid, at: 0, "the rows do not fit their plan")
+            throw CodecError(.invalid, at: 0, "the row event does not match its decoding plan")
         }
         self.event = event
         self.plan = plan
@@ -87,7 +87,9 @@ public struct RowReader: ~Copyable, ~Escapable {
             try move(behind: plan.after, slots: plan.before.columns.count, partialBits: partialBits, cutting: cutting)
             afterRange = afterStart..<position
         }
-        guard position > start else { throw CodecError(.invalid, at: start, "\(end - start) bytes of rows that have no columns") }
+        guard position > start else {
+            throw CodecError(.invalid, at: start, "a row event has \(end - start) bytes of rows, but no columns")
+        }
         return true
     }
 
@@ -177,7 +179,8 @@ public struct RowReader: ~Copyable, ~Escapable {
     @inline(never)
     private func truncated(at offset: Int) -> CodecError {
         if plan.mayLackDigits { return lacksDigits(at: offset) }
-        return CodecError(.truncated, at: offset, "a row of `\(plan.table.database)`.`\(plan.table.table)` goes past the end of its event")
+        return CodecError(
+            .truncated, at: offset, "a row of `\(plan.table.database)`.`\(plan.table.table)` extends past the end of its event")
     }
 
     /// Throws if a TIME or DATETIME value in the format before MySQL 5.6 is not a possible time. Its column then has a fraction that the binlog
@@ -206,9 +209,9 @@ public struct RowReader: ~Copyable, ~Escapable {
     private func lacksDigits(at offset: Int) -> CodecError {
         CodecError(
             .unsupported, at: offset,
-            "rows of `\(plan.table.database)`.`\(plan.table.table)` cannot be read by what the binlog tells: it has columns of the kind TIME, "
-                + "DATETIME or TIMESTAMP from before MySQL 5.6 (mysql56_temporal_format=OFF), whose size depends on their decimals; --schema "
-                + "names what tells these")
+            "rows of `\(plan.table.database)`.`\(plan.table.table)` cannot be decoded from the binlog alone: the table has TIME, "
+                + "DATETIME or TIMESTAMP columns in the pre-5.6 format (mysql56_temporal_format=OFF), whose size depends on their "
+                + "fractional precision; specify the table definition with --schema")
     }
 }
 

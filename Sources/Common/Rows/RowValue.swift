@@ -116,7 +116,9 @@ public struct RowValue: BitwiseCopyable, ~Escapable {
 
     /// Appends the whole binary JSON of a partial value; see ``withWholeJSON(_:)``.
     package func appendWholeJSON(to sink: inout ByteSink) throws(CodecError) {
-        guard let base else { throw CodecError(.unsupported, at: 0, "a change to a JSON value that the event does not have") }
+        guard let base else {
+            throw CodecError(.unsupported, at: 0, "the event has a partial JSON update, but not the original JSON value")
+        }
         try JSONDiff.apply(raw, to: base, into: &sink)
     }
 

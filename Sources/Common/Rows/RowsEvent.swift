@@ -101,7 +101,7 @@ public struct RowsEvent: Hashable, Sendable {
 
     private init(_ type: EventType, body: RawSpan, bodyByteCount: Int, postHeaderLength: UInt8?) throws(CodecError) {
         guard let action = Self.action(of: type) else {
-            throw CodecError(.invalid, at: EventHeader.typeOffset, "expected row changes, found \(type)")
+            throw CodecError(.invalid, at: EventHeader.typeOffset, "expected a row event, found \(type)")
         }
         var reader = ByteReader(body)
         self.action = action
@@ -110,7 +110,7 @@ public struct RowsEvent: Hashable, Sendable {
         if Self.hasExtraData(type) { try decodeExtraData(&reader) }
         let count = try reader.lengthEncodedInteger()
         guard count > 0, count <= UInt64(TableMapEvent.maxColumns) else {
-            throw CodecError(.invalid, at: EventHeader.byteCount + reader.offset, "rows of \(count) columns")
+            throw CodecError(.invalid, at: EventHeader.byteCount + reader.offset, "invalid column count \(count) in a row event")
         }
         columnCount = Int(count)
         let bitmapLength = (Int(count) + 7) / 8
@@ -131,7 +131,9 @@ public struct RowsEvent: Hashable, Sendable {
     /// Reads the variable part of a version 2 header. Its length includes the two bytes of the length itself.
     private mutating func decodeExtraData(_ reader: inout ByteReader) throws(CodecError) {
         let length = Int(try reader.uint16())
-        guard length >= 2 else { throw CodecError(.invalid, at: EventHeader.byteCount + reader.offset, "extra data of \(length) bytes") }
+        guard length >= 2 else {
+            throw CodecError(.invalid, at: EventHeader.byteCount + reader.offset, "invalid extra data length \(length) in a row event")
+        }
         var extra = ByteReader(try reader.bytes(length - 2))
         while !extra.isAtEnd {
             switch try extra.uint8() {
@@ -140,7 +142,7 @@ public struct RowsEvent: Hashable, Sendable {
                 let total = Int(try extra.uint8())
                 let format = try extra.uint8()
                 guard total >= 2 else {
-                    throw CodecError(.invalid, at: EventHeader.byteCount + reader.offset, "NDB info of \(total) bytes")
+                    throw CodecError(.invalid, at: EventHeader.byteCount + reader.offset, "invalid NDB info length \(total)")
                 }
                 lists.ndbInfo = [UInt8(total), format] + (try extra.bytes(total - 2).array)
             case 1:

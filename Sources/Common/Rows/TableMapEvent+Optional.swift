@@ -52,7 +52,8 @@ extension TableMapEvent {
             let position = try reader.lengthEncodedInteger()
             let other = try reader.lengthEncodedInteger()
             guard position < UInt64(indices.count) else {
-                throw CodecError(.invalid, at: reader.offset, "a collation for text column \(position) of \(indices.count)")
+                throw CodecError(
+                    .invalid, at: reader.offset, "a collation refers to text column \(position), but there are only \(indices.count)")
             }
             columns[indices[Int(position)]].collation = other
         }
@@ -67,7 +68,7 @@ extension TableMapEvent {
             let count = try reader.lengthEncodedInteger()
             // Each value takes at least one byte, so this finds a wrong count before much memory is allocated.
             guard count <= UInt64(reader.remaining) else {
-                throw CodecError(.truncated, at: reader.offset, "\(count) values in \(reader.remaining) bytes")
+                throw CodecError(.truncated, at: reader.offset, "\(count) ENUM or SET values do not fit in \(reader.remaining) bytes")
             }
             var labels: [[UInt8]] = []
             for _ in 0..<count { labels.append(try reader.lengthEncodedBytes().array) }
@@ -81,7 +82,7 @@ extension TableMapEvent {
             let column = try reader.lengthEncodedInteger()
             let prefix = hasPrefixes ? try reader.lengthEncodedInteger() : 0
             guard column < UInt64(columns.count), primaryKey.count < columns.count else {
-                throw CodecError(.invalid, at: reader.offset, "a primary key on column \(column) of \(columns.count)")
+                throw CodecError(.invalid, at: reader.offset, "invalid primary key column \(column) in a table of \(columns.count) columns")
             }
             primaryKey.append(KeyPart(column: Int(column), prefixLength: Int(clamping: prefix)))
         }

@@ -104,7 +104,7 @@ public struct TableMapEvent: Hashable, Sendable {
         try reader.skip(1)
         let count = try reader.lengthEncodedInteger()
         guard count <= UInt64(Self.maxColumns) else {
-            throw CodecError(.invalid, at: EventHeader.byteCount + reader.offset, "a table of \(count) columns")
+            throw CodecError(.invalid, at: EventHeader.byteCount + reader.offset, "invalid column count \(count) in a TABLE_MAP event")
         }
         let types = try reader.bytes(Int(count))
         var metadata = ByteReader(try reader.lengthEncodedBytes())
@@ -164,15 +164,15 @@ extension TableMapEvent.Column {
                 metadata = Int(second)
             }
             guard self.type == .string || self.type == .varString || self.type == .enumeration || self.type == .set else {
-                throw CodecError(.invalid, at: reader.offset, "a string column has the type \(self.type.rawValue)")
+                throw CodecError(.invalid, at: reader.offset, "invalid type \(self.type.rawValue) for a string column")
             }
         case .typedArray:
             // The type of the elements and its metadata; a VARCHAR's length has three bytes here. The values are JSON.
             let element = ColumnType(rawValue: try reader.uint8())
-            guard element != .typedArray else { throw CodecError(.invalid, at: reader.offset, "an array of arrays") }
+            guard element != .typedArray else { throw CodecError(.invalid, at: reader.offset, "invalid column type: nested array") }
             if element == .varchar { try reader.skip(3) } else { _ = try Self(type: element, metadata: &reader) }
             metadata = 4
-        default: throw CodecError(.unsupported, at: reader.offset, "column type \(type.rawValue) is not known")
+        default: throw CodecError(.unsupported, at: reader.offset, "unknown column type \(type.rawValue)")
         }
     }
 }

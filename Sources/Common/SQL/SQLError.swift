@@ -34,7 +34,7 @@ extension SQLError {
 
     /// 1153: the statement is longer than ``SQLLimits/maxStatementBytes``.
     public static let statementTooLong = SQLError(
-        1153, "08S01", "Got a packet bigger than 'max_allowed_packet' bytes (a Kingbus binlog server reads \(SQLLimits.maxStatementBytes))")
+        1153, "08S01", "Got a packet bigger than 'max_allowed_packet' bytes (Kingbus binlog server limit: \(SQLLimits.maxStatementBytes))")
 
     /// 1436: the statement nests deeper or has more parts than ``SQLLimits`` allows.
     public static func tooComplex(_ what: String) -> SQLError {

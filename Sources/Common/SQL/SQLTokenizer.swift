@@ -59,7 +59,7 @@ package struct SQLTokenizer {
             let token = try tokenizer.next()
             tokens.append(token)
             if token.kind == .end { return tokens }
-            if tokens.count > SQLLimits.maxTokens { throw .tooComplex("more than \(SQLLimits.maxTokens) words and symbols") }
+            if tokens.count > SQLLimits.maxTokens { throw .tooComplex("more than \(SQLLimits.maxTokens) tokens") }
         }
     }
 

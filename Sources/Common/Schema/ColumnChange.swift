@@ -1,7 +1,7 @@
 /// Compares a column's old definition with today's, to find out whether each old value can be written into the column again.
 ///
 ///     let change = ColumnChange(from: map.columns[1], to: today.columns[1])
-///     if let obstacle = change.obstacleToText { … }  // "`done` is not among its values today"
+///     if let obstacle = change.obstacleToText { … }  // "`done` is no longer one of its allowed values"
 public struct ColumnChange: Hashable, Sendable {
     /// The properties that are different, except the name and the position.
     public let aspects: [ColumnAspect]
@@ -31,10 +31,10 @@ public struct ColumnChange: Hashable, Sendable {
         if then.labels != today.labels { aspects.append(.labels) }
         if then.isGenerated != today.isGenerated { aspects.append(.generation) }
         self.aspects = aspects
-        let known = missing.map { "\($0) is not known" }
+        let known = missing.map { "\($0) is unknown" }
         let isText = then.labels.isEmpty && then.holdsText && today.holdsText
         isUndecided = missing != nil || isText && (then.charset == nil || today.charset == nil)
-        let generated = today.isGenerated && !then.isGenerated ? "it is computed from other columns today" : nil
+        let generated = today.isGenerated && !then.isGenerated ? "it is now a generated column" : nil
         obstacleToText = known ?? generated ?? then.obstacleToText(in: today)
         obstacleToRow = known ?? generated ?? then.obstacleToRow(in: today)
     }
@@ -50,14 +50,14 @@ extension ColumnSchema {
 
     /// Why SQL cannot write every value of this column into another one without changing it; nil if it can.
     fileprivate func obstacleToText(in other: ColumnSchema) -> String? {
-        let misfit = "not every \(fullType) fits into \(other.fullType)"
+        let misfit = "not every \(fullType) value fits in \(other.fullType)"
         if let bytes = Self.integerBytes[type], let otherBytes = Self.integerBytes[other.type] {
             let fits = isUnsigned == other.isUnsigned ? otherBytes >= bytes : isUnsigned && otherBytes > bytes
             return fits ? nil : misfit
         }
         if hasLabels, type == other.type {
             let others = Set(other.labels)
-            return labels.first { !others.contains($0) }.map { "`\($0)` is not among its values today" }
+            return labels.first { !others.contains($0) }.map { "`\($0)` is no longer one of its allowed values" }
         }
         if holdsText, other.holdsText, !hasLabels, !other.hasLabels { return obstacleToCharacters(in: other, misfit) }
         if holdsBytes, other.holdsBytes {
@@ -66,7 +66,7 @@ extension ColumnSchema {
             return (other.capacity ?? other.numbers.first ?? 0) >= (capacity ?? numbers.first ?? 0) ? nil : misfit
         }
         guard type == other.type || other.type == "geometry" && Self.isGeometry(type) else {
-            return "it was \(fullType) and is \(other.fullType) today"
+            return "its type changed from \(fullType) to \(other.fullType)"
         }
         if other.isUnsigned, !isUnsigned { return misfit }
         switch type {
@@ -82,9 +82,9 @@ extension ColumnSchema {
     private func obstacleToCharacters(in other: ColumnSchema, _ misfit: String) -> String? {
         guard let charset, let otherCharset = other.charset, let width = charset.characterBytes,
             let otherWidth = otherCharset.characterBytes
-        else { return "its character set is not known" }
-        guard otherCharset.holds(charset) else { return "\(otherCharset.name) does not have every character of \(charset.name)" }
-        if other.type == "char", type != "char" { return "CHAR does not keep spaces at the end" }
+        else { return "its character set is unknown" }
+        guard otherCharset.holds(charset) else { return "\(otherCharset.name) cannot represent every character of \(charset.name)" }
+        if other.type == "char", type != "char" { return "CHAR does not preserve trailing spaces" }
         // A TEXT value may have as many characters as bytes.
         let characters = capacity ?? numbers.first ?? 0
         guard let otherCapacity = other.capacity else { return (other.numbers.first ?? 0) >= characters ? nil : misfit }
@@ -94,11 +94,11 @@ extension ColumnSchema {
 
     /// Why some values have other bytes in row events of this column than in those of another one; nil if all have the same bytes.
     fileprivate func obstacleToRow(in other: ColumnSchema) -> String? {
-        let misfit = "a row event has \(fullType) in other bytes than \(other.fullType)"
+        let misfit = "row events encode \(fullType) differently from \(other.fullType)"
         guard type == other.type, isUnsigned == other.isUnsigned else { return misfit }
         switch type {
         case "enum", "set":
-            guard other.labels.starts(with: labels) else { return "its values have other numbers today" }
+            guard other.labels.starts(with: labels) else { return "its ENUM or SET values have been renumbered" }
             return labelBytes == other.labelBytes ? nil : misfit
         case "varbinary", "varchar", "char":
             if let obstacle = obstacleToText(in: other) { return obstacle }

@@ -18,7 +18,7 @@ extension ColumnSchema {
         schema.isVisible = column.isVisible ?? true
         if column.type.hasSign, column.type != .year {
             schema.isUnsigned = column.isUnsigned ?? false
-            if column.isUnsigned == nil { missing = "whether it was unsigned" }
+            if column.isUnsigned == nil { missing = "its former signedness" }
         }
         let charset = column.charset
         let isBinary = charset == .binary
@@ -27,7 +27,7 @@ extension ColumnSchema {
         func setText(_ text: String, _ binary: String, numbers: [Int] = []) {
             schema.type = isBinary ? binary : text
             schema.numbers = numbers
-            if charset == .unknown { missing = "its character set" } else if !isBinary { schema.charset = charset }
+            if charset == .unknown { missing = "its former character set" } else if !isBinary { schema.charset = charset }
         }
         func setTime(_ type: String, digits: Int) {
             schema.type = type
@@ -61,13 +61,13 @@ extension ColumnSchema {
             schema.type = column.type == .set ? "set" : "enum"
             schema.charset = charset == .unknown ? nil : charset
             schema.labels = column.labelTexts
-            if column.labels.isEmpty { missing = "its list of values" }
+            if column.labels.isEmpty { missing = "its former list of values" }
         case .json: schema.type = "json"
         case .geometry: schema.type = Self.geometryNames[Int(min(column.geometryType ?? 0, UInt64(Self.geometryNames.count - 1)))]
         case .vector:
             schema.type = "vector"
             schema.numbers = column.dimensions.map { [Int(clamping: $0)] } ?? []
-        default: if let type = Self.integerTypes[column.type] { schema.type = type } else { missing = "its type" }
+        default: if let type = Self.integerTypes[column.type] { schema.type = type } else { missing = "its former type" }
         }
         return (schema, missing)
     }

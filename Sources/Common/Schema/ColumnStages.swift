@@ -66,7 +66,7 @@ package struct ColumnStages: Hashable, Sendable {
         all.append(entry)
         if let length = Self.needlessCycle(in: all) { all.removeSubrange(all.count - 2 * length..<all.count - length) }
         if all.count > Self.maxStages {
-            all = [all[0], Entry(kind: .unknown("has passed more definitions than are followed"), statement: entry.statement), entry]
+            all = [all[0], Entry(kind: .unknown("went through too many definition changes to track"), statement: entry.statement), entry]
         }
         entries[identity] = all
     }

@@ -120,7 +120,7 @@ extension DefinitionReader {
         }
         try advance()
         if isSymbol(.equal) { try advance() }
-        guard let name else { throw unexpected("no name of a charset") }
+        guard let name else { throw unexpected("expected a character set name") }
         try advance()
         return .some(isCollation ? Charset(collationName: name) : Charset(name: name))
     }
@@ -128,7 +128,7 @@ extension DefinitionReader {
     // MARK: - Types
 
     private mutating func type(ofColumn name: String, _ table: String) throws(SQLError) -> DeclaredColumn {
-        guard let first = word else { throw unexpected("no type of `\(name)` in `\(table)`") }
+        guard let first = word else { throw unexpected("expected a data type for `\(name)` in `\(table)`") }
         try advance()
         var charset: Charset?
         var type = first
@@ -160,7 +160,7 @@ extension DefinitionReader {
                 }
                 try advance()
             } while isSymbol(.comma)
-            guard isSymbol(.closeParenthesis) else { throw unexpected("the type of `\(name)` in `\(table)`") }
+            guard isSymbol(.closeParenthesis) else { throw unexpected("invalid data type for `\(name)` in `\(table)`") }
             try advance()
         }
         column.setDefaultNumbers(isMariaDB: isMariaDB)

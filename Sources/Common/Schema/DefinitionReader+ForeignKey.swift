@@ -4,7 +4,7 @@ extension DefinitionReader {
         var key = ForeignKey(name: name)
         while token.kind != .end, !isSymbol(.openParenthesis), !isSymbol(.comma) { try advance() }
         key.columns = try names()
-        guard isWord("references") else { throw unexpected("no parent of a foreign key") }
+        guard isWord("references") else { throw unexpected("expected REFERENCES in a foreign key") }
         try reference(of: &key)
         return key
     }
@@ -12,12 +12,12 @@ extension DefinitionReader {
     /// `REFERENCES parent (…) ON DELETE … ON UPDATE …`.
     mutating func reference(of key: inout ForeignKey) throws(SQLError) {
         try advance()
-        guard let first = name else { throw unexpected("no parent of a foreign key") }
+        guard let first = name else { throw unexpected("expected the parent table of a foreign key") }
         key.parentTable = first
         try advance()
         if isSymbol(.dot) {
             try advance()
-            guard let second = name else { throw unexpected("no parent of a foreign key") }
+            guard let second = name else { throw unexpected("expected the parent table of a foreign key") }
             (key.parentDatabase, key.parentTable) = (first, second)
             try advance()
         }
@@ -28,14 +28,14 @@ extension DefinitionReader {
             let isDelete = isWord("delete")
             try advance()
             if isMatch { continue }
-            guard case .word(let word, _) = token.kind else { throw unexpected("no action of a foreign key") }
+            guard case .word(let word, _) = token.kind else { throw unexpected("expected a foreign key action") }
             var text = word.uppercased()
             try advance()
             if text == "SET" || text == "NO", case .word(let second, _) = token.kind {
                 text += " \(second.uppercased())"
                 try advance()
             }
-            guard let action = ForeignKey.Action(rawValue: text) else { throw unexpected("the action \(text) of a foreign key") }
+            guard let action = ForeignKey.Action(rawValue: text) else { throw unexpected("unknown foreign key action \(text)") }
             if isDelete { key.onDelete = action } else { key.onUpdate = action }
         }
     }

@@ -47,7 +47,7 @@ extension DefinitionReader {
             try advance()
             try element(of: &definition, table)
         } while isSymbol(.comma)
-        guard isSymbol(.closeParenthesis) else { throw unexpected("no end of the columns of `\(table)`") }
+        guard isSymbol(.closeParenthesis) else { throw unexpected("expected ')' after the columns of `\(table)`") }
         try advance()
         return definition
     }
@@ -63,7 +63,7 @@ extension DefinitionReader {
             if isWord("foreign") { definition.foreignKeys.append(try foreignKey(named: constraint)) }
             return try skipElement()
         }
-        guard let name = try takeName() else { throw unexpected("no column where one is expected in `\(table)`") }
+        guard let name = try takeName() else { throw unexpected("expected a column name in `\(table)`") }
         let column = try column(named: name, ofTable: table)
         if let parent = column.parent { definition.foreignKeys.append(parent) }
         if column.isPrimaryKey { definition.primaryKey = [TableSchema.KeyPart(column: name, prefixLength: 0)] }
@@ -82,7 +82,7 @@ extension DefinitionReader {
         var parts: [TableSchema.KeyPart] = []
         repeat {
             try advance()
-            guard let column = name else { throw unexpected("no column in a primary key") }
+            guard let column = name else { throw unexpected("expected a column name in a primary key") }
             try advance()
             var prefix = 0
             if isSymbol(.openParenthesis) {
@@ -94,7 +94,7 @@ extension DefinitionReader {
             parts.append(TableSchema.KeyPart(column: column, prefixLength: prefix))
             while isWord("asc") || isWord("desc") { try advance() }
         } while isSymbol(.comma)
-        guard isSymbol(.closeParenthesis) else { throw unexpected("no end of a primary key") }
+        guard isSymbol(.closeParenthesis) else { throw unexpected("expected ')' after the primary key columns") }
         try advance()
         return parts
     }

@@ -32,7 +32,7 @@ struct DefinitionReader {
 
     /// - Throws: an error that does not quote the text, which may contain passwords.
     private static func read(_ tokenizer: inout SQLTokenizer) throws(SQLError) -> SQLToken {
-        do { return try tokenizer.next() } catch { throw SQLError(1064, "42000", "a quote or a comment in it does not end") }
+        do { return try tokenizer.next() } catch { throw SQLError(1064, "42000", "unterminated quote or comment") }
     }
 
     /// In small letters; nil if the token is not a word without quotes.
@@ -75,7 +75,7 @@ struct DefinitionReader {
     /// The error for a token that cannot stand here.
     var notUnderstood: SQLError { unexpected(Self.notUnderstood(tokenText)) }
 
-    static func notUnderstood(_ part: String?) -> String { part.map { "`\($0)` is not understood" } ?? "it ends too early" }
+    static func notUnderstood(_ part: String?) -> String { part.map { "`\($0)` cannot be parsed" } ?? "the statement is incomplete" }
 
     mutating func noteUnknownPart() { unknownPart = unknownPart ?? tokenText ?? "" }
 
@@ -128,11 +128,11 @@ struct DefinitionReader {
         var names: [String] = []
         repeat {
             try advance()
-            guard let name else { throw unexpected("no column in a foreign key") }
+            guard let name else { throw unexpected("expected a column name in a foreign key") }
             names.append(name)
             try advance()
         } while isSymbol(.comma)
-        guard isSymbol(.closeParenthesis) else { throw unexpected("no end of the columns of a foreign key") }
+        guard isSymbol(.closeParenthesis) else { throw unexpected("expected ')' after the foreign key columns") }
         try advance()
         return names
     }
@@ -145,7 +145,7 @@ struct DefinitionReader {
         repeat {
             if isSymbol(.openParenthesis) { depth += 1 }
             if isSymbol(.closeParenthesis) { depth -= 1 }
-            if token.kind == .end { throw unexpected("the end inside parentheses") }
+            if token.kind == .end { throw unexpected("unclosed parenthesis") }
             try advance()
         } while depth > 0
     }

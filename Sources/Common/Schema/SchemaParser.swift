@@ -59,7 +59,7 @@ private struct SchemaParser {
             if case .string(let string) = reader.token.kind, ["set", "select", "prepare", "execute"].contains(verb) {
                 hasQuotedChange = hasQuotedChange || Self.mayAlter(string)
             }
-            if verb == "execute", hasQuotedChange { throw refusal(at: start, "it runs a statement that a string contains") }
+            if verb == "execute", hasQuotedChange { throw refusal(at: start, "it executes dynamic SQL") }
             if reader.isSymbol(.semicolon) { verb = nil }
             try reader.advance()
         }
@@ -95,7 +95,7 @@ private struct SchemaParser {
             while: \.isSQLSpace)
         let line = 1 + text[..<start].count { $0 == UInt8(ascii: "\n") }
         let excerpt = StatementExcerpt.text(of: Array(statement), SQLTokenizer.Mode())
-        return reader.unexpected("the statement in line \(line) cannot be applied, because \(reason): \(excerpt)")
+        return reader.unexpected("cannot apply the statement at line \(line) (\(reason)): \(excerpt)")
     }
 
     private static func mayAlter(_ text: String) -> Bool {

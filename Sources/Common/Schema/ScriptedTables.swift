@@ -178,7 +178,7 @@ struct ScriptedTables {
         var names: [String: String] = [:]
         for column in layout.columns {
             guard let definition = column.definition else {
-                throw TableLayout.Misfit(reason: "it does not show which definition the server gives to `\(column.name)`")
+                throw TableLayout.Misfit(reason: "the resulting definition of `\(column.name)` cannot be determined")
             }
             entry.schema.columns.append(definition)
             if let origin = column.origin { names[before[origin].name.lowercased()] = column.name }

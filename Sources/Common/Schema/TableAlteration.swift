@@ -26,7 +26,7 @@ struct TableAlteration {
     /// Words after a comma that begin the next change. Any other word is another column of ORDER BY.
     private static let verbs: Set<String> = ["add", "alter", "change", "convert", "drop", "modify", "rename"]
 
-    private static let versioning = "which hidden columns system versioning takes is not known"
+    private static let versioning = "the hidden columns of system versioning are unknown"
 
     /// Reads one change, up to the comma after it.
     mutating func take(_ reader: inout DefinitionReader) throws(SQLError) {
@@ -55,7 +55,9 @@ struct TableAlteration {
         }
         if reader.isWord("partition") || reader.isWord("remove") { try skipRest(&reader) }
         guard reader.isAtEnd || reader.isSymbol(.comma) else { throw reader.notUnderstood }
-        guard edits.count <= TableLayout.maxEdits else { throw reader.unexpected("it has more than \(TableLayout.maxEdits) changes") }
+        guard edits.count <= TableLayout.maxEdits else {
+            throw reader.unexpected("the statement has more than \(TableLayout.maxEdits) changes")
+        }
     }
 
     /// Ends the statement. Its ALGORITHM may come before or after the columns.

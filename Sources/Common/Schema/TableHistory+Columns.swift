@@ -10,7 +10,7 @@ extension TableHistory {
 
     func checkFull() throws(TableLineage.Gap) {
         guard isFull else { return }
-        throw TableLineage.Gap("the log has more definitions of tables than are kept", by: statements.count - 1)
+        throw TableLineage.Gap("the binlog has too many table definitions to track", by: statements.count - 1)
     }
 
     /// The columns according to the statements of the log and today's schema.
@@ -20,8 +20,10 @@ extension TableHistory {
         let backward: Result<TableLayout, TableLineage.Gap>
         switch lives.find(name, after: count) {
         case .unchanged: backward = today(name).layout
-        case .none(let statement): throw TableLineage.Gap("the log does not say who created the table after that", by: statement)
-        case .gone(let statement): throw TableLineage.Gap("the log does not say what the table was before that", by: statement)
+        case .none(let statement):
+            throw TableLineage.Gap("the binlog does not show how the table was created after this statement", by: statement)
+        case .gone(let statement):
+            throw TableLineage.Gap("the binlog does not show the table's definition before this statement", by: statement)
         case .life(let life):
             forward = lives.forward(life, after: count)
             var past = lives.backward(life, after: count, today: today)
@@ -41,7 +43,7 @@ extension TableHistory {
     /// The columns of a table today.
     func today(_ name: TableName) -> TableLineage.Past {
         guard let schema = schema(of: name) else {
-            let reason = today.isEmpty ? "no schema of today is known" : "the schema of today does not have the table"
+            let reason = today.isEmpty ? "the current schema is unknown" : "the table is not in the current schema"
             return TableLineage.Past(layout: .failure(TableLineage.Gap(reason, remedy: .schema)))
         }
         let layout = TableLayout(columns: schema.withPeriodColumns.columns.map { TableLayout.Column($0) })
@@ -55,7 +57,7 @@ extension TableHistory {
         switch (forward, backward) {
         case (.success(var layout), .success(let other)):
             guard layout.columns.map(\.key) == other.columns.map(\.key) else {
-                throw TableLineage.Gap("the statements of the log lead to other columns than the schema of today has")
+                throw TableLineage.Gap("the columns derived from the DDL in the binlog do not match the current schema")
             }
             for index in layout.columns.indices { layout.columns[index].agree(with: other.columns[index]) }
             return layout

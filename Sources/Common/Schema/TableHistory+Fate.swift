@@ -8,7 +8,8 @@ extension TableHistory {
         var wasCopied = false
         switch lives.find(lastName, after: count) {
         case .unchanged: break
-        case .none(let statement): throw TableLineage.Gap("the log does not say who created the table after that", by: statement)
+        case .none(let statement):
+            throw TableLineage.Gap("the binlog does not show how the table was created after this statement", by: statement)
         case .gone(let statement): return dropped(by: statement, lastName, after: count)
         case .life(let life):
             let first = lives.stop(at: life, named: firstName, after: count)
@@ -36,8 +37,8 @@ extension TableHistory {
             guard visible.map({ layout.columns[$0].key }) == schema.columns.map({ $0.name.lowercased() }) else {
                 throw TableLineage.Gap(
                     stop == nil
-                        ? "the schema of today has other columns, and no statement of the log says why"
-                        : "the statements of the log lead to other columns than the schema of today has")
+                        ? "the current schema has different columns, and no DDL in the binlog explains the difference"
+                        : "the columns derived from the DDL in the binlog do not match the current schema")
             }
             for (index, column) in zip(visible, schema.columns) {
                 layout.columns[index].name = column.name
@@ -54,7 +55,7 @@ extension TableHistory {
             if let place = places[index] {
                 fates.append(.kept(kept(column, index, first[index], layout.columns[place], at: place)))
             } else {
-                guard let statement = layout.dropped[index] else { throw TableLineage.Gap("column \(index + 1) cannot be followed") }
+                guard let statement = layout.dropped[index] else { throw TableLineage.Gap("column \(index + 1) cannot be tracked") }
                 fates.append(.dropped(by: statements[statement]))
             }
         }
@@ -106,7 +107,7 @@ extension TableHistory {
             kept.isUndecided = change.isUndecided
         } else if last.redefined != nil {
             note(.type, last.redefined)
-            kept.obstacleToText = "how it is defined today is not known"
+            kept.obstacleToText = "its current definition is unknown"
             kept.obstacleToRow = kept.obstacleToText
             kept.isUndecided = true
         }

@@ -17,7 +17,7 @@ extension TableHistory {
     /// Why an answer is not known if the two readings give different ones. Call this on the reading that ignores letter case.
     func caseGap(for map: TableMapEvent, at order: UInt64) -> SchemaGap {
         SchemaGap(
-            reason: "statements name it in another letter case, and it is not known whether the server ignores that; use --schema with the "
+            reason: "statements use a different letter case for its name, and lower_case_table_names is unknown; use --schema with the "
                 + "server's URL, or --lower-case-table-names",
             statement: lastChange(database: map.database, table: map.table, since: order), remedy: .named)
     }

@@ -4,7 +4,7 @@ extension TableLayout {
     func copied(to target: TableLayout, by statement: Int) throws(TableLineage.Gap) -> TableLayout {
         let names = Set(target.columns.map(\.key))
         if let lost = columns.first(where: { !$0.isHidden && !names.contains($0.key) }) {
-            let reason = "the table that got its name has no column `\(lost.name)`"
+            let reason = "the table that replaced it has no column `\(lost.name)`"
             throw TableLineage.Gap(reason, by: statement, remedy: isNumbered ? .schema : .none)
         }
         let known = Set(columns.map(\.key))
@@ -12,7 +12,7 @@ extension TableLayout {
         var place = ColumnEdit.Place.first
         for column in target.columns {
             guard let definition = column.definition else {
-                throw TableLineage.Gap("the definition of `\(column.name)` is not known", by: statement)
+                throw TableLineage.Gap("the definition of `\(column.name)` is unknown", by: statement)
             }
             var declared = DeclaredColumn(definition)
             declared.hasCharset = true
@@ -70,7 +70,7 @@ extension TableLayout {
             columns[index] = column
             stages?.append(merged.kind, by: merged.statement, to: column)
             guard !isKnown else { continue }
-            stages?.append(.unknown("depends on how the rows were copied, which is not known"), by: merged.statement, to: column)
+            stages?.append(.unknown("depends on how the rows were copied, which is unknown"), by: merged.statement, to: column)
         }
     }
 }

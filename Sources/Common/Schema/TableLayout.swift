@@ -117,13 +117,13 @@ struct TableLayout: Hashable, Sendable {
         var places: [String: Int] = [:]
         for (index, column) in columns.enumerated() {
             guard places.updateValue(index, forKey: column.key) == nil else {
-                throw Misfit(reason: "two columns would have the name `\(column.name)`")
+                throw Misfit(reason: "the column name `\(column.name)` would be a duplicate")
             }
         }
         return places
     }
 
-    private static func missing(_ name: String) -> Misfit { Misfit(reason: "it names a column `\(name)` that is not known") }
+    private static func missing(_ name: String) -> Misfit { Misfit(reason: "the statement refers to an unknown column `\(name)`") }
 
     // MARK: - Forward
 
@@ -166,7 +166,7 @@ struct TableLayout: Hashable, Sendable {
             default: break
             }
             // MariaDB accepts such statements, but does something else than they say.
-            if isTaken[index] { throw Misfit(reason: "it changes the column `\(name)` twice") }
+            if isTaken[index] { throw Misfit(reason: "the statement changes the column `\(name)` twice") }
             isTaken[index] = true
             switch edit.kind {
             case .drop: isDropped[index] = true
@@ -187,7 +187,7 @@ struct TableLayout: Hashable, Sendable {
         columns = columns.indices.filter { !isDropped[$0] }.map { columns[$0] }
         for edit in edits { try place(edit, places, by: statement) }
         for edit in edits { if case .convert(let charset) = edit.kind { convert(to: charset, by: statement) } }
-        guard columns.count <= TableMapEvent.maxColumns else { throw Misfit(reason: "it makes \(columns.count) columns") }
+        guard columns.count <= TableMapEvent.maxColumns else { throw Misfit(reason: "the table would have \(columns.count) columns") }
         _ = try self.places()
         for index in columns.indices where before.indices.contains(index) ? before[index].origin != columns[index].origin : true {
             columns[index].moved = statement
@@ -215,7 +215,9 @@ struct TableLayout: Hashable, Sendable {
             place = wanted
         default: return
         }
-        guard columns.count < TableMapEvent.maxColumns else { throw Misfit(reason: "it makes more than \(columns.count) columns") }
+        guard columns.count < TableMapEvent.maxColumns else {
+            throw Misfit(reason: "the table would have more than \(columns.count) columns")
+        }
         switch place {
         case nil: columns.insert(column, at: (columns.lastIndex { !$0.isHidden } ?? -1) + 1)
         // MySQL keeps a generated primary key in front.
@@ -259,10 +261,10 @@ struct TableLayout: Hashable, Sendable {
         var restored: [Column] = []
         for edit in edits {
             if case .setDefault = edit.kind { continue }
-            if edit.isConditional { throw Misfit(reason: "whether it had an effect is not known", remedy: .oldSchema) }
+            if edit.isConditional { throw Misfit(reason: "it is unknown whether the statement had an effect", remedy: .oldSchema) }
             if case .drop(let name) = edit.kind {
                 restored.append(Column(name: name, definition: nil))
-                restored[restored.count - 1].misplacement = Self.misplacement(of: name, "was", by: statement)
+                restored[restored.count - 1].misplacement = Self.misplacement(of: name, "before it was dropped", by: statement)
                 continue
             }
             if case .show = edit.kind { continue }
@@ -271,7 +273,7 @@ struct TableLayout: Hashable, Sendable {
             switch edit.kind {
             case .add: isAdded[index] = true
             case .redefine(_, _, let place):
-                if place != nil { columns[index].misplacement = Self.misplacement(of: name, "was before", by: statement) }
+                if place != nil { columns[index].misplacement = Self.misplacement(of: name, "before it was moved", by: statement) }
                 columns[index].name = name
                 columns[index].definition = nil
             case .rename:
@@ -292,7 +294,7 @@ struct TableLayout: Hashable, Sendable {
     }
 
     private static func misplacement(of name: String, _ verb: String, by statement: Int) -> TableLineage.Gap {
-        TableLineage.Gap("where the column `\(name)` \(verb) is not known", by: statement, remedy: .oldSchema)
+        TableLineage.Gap("the position of column `\(name)` \(verb) is unknown", by: statement, remedy: .oldSchema)
     }
 
     /// Forgets what CONVERT TO CHARACTER SET changed: the charset of text, the length of TEXT, and whether it was text at all if it is binary
@@ -366,15 +368,15 @@ extension TableLayout {
         let isWhole = columns.count == map.columns.count
         let places = columns.indices.filter { isWhole || columns[$0].definition?.isVirtual != true }
         guard places.count == map.columns.count else {
-            throw Misfit(reason: "the binlog has \(map.columns.count) columns of the table and not \(columns.count)")
+            throw Misfit(reason: "the table has \(map.columns.count) columns in the binlog instead of \(columns.count)")
         }
         for (index, place) in places.enumerated() {
             let column = columns[place]
             if let name = map.columns[index].name, name.lowercased() != column.key {
-                throw Misfit(reason: "column \(index + 1) is `\(name)` in the binlog and not `\(column.name)`")
+                throw Misfit(reason: "column \(index + 1) is `\(name)` in the binlog instead of `\(column.name)`")
             }
             if let definition = column.definition, definition.contradicts(map.columns[index]) {
-                throw Misfit(reason: "column \(index + 1) has another type in the binlog than `\(column.name)` \(definition.typeText)")
+                throw Misfit(reason: "the type of column \(index + 1) in the binlog does not match `\(column.name)` \(definition.typeText)")
             }
             layout.columns[place].setOrigin(index, in: map)
         }

@@ -99,7 +99,8 @@ extension TableLineage {
         if let birth = heir.birth, heir.model == stop.life {
             isDefined = true
             if case let step = table.stepCount(before: birth), table.stepCount(before: end) > step {
-                passage.legs.append(.unknown(Gap("it was altered while its rows were copied", by: table.steps[step].statement)))
+                passage.legs.append(
+                    .unknown(Gap("the table was altered while its rows were being copied", by: table.steps[step].statement)))
             }
         } else if heir.birth != nil, case .success = heir.origin {
             isDefined = true

@@ -233,7 +233,7 @@ extension TableLineage {
         return past.layout
     }
 
-    private static let droppedUnseen = "the table was dropped since, and the log does not have the statement that created it"
+    private static let droppedUnseen = "the table was dropped later, and its CREATE TABLE is not in the binlog"
 
     private func undoing(_ steps: Range<Int>, _ key: Trail.Key, from beginning: Past) -> Past {
         memo.results.withLock { results in

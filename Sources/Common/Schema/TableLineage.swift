@@ -108,7 +108,7 @@ struct TableLineage: Sendable {
     private(set) var unfilled: Set<Int> = []
     private(set) var memo = Memo()
 
-    static let unseen = Gap("the log does not have the statement that created the table", remedy: .schema)
+    static let unseen = Gap("the table's CREATE TABLE is not in the binlog", remedy: .schema)
 
     // MARK: - Who has a name
 
@@ -195,7 +195,7 @@ struct TableLineage: Sendable {
 
     private mutating func take(_ action: TableStatement.Action, _ index: Int, threadID: UInt32) {
         func isHidden(_ name: TableName) -> Bool { temporaries.contains(TemporaryName(threadID: threadID, name: name)) }
-        let hidden = "it may be about a temporary table of the same name"
+        let hidden = "the statement may refer to a temporary table of the same name"
         switch action {
         case .create(let name, let definition, let keepsExisting):
             if keepsExisting, mayExist(name) { return }
@@ -235,7 +235,7 @@ struct TableLineage: Sendable {
         case .rename(let name, let newName, let mayBeMissing):
             let isKnown = holder(of: name) != nil
             if mayBeMissing && !isKnown || isHidden(name) {
-                let reason = isHidden(name) ? hidden : "whether it had an effect is not known"
+                let reason = isHidden(name) ? hidden : "it is unknown whether the statement had an effect"
                 for name in [name, newName] { alter(name, .failure(Gap(reason, by: index)), index) }
             } else {
                 rename(name, to: newName, index)
@@ -314,7 +314,7 @@ struct TableLineage: Sendable {
             after.columns.contains(where: { $0.redefined == index })
         {
             // The user's definition already has the effect of the statement, so it may be from after the statement.
-            let gap = Gap("the old schema shows the table of today", by: index, remedy: .oldSchema)
+            let gap = Gap("the old schema already includes the effect of this statement", by: index, remedy: .oldSchema)
             (lives[life].origin, lives[life].latest) = (.failure(gap), .failure(gap))
         }
         lives[life].steps.append(Step(statement: index, edits: edits))

@@ -64,9 +64,9 @@ public struct TableSchema: Hashable, Sendable {
 
         public var description: String {
             switch self {
-            case .columnCount(let binlog, let schema): "the binlog has \(binlog) columns and the schema \(schema)"
+            case .columnCount(let binlog, let schema): "the table has \(binlog) columns in the binlog, but \(schema) in the schema"
             case .type(let column, let position, let schema):
-                "column \(position) has another type in the binlog than `\(column)` \(schema) in the schema"
+                "the type of column \(position) in the binlog does not match `\(column)` \(schema) in the schema"
             }
         }
     }

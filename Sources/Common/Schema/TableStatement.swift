@@ -102,8 +102,8 @@ public struct TableStatement: Hashable, Sendable {
             return nil
         }
         var unknownReason: String?
-        if !query.isComplete { unknownReason = "only the beginning of the statement is known" }
-        if query.errorCode != 0 { unknownReason = "the statement ended with error \(query.errorCode)" }
+        if !query.isComplete { unknownReason = "only the beginning of the statement is available" }
+        if query.errorCode != 0 { unknownReason = "the statement failed with error \(query.errorCode)" }
         self.init(query.query, in: Session(query, isMariaDB: isMariaDB), unknownReason: unknownReason)
     }
 

@@ -103,7 +103,7 @@ struct TableStatementParser {
                 actions = [.createUnknown(table, "it is a sequence", keepsExisting: keepsExisting)]
             } else {
                 actions = [try createTable(table, keepsExisting: keepsExisting)]
-                if isOracle { throw reader.unexpected("types have another meaning with sql_mode ORACLE") }
+                if isOracle { throw reader.unexpected("data types have a different meaning with sql_mode=ORACLE") }
             }
             try skipRest()
         case "database", "schema":
@@ -172,7 +172,7 @@ struct TableStatementParser {
 
     /// Reads the part after the table's name.
     private mutating func createTable(_ table: TableName, keepsExisting: Bool) throws(SQLError) -> TableStatement.Action {
-        let selects = TableStatement.Action.createUnknown(table, "a SELECT tells its columns", keepsExisting: keepsExisting)
+        let selects = TableStatement.Action.createUnknown(table, "the columns are defined by a SELECT", keepsExisting: keepsExisting)
         var definition = TableDefinition()
         if reader.isSymbol(.openParenthesis) {
             let next = try reader.next()
@@ -238,7 +238,7 @@ struct TableStatementParser {
         alteration.finish()
         defined += [alteration.exchanged, alteration.newName].compactMap(\.self)
         if let misfit { throw misfit }
-        if isOracle, !alteration.edits.isEmpty { throw reader.unexpected("types have another meaning with sql_mode ORACLE") }
+        if isOracle, !alteration.edits.isEmpty { throw reader.unexpected("data types have a different meaning with sql_mode=ORACLE") }
         // Without edits, the statement may still have changed values: see ``TableHistory/wasRebuilt(database:table:since:)``.
         if !alteration.edits.isEmpty || mayShiftTimes { actions.append(.alter(table, alteration.edits)) }
         if let other = alteration.exchanged {

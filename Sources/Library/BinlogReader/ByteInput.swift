@@ -173,7 +173,7 @@ package struct ByteInput: ~Copyable {
     package mutating func move(to target: UInt64) throws(ToolError) {
         if target < offset, size != nil { (offset, start, end) = (target, 0, 0) }
         if target > offset { _ = try skip(target - offset) }
-        guard offset == target else { throw ToolError(.failure, file: path, "the file has changed while it was read") }
+        guard offset == target else { throw ToolError(.failure, file: path, "the file changed while it was being read") }
     }
 
     /// Appends the next `count` bytes to `bytes`, and returns how many of them the input had.
@@ -254,7 +254,7 @@ package struct ByteInput: ~Copyable {
     /// - Parameter what: such as "cannot be read".
     package static func systemError(_ what: String, _ path: String) -> ToolError {
         let number = errno
-        let hint = number == EACCES || number == EPERM ? "run as a user who may read it" : nil
+        let hint = number == EACCES || number == EPERM ? "run as a user with read permission" : nil
         return ToolError(.failure, file: path, "\(what): \(String(cString: strerror(number)))", hint: hint)
     }
 }

@@ -62,8 +62,8 @@ package final class CompressedFile {
             start += step.used
             if step.made > 0 { return step.made }
             guard isStuck else { continue }
-            guard start == end else { throw damage("the rest cannot be decompressed") }
-            guard decompressor.isAtEnd else { throw damage("the file is incomplete") }
+            guard start == end else { throw damage("the remaining data cannot be decompressed") }
+            guard decompressor.isAtEnd else { throw damage("the file is truncated") }
             return 0
         }
     }
@@ -92,10 +92,10 @@ package final class CompressedFile {
     }
 
     private var largeWindow: ToolError {
-        ToolError(.failure, file: path, "zstd has packed it with a window of more than 128 MiB", hint: "unpack it with zstd -d --long=31")
+        ToolError(.failure, file: path, "the zstd window size exceeds 128 MiB", hint: "decompress the file with zstd -d --long=31")
     }
 
     private func damage(_ reason: String) -> ToolError {
-        ToolError(.damaged, file: path, "the \(format) file is damaged before its byte \(position): \(reason)")
+        ToolError(.damaged, file: path, "the \(format) file is corrupt before byte \(position): \(reason)")
     }
 }

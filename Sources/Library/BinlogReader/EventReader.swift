@@ -50,7 +50,7 @@ package struct EventReader: ~Copyable {
         do { try BinlogMagic.check(magic.span.bytes) } catch {
             if let format = CompressionFormat(magic: magic) {
                 throw ToolError(
-                    .failure, file: path, "the file is compressed by \(format)",
+                    .failure, file: path, "the file is compressed with \(format)",
                     hint: "decompress it with `\(format.command)`, and pipe the output into this command with - as the input")
             }
             guard error.code == .unsupported else { throw ToolError(.damaged, file: path, offset: 0, error.reason) }
@@ -104,7 +104,7 @@ package struct EventReader: ~Copyable {
         guard Int(header.eventLength) <= ByteInput.maxPieceBytes else {
             throw ToolError(
                 .failure, file: path, offset: offset,
-                "an event of type \(header.type) has \(header.eventLength) bytes, more than can be printed"
+                "a \(header.type) event of \(header.eventLength) bytes is too large to print"
             )
         }
         try fillHead(Int(header.eventLength))
@@ -143,7 +143,7 @@ package struct EventReader: ~Copyable {
     package mutating func skip(toMark number: Int, of index: SegmentIndex) throws(ToolError) {
         precondition(header == nil, "the event before has not been finished")
         let count = index.end(ofMark: number - 1).offset - offset
-        guard try input.skip(count) == count else { throw damage("the file ends before the entries that it had") }
+        guard try input.skip(count) == count else { throw damage("the file is truncated: indexed entries are missing") }
         guard entries.isActive, let state = entries.verifier.state else { return }
         entries.verifier = SegmentVerifier(resumingAfter: index.state(atMark: number, after: state))
     }
@@ -212,7 +212,7 @@ package struct EventReader: ~Copyable {
         try finish(verifying: true)
         while entries.isInsideEntry {
             let count = try input.fill(atLeast: 1)
-            guard count > 0 else { throw damage("the file ends inside an entry") }
+            guard count > 0 else { throw damage("the file ends in the middle of an entry") }
             try pass(UInt64(try entries.takeNext(input.bytes(count))))
         }
     }
@@ -227,7 +227,7 @@ package struct EventReader: ~Copyable {
             }
         } catch {
             throw damage(
-                error.code == .checksumMismatch ? "\(error.reason): a \(header.type) event was changed after it was written" : error.reason,
+                error.code == .checksumMismatch ? "\(error.reason): a \(header.type) event is corrupt" : error.reason,
                 at: offset)
         }
     }
@@ -266,8 +266,8 @@ package struct EventReader: ~Copyable {
         let stored = UInt32(littleEndian: input.bytes(trailer).unsafeLoadUnaligned(as: UInt32.self))
         guard stored == crc else {
             throw damage(
-                "the event's CRC32 is \(String(stored, radix: 16)), but its bytes have \(String(crc, radix: 16)): a \(header.type) event "
-                    + "was changed after it was written", at: start)
+                "event checksum mismatch (stored CRC32 \(String(stored, radix: 16)), computed \(String(crc, radix: 16))): "
+                    + "a \(header.type) event is corrupt", at: start)
         }
         try entries.take(input.bytes(trailer))
         try pass(UInt64(trailer))
@@ -288,7 +288,7 @@ package struct EventReader: ~Copyable {
     mutating func endsInside(_ start: UInt64? = nil) -> ToolError {
         isCut = true
         let length = header.map { "an event of \($0.eventLength) bytes (\($0.type))" } ?? "an event header"
-        return damage("the file ends inside \(length)", at: start)
+        return damage("the file ends in the middle of \(length)", at: start)
     }
 }
 

@@ -18,7 +18,7 @@ final class BinlogFile {
         var status = stat()
         guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
             close(descriptor)
-            throw ToolError(.failure, file: path, "it is not an ordinary file")
+            throw ToolError(.failure, file: path, "not a regular file")
         }
         return BinlogFile(path, descriptor: descriptor, size: CompressedFile.isReadable(descriptor) ? nil : UInt64(status.st_size))
     }

@@ -67,7 +67,7 @@ final class CommitFinder {
             }
             if let name = open?.name, !relay.isRelayLog || !events.hasNextFile {
                 abandon()
-                throw events.error(.incomplete, "the file ends inside \(name)")
+                throw events.error(.incomplete, "the file ends in the middle of \(name)")
             }
             guard events.hasNextFile else { return nil }
             events.moveToNextFile()
@@ -107,7 +107,7 @@ final class CommitFinder {
         if try events.decode({ StoredHeader.matches(header, head: $0) }) {
             throw events.error(
                 .unsupported,
-                "the file is a segment of a node's log, and may have entries that are not committed; fetch the binlog from the node")
+                "the file is a segment of a Kingbus node's log and may contain uncommitted entries; fetch the binlog from the node")
         }
         if header.type == .formatDescription || header.type == .startV3, let format = events.nextPosition.format {
             relay.take(format, header, isFirst: events.position.format == nil)
@@ -121,7 +121,7 @@ final class CommitFinder {
         case .lacksBeginning:
             guard !lacksBeginning else { return nil }
             lacksBeginning = true
-            throw events.error(.incomplete, "the relay log begins inside a transaction; name the relay log before it, too")
+            throw events.error(.incomplete, "the relay log starts in the middle of a transaction; also specify the previous relay log")
         case .usual, .resumes:
             lacksBeginning = false
             let action = try events.decode { (event) throws(CodecError) in
@@ -164,9 +164,9 @@ final class CommitFinder {
         case .commit: break
         case .rollback: return nil
         case .prepare:
-            guard let xid = last.xid else { throw events.error(.damaged, "an XA PREPARE has no XA START") }
+            guard let xid = last.xid else { throw events.error(.damaged, "XA PREPARE without a matching XA START") }
             guard prepared.count < Self.maxPreparedXA else {
-                throw events.error(.unsupported, "more than \(Self.maxPreparedXA) XA transactions are prepared and not decided")
+                throw events.error(.unsupported, "more than \(Self.maxPreparedXA) XA transactions are in the PREPARED state")
             }
             transaction.isPrepared = true
             if events.hasCompressedFile, last.hasRows, last.problem == nil { transaction.copies = try copies(of: last) }
@@ -177,7 +177,8 @@ final class CommitFinder {
             guard isCommit else { return nil }
             guard let earlier else {
                 throw events.error(
-                    .incomplete, "the rows of \(last.name) are at its XA PREPARE, which was not read; name the earlier files, too")
+                    .incomplete,
+                    "the rows of \(last.name) were logged with its XA PREPARE, which was not read; also specify the earlier files")
             }
             transaction = earlier
             (transaction.gtid, transaction.commitMicroseconds) = (last.gtid, last.commitMicroseconds)
@@ -214,12 +215,12 @@ final class CommitFinder {
             }
             if !isOnePhase { transaction.ending = .prepare }
         case .executeLoadQuery, .load, .newLoad, .execLoad: problem = "a LOAD DATA that was logged as a statement"
-        case .incident: problem = "an INCIDENT: the server has lost changes"
-        case .partialRowData: problem = "a row event in pieces, which cannot be decoded"
+        case .incident: problem = "an INCIDENT event: changes are missing from the binlog"
+        case .partialRowData: problem = "a fragmented row event, which cannot be decoded"
         default: if header.rowsType != nil { transaction.hasRows = true }
         }
         if let problem, transaction.problem == nil {
-            transaction.problem = events.error(.unknownRows, "\(transaction.name) has \(problem)")
+            transaction.problem = events.error(.unknownRows, "\(transaction.name) contains \(problem)")
         }
     }
 
@@ -229,7 +230,7 @@ final class CommitFinder {
         case .none: return nil
         case .undone:
             // Servers log this only if a table without transactions was involved. The binlog does not show which tables these are.
-            return transaction.hasRows ? "a ROLLBACK, which may have undone only some of its rows" : nil
+            return transaction.hasRows ? "a ROLLBACK, which may have rolled back only some of its rows" : nil
         case .xa:
             switch XAStatement(query.query) {
             case .start(let xid)?: transaction.xid = xid

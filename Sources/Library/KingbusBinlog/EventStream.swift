@@ -168,7 +168,7 @@ final class EventStream {
         let (source, magic): (Source, [UInt8])
         do { (source, magic) = try Self.open(path) } catch { throw RowChangeError(error, path: path, offset: 0) }
         if let format = CompressionFormat(magic: magic) {
-            let reason = "the file is compressed by \(format); decompress it first"
+            let reason = "the file is compressed with \(format); decompress it first"
             throw RowChangeError(code: .unsupported, path: path, offset: 0, reason: reason)
         }
         do { try BinlogMagic.check(magic.span.bytes) } catch {
@@ -223,7 +223,7 @@ final class EventStream {
                 self.payload = nil
                 return nil
             case .needsInput:
-                guard !payload.rest.isEmpty else { throw error(.damaged, "the payload ends before its events do") }
+                guard !payload.rest.isEmpty else { throw error(.damaged, "the transaction payload is truncated") }
                 payload.piece = try read(source) { () throws(ToolError) in try source.piece(of: payload.rest) }
                 guard !payload.piece.isEmpty else { throw shortened }
                 payload.usedCount = 0
@@ -259,10 +259,10 @@ final class EventStream {
     /// Moves to the end of a file that ends inside the current event.
     private func cut(_ source: Source) -> RowChangeError {
         nextPosition.offset = source.size ?? .max
-        return error(.incomplete, "the file ends inside an event")
+        return error(.incomplete, "the file ends in the middle of an event")
     }
 
-    private var shortened: RowChangeError { error(.unreadable, "the file has become shorter") }
+    private var shortened: RowChangeError { error(.unreadable, "the file was truncated while it was being read") }
 
     /// An error at the current event.
     func error(_ code: RowChangeError.Code, _ reason: String) -> RowChangeError {

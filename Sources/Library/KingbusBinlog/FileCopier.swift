@@ -98,6 +98,6 @@ private final class TemporaryFile {
 
     private static func failure(in folder: String) -> ToolError {
         let reason = String(cString: strerror(errno))
-        return ToolError(.failure, file: folder, "an XA transaction cannot be kept in \(folder): \(reason); set TMPDIR to another folder")
+        return ToolError(.failure, file: folder, "cannot buffer an XA transaction in \(folder): \(reason); set TMPDIR to another directory")
     }
 }

@@ -81,7 +81,7 @@ public final class RowChangeReader {
         while !events.nextPosition.isSame(as: transaction.end) {
             if let header = try events.next() { return header }
             guard events.position.file < transaction.end.file else {
-                throw events.error(.unreadable, "the file has changed while it was read")
+                throw events.error(.unreadable, "the file changed while it was being read")
             }
             events.moveToNextFile()
         }

@@ -44,10 +44,10 @@ public struct MySQLURL: Hashable, Sendable {
     /// - Throws: ``CodecError`` whose reason names the part that is wrong, and never repeats the password.
     public init(parsing text: String) throws(CodecError) {
         guard Self.isURL(text) else {
-            throw CodecError(.invalid, at: 0, "a MySQL URL begins with mysql://, as in mysql://user@host:3306")
+            throw CodecError(.invalid, at: 0, "a MySQL URL must start with mysql://, as in mysql://user@host:3306")
         }
         guard text.utf8.count <= Self.maxBytes else {
-            throw CodecError(.invalid, at: 0, "a MySQL URL has at most \(Self.maxBytes) bytes")
+            throw CodecError(.invalid, at: 0, "a MySQL URL must not exceed \(Self.maxBytes) bytes")
         }
         var rest = text.dropFirst(Self.scheme.count)
 
@@ -62,7 +62,7 @@ public struct MySQLURL: Hashable, Sendable {
             rest = rest[..<slash]
         }
         guard rest.contains("@") || !text.contains("@") else {
-            throw CodecError(.invalid, at: 0, "a / or ? in the user or the password of a MySQL URL is written %2F or %3F")
+            throw CodecError(.invalid, at: 0, "a / or ? in the user name or password of a MySQL URL must be written as %2F or %3F")
         }
         user = ""
         if let at = rest.lastIndex(of: "@") {
@@ -76,7 +76,7 @@ public struct MySQLURL: Hashable, Sendable {
             }
         }
         guard let address = HostPort(parsing: rest, defaultPort: Self.defaultPort) else {
-            throw CodecError(.invalid, at: 0, "the host or port in a MySQL URL is wrong; it reads mysql://user@host:port")
+            throw CodecError(.invalid, at: 0, "invalid host or port in a MySQL URL; expected mysql://user@host:port")
         }
         host = address.host
         port = address.port
@@ -90,30 +90,30 @@ public struct MySQLURL: Hashable, Sendable {
                 mode = SSLMode(rawValue: value) ?? SSLMode(rawValue: value.lowercased().replacing("_", with: "-"))
                 guard mode != nil else {
                     let known = SSLMode.allCases.map(\.rawValue).joined(separator: ", ")
-                    throw CodecError(.invalid, at: 0, "the ssl-mode in a MySQL URL is unknown; it is one of \(known)")
+                    throw CodecError(.invalid, at: 0, "unknown ssl-mode in a MySQL URL; expected one of \(known)")
                 }
             case "ssl-ca": sslCA = value
             case "ssl-cert": sslCertificate = value
             case "ssl-key": sslKey = value
             case "compression":
                 compression = PacketCompression.Algorithm(rawValue: value.lowercased())
-                guard compression != nil else { throw CodecError(.invalid, at: 0, "the compression in a MySQL URL is zlib or zstd") }
+                guard compression != nil else { throw CodecError(.invalid, at: 0, "the compression in a MySQL URL must be zlib or zstd") }
             // The message does not repeat the option, because it may be a part of a password that contains a ?.
             default:
                 throw CodecError(
                     .invalid, at: 0,
-                    "the options of a MySQL URL are ssl-mode, ssl-ca, ssl-cert, ssl-key and compression, as in ?ssl-mode=required")
+                    "unknown option in a MySQL URL; use ssl-mode, ssl-ca, ssl-cert, ssl-key or compression, as in ?ssl-mode=required")
             }
         }
         guard (sslCertificate == nil) == (sslKey == nil) else {
-            throw CodecError(.invalid, at: 0, "ssl-cert and ssl-key belong together in a MySQL URL")
+            throw CodecError(.invalid, at: 0, "ssl-cert and ssl-key must be specified together in a MySQL URL")
         }
         // If the URL names a certificate authority, the server's certificate is checked, as in MySQL's own clients.
         sslMode = mode ?? (sslCA == nil ? .preferred : .verifyCA)
         // That text is stored, and read again.
         guard withoutPassword.utf8.count <= Self.maxBytes else {
             throw CodecError(
-                .invalid, at: 0, "a MySQL URL has at most \(Self.maxBytes) bytes, also with percent signs for other characters")
+                .invalid, at: 0, "a MySQL URL must not exceed \(Self.maxBytes) bytes after percent-encoding")
         }
     }
 
@@ -135,7 +135,7 @@ public struct MySQLURL: Hashable, Sendable {
 
     private static func percentDecoded(_ text: Substring) throws(CodecError) -> String {
         guard let bytes = PercentCoding.bytes(text) else {
-            throw CodecError(.invalid, at: 0, "a % in a MySQL URL is followed by two hexadecimal digits (write % itself as %25)")
+            throw CodecError(.invalid, at: 0, "a % in a MySQL URL must be followed by two hexadecimal digits (write % itself as %25)")
         }
         return String(decoding: bytes, as: UTF8.self)
     }

@@ -23,7 +23,7 @@ public struct ViewChangeEvent: ~Escapable {
         var reader = ByteReader(head.body)
         var name = ByteReader(try reader.bytes(Self.viewIDByteCount))
         viewID = try name.nullTerminated()
-        guard viewID.byteCount > 0 else { throw CodecError(.invalid, at: EventHeader.byteCount, "a view has no name") }
+        guard viewID.byteCount > 0 else { throw CodecError(.invalid, at: EventHeader.byteCount, "a VIEW_CHANGE event has no view ID") }
         sequenceNumber = try reader.uint64()
         certificationCount = Int(try reader.uint32())
         certification = reader.rest()

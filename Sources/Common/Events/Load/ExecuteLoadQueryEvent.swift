@@ -36,10 +36,10 @@ public struct ExecuteLoadQueryEvent: ~Escapable {
         guard start <= end, end <= statement.queryByteCount else {
             throw CodecError(
                 .invalid, at: EventHeader.byteCount + QueryEvent.postHeaderByteCount,
-                "the file's name stands at \(start) to \(end) of a text of \(statement.queryByteCount) bytes")
+                "invalid file name position \(start) to \(end) in a statement of \(statement.queryByteCount) bytes")
         }
         guard let duplicates = Duplicates(rawValue: number) else {
-            throw CodecError(.invalid, at: EventHeader.byteCount + reader.offset - 1, "\(number) is no way to handle duplicates")
+            throw CodecError(.invalid, at: EventHeader.byteCount + reader.offset - 1, "invalid duplicate handling mode \(number)")
         }
         fileNameRange = start..<end
         self.duplicates = duplicates

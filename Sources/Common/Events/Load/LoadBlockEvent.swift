@@ -16,7 +16,7 @@ public struct LoadBlockEvent: ~Escapable {
     public init(decoding event: RawSpan, checksum: ChecksumAlgorithm) throws(CodecError) {
         let head = try EventHead(decoding: event, checksum: checksum)
         guard head.header.type == .appendBlock || head.header.type == .beginLoadQuery else {
-            throw CodecError(.invalid, at: EventHeader.typeOffset, "expected a piece of a file, found \(head.header.type)")
+            throw CodecError(.invalid, at: EventHeader.typeOffset, "expected a LOAD DATA block, found \(head.header.type)")
         }
         isFirst = head.header.type == .beginLoadQuery
         var reader = ByteReader(head.body)

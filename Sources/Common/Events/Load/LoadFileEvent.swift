@@ -9,7 +9,7 @@ public struct LoadFileEvent: Hashable, Sendable {
     public init(decoding event: RawSpan, checksum: ChecksumAlgorithm) throws(CodecError) {
         let header = try EventHeader(decoding: event)
         guard header.type == .execLoad || header.type == .deleteFile else {
-            throw CodecError(.invalid, at: EventHeader.typeOffset, "expected the end of a file's load, found \(header.type)")
+            throw CodecError(.invalid, at: EventHeader.typeOffset, "expected the final event of a LOAD DATA, found \(header.type)")
         }
         var reader = ByteReader(try eventBody(event, header: header, checksum: checksum))
         fileID = try reader.uint32()

@@ -89,7 +89,7 @@ public struct CompressedEventReader: ~Copyable {
         let plain = body.extracting(0..<reader.offset)
         let length = try Self.claimedLength(&reader)
         guard length <= Self.maxEventBytes - EventHeader.byteCount - plain.byteCount else {
-            throw CodecError(.invalid, at: EventHeader.byteCount + reader.offset, "an event claims to hold \(length) bytes")
+            throw CodecError(.invalid, at: EventHeader.byteCount + reader.offset, "invalid uncompressed event length of \(length) bytes")
         }
         bytes.removeAll(keepingCapacity: true)
         header.type = type
@@ -114,14 +114,14 @@ public struct CompressedEventReader: ~Copyable {
             let offset = reader.offset
             let length = Int(try reader.uint16())
             guard length >= 2 else {
-                throw CodecError(.invalid, at: EventHeader.byteCount + offset, "a row event's extra data has \(length) bytes")
+                throw CodecError(.invalid, at: EventHeader.byteCount + offset, "invalid extra data length \(length) in a row event")
             }
             try reader.skip(length - 2)
         }
         let offset = reader.offset
         let width = try reader.lengthEncodedInteger()
         guard width <= UInt64(reader.remaining) * 8 else {
-            throw CodecError(.truncated, at: EventHeader.byteCount + offset, "a row event of \(width) columns does not fit")
+            throw CodecError(.truncated, at: EventHeader.byteCount + offset, "a row event is too short for its \(width) columns")
         }
         let bitmapByteCount = Int(width + 7) / 8
         try reader.skip(type == .updateRows || type == .updateRowsV1 ? bitmapByteCount * 2 : bitmapByteCount)
@@ -131,12 +131,12 @@ public struct CompressedEventReader: ~Copyable {
     private static func claimedLength(_ reader: inout ByteReader) throws(CodecError) -> Int {
         let offset = EventHeader.byteCount + reader.offset
         let head = try reader.uint8()
-        guard head & Head.mark != 0 else { throw CodecError(.invalid, at: offset, "a compressed event holds nothing compressed") }
+        guard head & Head.mark != 0 else { throw CodecError(.invalid, at: offset, "a compressed event has no compression header") }
         guard head & Head.algorithm == Head.zlib else {
-            throw CodecError(.unsupported, at: offset, "compression \((head & Head.algorithm) >> 4) of an event is not known")
+            throw CodecError(.unsupported, at: offset, "unknown event compression algorithm \((head & Head.algorithm) >> 4)")
         }
         let count = Int(head & Head.lengthByteCount)
-        guard 1...Head.maxLengthByteCount ~= count else { throw CodecError(.invalid, at: offset, "a length of \(count) bytes") }
+        guard 1...Head.maxLengthByteCount ~= count else { throw CodecError(.invalid, at: offset, "invalid length field of \(count) bytes") }
         var length = 0
         for _ in 0..<count { length = length << 8 | Int(try reader.uint8()) }
         return length
@@ -172,10 +172,10 @@ public struct CompressedEventReader: ~Copyable {
         } while status == Z_OK
         let made = bytes.count - start
         guard status == Z_STREAM_END, made == length else {
-            let reason = made > length ? "more" : "\(made)\(status == Z_DATA_ERROR ? ", then bytes that are not zlib's" : "")"
+            let reason = made > length ? "more" : "\(made)\(status == Z_DATA_ERROR ? ", followed by invalid zlib data" : "")"
             throw CodecError(
                 status == Z_BUF_ERROR ? .truncated : .invalid, at: EventHeader.byteCount,
-                "an event claims to hold \(length) compressed bytes and holds \(reason)")
+                "a compressed event should decompress to \(length) bytes, but yields \(reason)")
         }
     }
 }

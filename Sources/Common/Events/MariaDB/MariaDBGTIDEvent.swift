@@ -75,7 +75,7 @@ public struct MariaDBGTIDEvent: ~Escapable {
         let body = try eventBody(event, is: .mariaDBGTID, checksum: checksum)
         var reader = ByteReader(body)
         let sequence = try reader.uint64()
-        guard sequence > 0 else { throw CodecError(.invalid, at: EventHeader.byteCount, "a group has the sequence number 0") }
+        guard sequence > 0 else { throw CodecError(.invalid, at: EventHeader.byteCount, "invalid GTID sequence number 0") }
         gtid = MariaDBGTID(domain: try reader.uint32(), server: header.serverID, sequence: sequence)
         flags = Flags(rawValue: try reader.uint8())
         commitID = flags.contains(.groupCommit) ? try reader.uint64() : nil
@@ -90,7 +90,7 @@ public struct MariaDBGTIDEvent: ~Escapable {
             guard globalLength <= Self.maxXIDPartLength, branchLength <= Self.maxXIDPartLength else {
                 throw CodecError(
                     .invalid, at: EventHeader.byteCount + reader.offset,
-                    "an XID's parts have at most \(Self.maxXIDPartLength) bytes, not \(globalLength) and \(branchLength)")
+                    "invalid XID: gtrid has \(globalLength) bytes and bqual \(branchLength); the maximum is \(Self.maxXIDPartLength) each")
             }
             globalID = try reader.bytes(globalLength)
             branchQualifier = try reader.bytes(branchLength)

@@ -24,12 +24,12 @@ public struct MariaDBGTIDPosition: Hashable, Sendable {
             parsed.append(try MariaDBGTID(from: &reader))
             reader.skipWhitespace()
             if reader.isAtEnd { break }
-            guard reader.consume(",") else { throw reader.invalid("expected ',' or the end") }
+            guard reader.consume(",") else { throw reader.invalid("expected ',' or end of input") }
             reader.skipWhitespace()
         }
         gtids = parsed.sorted { $0.domain < $1.domain }
         for (first, second) in zip(gtids, gtids.dropFirst()) where first.domain == second.domain {
-            throw CodecError(.invalid, at: 0, "domain \(first.domain) stands twice: \(first) and \(second)")
+            throw CodecError(.invalid, at: 0, "duplicate domain \(first.domain): \(first) and \(second)")
         }
     }
 

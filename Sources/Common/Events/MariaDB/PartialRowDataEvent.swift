@@ -25,7 +25,7 @@ public struct PartialRowDataEvent: ~Escapable {
         pieceCount = try reader.uint32()
         number = try reader.uint32()
         guard number >= 1, number <= pieceCount else {
-            throw CodecError(.invalid, at: EventHeader.byteCount, "piece \(number) of \(pieceCount)")
+            throw CodecError(.invalid, at: EventHeader.byteCount, "invalid row event fragment \(number) of \(pieceCount)")
         }
         originalSize = try reader.uint8() & Self.originalSizeFlag == 0 ? nil : try reader.uint64()
         pieceByteCount = head.bodyByteCount - reader.offset

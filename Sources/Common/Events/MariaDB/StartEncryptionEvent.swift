@@ -28,7 +28,7 @@ public struct StartEncryptionEvent: ~Escapable {
         guard !appliesToFile else {
             throw CodecError(
                 .unsupported, at: EventHeader.typeOffset,
-                "the file is encrypted from here on (MariaDB's encrypt_binlog=ON, key version \(keyVersion)), which is not read")
+                "the rest of the file is encrypted (MariaDB's encrypt_binlog=ON, key version \(keyVersion)), which is not supported")
         }
     }
 }

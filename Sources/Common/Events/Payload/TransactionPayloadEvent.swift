@@ -57,10 +57,11 @@ public struct TransactionPayloadEvent: ~Escapable {
         }
         let actualSize = UInt64(head.bodyByteCount - reader.offset)
         guard let size, let compression else {
-            throw CodecError(.invalid, at: EventHeader.byteCount, "a payload does not say its size or its compression")
+            throw CodecError(.invalid, at: EventHeader.byteCount, "the transaction payload has no size or no compression type")
         }
         guard size == actualSize else {
-            throw CodecError(.invalid, at: EventHeader.byteCount, "a payload claims to have \(size) bytes, and has \(actualSize)")
+            throw CodecError(
+                .invalid, at: EventHeader.byteCount, "the transaction payload should have \(size) bytes, but has \(actualSize)")
         }
         self.compression = compression
         payloadSize = size

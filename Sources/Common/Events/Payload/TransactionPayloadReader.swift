@@ -67,7 +67,7 @@ public struct TransactionPayloadReader: ~Copyable {
         case .none: context = nil
         default:
             throw CodecError(
-                .unsupported, at: EventHeader.byteCount, "compression \(event.compression.rawValue) of a payload is not known")
+                .unsupported, at: EventHeader.byteCount, "unknown transaction payload compression type \(event.compression.rawValue)")
         }
         payloadLeft = event.payloadSize
         uncompressedSize = event.uncompressedSize
@@ -109,7 +109,7 @@ public struct TransactionPayloadReader: ~Copyable {
             if context == nil { try copy(&input, into: space) } else { try decompress(&input, into: space) }
             produced += UInt64(end - before)
             if let uncompressedSize, produced > uncompressedSize {
-                throw failure(.invalid, "the payload holds more than the \(uncompressedSize) bytes that it claims")
+                throw failure(.invalid, "the transaction payload exceeds its declared size of \(uncompressedSize) bytes")
             }
             guard end == before else { continue }
             guard payloadLeft == 0 else { return .needsInput }
@@ -123,9 +123,9 @@ public struct TransactionPayloadReader: ~Copyable {
         guard end - start >= EventHeader.byteCount else { return nil }
         let header = try EventHeader(decoding: UnsafeRawBufferPointer(rebasing: buffer[start..<end]).bytes)
         guard Int(header.eventLength) <= maxEventBytes else {
-            throw failure(.invalid, "an event in the payload claims to be \(header.eventLength) bytes long")
+            throw failure(.invalid, "invalid event length \(header.eventLength) in the transaction payload")
         }
-        guard header.type != .transactionPayload else { throw failure(.invalid, "a payload stands inside a payload") }
+        guard header.type != .transactionPayload else { throw failure(.invalid, "a transaction payload is nested in another") }
         return header
     }
 
@@ -168,7 +168,7 @@ public struct TransactionPayloadReader: ~Copyable {
             }
             guard ZSTD_isError(result) == 0 else {
                 let name = String(cString: ZSTD_getErrorName(result))
-                throw failure(.invalid, "the payload cannot be decompressed: \(name)")
+                throw failure(.invalid, "failed to decompress the transaction payload: \(name)")
             }
         } while output.pos == 0 && used < piece.byteCount
         if used > 0 || output.pos > 0 { isFrameComplete = result == 0 }
@@ -179,9 +179,9 @@ public struct TransactionPayloadReader: ~Copyable {
     }
 
     private func checkEnd() throws(CodecError) {
-        guard start == end, isFrameComplete else { throw failure(.truncated, "the payload ends inside an event") }
+        guard start == end, isFrameComplete else { throw failure(.truncated, "the transaction payload ends in the middle of an event") }
         if let uncompressedSize, produced != uncompressedSize {
-            throw failure(.invalid, "the payload claims \(uncompressedSize) bytes and holds \(produced)")
+            throw failure(.invalid, "the transaction payload should decompress to \(uncompressedSize) bytes, but yields \(produced)")
         }
     }
 

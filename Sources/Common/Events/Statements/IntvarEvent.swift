@@ -17,7 +17,7 @@ public struct IntvarEvent: Hashable, Sendable {
         var reader = ByteReader(try eventBody(event, is: .intvar, checksum: checksum))
         let number = try reader.uint8()
         guard let variable = Variable(rawValue: number) else {
-            throw CodecError(.invalid, at: EventHeader.byteCount, "an INTVAR event has the subtype \(number), which does not exist")
+            throw CodecError(.invalid, at: EventHeader.byteCount, "invalid INTVAR event subtype \(number)")
         }
         self.variable = variable
         value = try reader.uint64()

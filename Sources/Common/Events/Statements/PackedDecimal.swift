@@ -18,7 +18,7 @@ public struct PackedDecimal: ~Escapable {
     @_lifetime(copy reader)
     init(from reader: inout ByteReader, precision: Int, scale: Int) throws(CodecError) {
         guard 1...Self.maxPrecision ~= precision, 0...min(Self.maxScale, precision) ~= scale else {
-            throw CodecError(.invalid, at: reader.offset, "DECIMAL(\(precision),\(scale)) does not exist")
+            throw CodecError(.invalid, at: reader.offset, "invalid type DECIMAL(\(precision),\(scale))")
         }
         self.precision = precision
         self.scale = scale
@@ -31,7 +31,7 @@ public struct PackedDecimal: ~Escapable {
     /// - Throws: `invalid` if the value of a group of digits needs more digits than the group has.
     public func appendText(to text: inout [UInt8]) throws(CodecError) {
         guard bytes.withUnsafeBytes({ format.isPossible($0) }) else {
-            throw CodecError(.invalid, at: 0, "bytes that are no DECIMAL(\(precision),\(scale))")
+            throw CodecError(.invalid, at: 0, "invalid DECIMAL(\(precision),\(scale)) value")
         }
         var sink = ByteSink(capacity: Self.maxPrecision + 2)
         bytes.withUnsafeBytes { format.write($0, into: &sink) }

@@ -141,7 +141,7 @@ public struct QueryStatusVariables: ~Escapable {
                 invokerHostRange = try Self.text(&reader)
             case Code.updatedDatabases:
                 let count = Int(try reader.uint8())
-                guard count > 0 else { throw CodecError(.invalid, at: reader.offset, "a statement changes no database") }
+                guard count > 0 else { throw CodecError(.invalid, at: reader.offset, "the statement's list of updated databases is empty") }
                 guard count <= Self.maxUpdatedDatabases else { break }
                 let start = reader.offset
                 for _ in 0..<count { _ = try reader.nullTerminated() }

@@ -52,7 +52,7 @@ public struct UserVariableEvent: ~Escapable {
         switch type {
         case ResultType.string:
             guard length <= head.bodyByteCount - reader.offset else {
-                throw CodecError(.truncated, at: typeOffset, "a text of \(length) bytes goes past the event's end")
+                throw CodecError(.truncated, at: typeOffset, "a string of \(length) bytes extends past the end of the event")
             }
             isComplete = length <= reader.remaining
             value = .string(try reader.bytes(min(length, reader.remaining)), collation: collation)
@@ -72,14 +72,14 @@ public struct UserVariableEvent: ~Escapable {
             value = .decimal(try PackedDecimal(from: &number, precision: precision, scale: scale))
             isComplete = true
         default:
-            throw CodecError(.invalid, at: typeOffset, "a user variable of the type \(type), which does not exist")
+            throw CodecError(.invalid, at: typeOffset, "invalid user variable type \(type)")
         }
     }
 
     private static func number(_ reader: inout ByteReader, _ length: Int) throws(CodecError) -> UInt64 {
         guard length == numberByteCount else {
             throw CodecError(
-                .invalid, at: EventHeader.byteCount + reader.offset, "a number of \(length) bytes instead of \(numberByteCount)")
+                .invalid, at: EventHeader.byteCount + reader.offset, "a numeric value has \(length) bytes instead of \(numberByteCount)")
         }
         return try reader.uint64()
     }

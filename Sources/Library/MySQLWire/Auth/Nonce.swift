@@ -23,7 +23,7 @@ public struct Nonce: Hashable, Sendable {
     /// - Throws: ``CryptoError`` if libcrypto cannot make random bytes.
     public static func random() throws(CryptoError) -> Nonce {
         var bytes = [UInt8](repeating: 0, count: byteCount)
-        guard RAND_bytes(&bytes, CInt(byteCount)) == 1 else { throw CryptoError("draw random bytes") }
+        guard RAND_bytes(&bytes, CInt(byteCount)) == 1 else { throw CryptoError("generate random bytes") }
         return Nonce(unchecked: bytes.map { 1 + $0 % 127 })
     }
 

@@ -29,7 +29,7 @@ public struct PasswordVerifier: Equatable, Sendable {
         native = SecretBytes(try reader.bytes(AuthPlugin.nativePassword.digestByteCount))
         cachingSHA2 = SecretBytes(try reader.bytes(AuthPlugin.cachingSHA2.digestByteCount))
         guard reader.isAtEnd else {
-            throw CodecError(.invalid, at: reader.offset, "\(reader.remaining) bytes follow a password verifier")
+            throw CodecError(.invalid, at: reader.offset, "\(reader.remaining) unexpected bytes after a password verifier")
         }
     }
 

@@ -17,7 +17,7 @@ public final class RSAKeyPair: Sendable {
     ///
     /// - Throws: ``CryptoError`` if libcrypto cannot make a pair.
     public init() throws(CryptoError) {
-        let operation = "make an RSA key pair"
+        let operation = "generate an RSA key pair"
         guard let context = EVP_PKEY_CTX_new_id(EVP_PKEY_RSA, nil) else { throw CryptoError(operation) }
         defer { EVP_PKEY_CTX_free(context) }
         var made: OpaquePointer?

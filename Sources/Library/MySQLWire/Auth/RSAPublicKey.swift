@@ -17,7 +17,7 @@ public final class RSAPublicKey: Sendable {
         guard let parsed else { throw CryptoError(operation) }
         guard EVP_PKEY_get_base_id(parsed) == EVP_PKEY_RSA else {
             EVP_PKEY_free(parsed)
-            throw CryptoError(operation: operation, reason: "it is no RSA key")
+            throw CryptoError(operation: operation, reason: "not an RSA key")
         }
         key = parsed
     }

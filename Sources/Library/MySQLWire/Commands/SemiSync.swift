@@ -24,7 +24,7 @@ public struct SemiSyncEventPrefix: Hashable, Sendable {
     public init(reading reader: inout ByteReader) throws(CodecError) {
         let magic = try reader.uint8()
         guard magic == Self.magic else {
-            throw CodecError(.invalid, at: reader.offset - 1, "a semi-sync event begins with 0x\(String(magic, radix: 16))")
+            throw CodecError(.invalid, at: reader.offset - 1, "invalid magic byte 0x\(String(magic, radix: 16)) in a semi-sync event")
         }
         needsACK = try reader.uint8() & Self.requestFlag != 0
     }
@@ -52,7 +52,7 @@ public struct SemiSyncACK: Hashable, Sendable {
         var reader = ByteReader(payload)
         let magic = try reader.uint8()
         guard magic == SemiSyncEventPrefix.magic else {
-            throw CodecError(.invalid, at: 0, "a semi-sync ACK begins with 0x\(String(magic, radix: 16))")
+            throw CodecError(.invalid, at: 0, "invalid magic byte 0x\(String(magic, radix: 16)) in a semi-sync ACK")
         }
         position = try reader.uint64()
         file = Array(reader.rest().array.prefix { $0 != 0 })

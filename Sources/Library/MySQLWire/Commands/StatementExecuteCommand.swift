@@ -41,7 +41,7 @@ public struct StatementExecuteCommand: Hashable, Sendable {
             for _ in 0..<parameterCount { types.append(try ParameterType(reading: &reader)) }
         }
         guard types.count == parameterCount else {
-            throw CodecError(.invalid, at: reader.offset, "a prepared statement is executed without the types of its values")
+            throw CodecError(.invalid, at: reader.offset, "a prepared statement was executed without parameter types")
         }
         for (index, type) in types.enumerated() {
             let isNull = nulls[index / 8] & (1 << UInt8(index % 8)) != 0
@@ -69,7 +69,7 @@ public struct StatementExecuteCommand: Hashable, Sendable {
         case 0, 246: return .decimal(try reader.lengthEncodedBytes().string)
         case 15, 16, 245, 247...255: return .text(try reader.lengthEncodedBytes().string)
         // Dates and times are not supported, because no statement that Kingbus answers compares them.
-        default: throw CodecError(.unsupported, at: reader.offset, "a parameter has the type \(type.type)")
+        default: throw CodecError(.unsupported, at: reader.offset, "parameters of type \(type.type)")
         }
     }
 }

@@ -21,10 +21,10 @@ public struct AuthSwitchRequest: Hashable, Sendable {
         var reader = ByteReader(payload)
         let first = try reader.uint8()
         guard first == Self.header else {
-            throw CodecError(.invalid, at: 0, "a request to switch plugins begins with 0x\(String(first, radix: 16))")
+            throw CodecError(.invalid, at: 0, "invalid first byte 0x\(String(first, radix: 16)) in an authentication switch request")
         }
         guard !reader.isAtEnd else {
-            throw CodecError(.unsupported, at: 1, "the server asks for the password hash of MySQL 4.0")
+            throw CodecError(.unsupported, at: 1, "the server requests the pre-4.1 password hash, which is not supported")
         }
         plugin = try reader.nullTerminated().string
         nonce = reader.rest().array
@@ -58,7 +58,7 @@ public struct AuthMoreData: Hashable, Sendable {
         var reader = ByteReader(payload)
         let first = try reader.uint8()
         guard first == Self.header else {
-            throw CodecError(.invalid, at: 0, "a plugin's message begins with 0x\(String(first, radix: 16))")
+            throw CodecError(.invalid, at: 0, "invalid first byte 0x\(String(first, radix: 16)) in an authentication plugin message")
         }
         data = reader.rest().array
     }

@@ -154,7 +154,7 @@ public struct ClientHandshake: Sendable {
             return try sendEncrypted(try decode { () throws(CodecError) in try AuthMoreData(decoding: payload) })
         default:
             let packet = first.map { "a packet that begins with 0x" + String($0, radix: 16) } ?? "an empty packet"
-            throw HandshakeFailure(.unexpected, "the server sent \(packet) in the middle of the login")
+            throw HandshakeFailure(.unexpected, "the server unexpectedly sent \(packet) during login")
         }
     }
 
@@ -166,7 +166,7 @@ public struct ClientHandshake: Sendable {
         serverVersion = greeting.serverVersion
         connectionID = greeting.connectionID
         guard greeting.capabilities.contains(.protocol41) else {
-            throw HandshakeFailure(.unsupported, "the server uses the protocol before MySQL 4.1")
+            throw HandshakeFailure(.unsupported, "the server uses the pre-4.1 MySQL protocol")
         }
         capabilities = greeting.capabilities.intersection(
             configuration.countsFoundRows ? CapabilityFlags.supported.union(.foundRows) : .supported)
@@ -184,7 +184,7 @@ public struct ClientHandshake: Sendable {
             return respond(nonce)
         }
         guard serverHasTLS else {
-            throw HandshakeFailure(.tlsUnavailable, "TLS is required and the server does not offer it")
+            throw HandshakeFailure(.tlsUnavailable, "TLS is required, but the server does not offer it")
         }
         capabilities.insert(.ssl)
         state = .awaitingTLS
@@ -207,7 +207,7 @@ public struct ClientHandshake: Sendable {
         let plugin = AuthPlugin(rawValue: request.plugin)
         guard plugin != nil || request.plugin == Self.sha256Plugin else {
             throw HandshakeFailure(
-                .unsupported, "the server asks for the authentication plugin '\(request.plugin)', which is not supported")
+                .unsupported, "the server requests the unsupported authentication plugin '\(request.plugin)'")
         }
         let nonce = try decode { () throws(CodecError) in try Nonce(request.nonce) }
         self.nonce = nonce
@@ -241,7 +241,7 @@ public struct ClientHandshake: Sendable {
             return .wait
         case [CachingSHA2Message.performFullAuthentication]: return sendPassword(requestingKeyBy: CachingSHA2Message.requestPublicKey)
         default:
-            throw HandshakeFailure(.unexpected, "the server sent an unknown message of caching_sha2_password")
+            throw HandshakeFailure(.unexpected, "the server sent an unknown caching_sha2_password message")
         }
     }
 

@@ -133,7 +133,7 @@ public struct HandshakeResponse: Hashable, Sendable {
             // Clients that are older than 4.1 have 16 bits of flags in this place.
             let low = try reader.uint16()
             guard CapabilityFlags(rawValue: UInt32(low)).contains(.protocol41) else {
-                throw CodecError(.unsupported, at: 0, "the client uses the protocol before MySQL 4.1")
+                throw CodecError(.unsupported, at: 0, "the client uses the pre-4.1 MySQL protocol")
             }
             capabilities = CapabilityFlags(rawValue: UInt32(low) | UInt32(try reader.uint16()) << 16)
             maxPacketBytes = try reader.uint32()

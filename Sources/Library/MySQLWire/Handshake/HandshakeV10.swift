@@ -39,7 +39,7 @@ public struct HandshakeV10: Hashable, Sendable {
         var reader = ByteReader(payload)
         let version = try reader.uint8()
         guard version == Self.protocolVersion else {
-            throw CodecError(.unsupported, at: 0, "the server speaks protocol version \(version), not \(Self.protocolVersion)")
+            throw CodecError(.unsupported, at: 0, "the server uses protocol version \(version) instead of \(Self.protocolVersion)")
         }
         serverVersion = try reader.nullTerminated().string
         connectionID = try reader.uint32()
@@ -53,7 +53,7 @@ public struct HandshakeV10: Hashable, Sendable {
         let nonceBytes = Int(try reader.uint8())
         try reader.skip(Self.reservedBytes)
         guard capabilities.contains(.secureConnection) else {
-            throw CodecError(.unsupported, at: reader.offset, "the server knows only the password hash of MySQL 4.0")
+            throw CodecError(.unsupported, at: reader.offset, "the server supports only the pre-4.1 password hash")
         }
         let second = try reader.bytes(max(Self.secondNonceBytes, nonceBytes - Self.firstNonceBytes)).array
         nonce += second.dropLast(second.last == 0 ? 1 : 0)

@@ -263,7 +263,7 @@ public struct ServerHandshake: Sendable {
     }
 
     private mutating func sendPublicKey() -> Action {
-        guard let pair = try? configuration.keyPair.pair() else { return reject(.unknown, "The server could not make an RSA key pair") }
+        guard let pair = try? configuration.keyPair.pair() else { return reject(.unknown, "The server failed to generate an RSA key pair") }
         state = .awaitingEncryptedPassword
         return .send(AuthMoreData(pair.publicKeyPEM).encoded())
     }

@@ -34,7 +34,7 @@ public struct EOFPacket: Hashable, Sendable {
         var reader = ByteReader(payload)
         let first = try reader.uint8()
         guard first == Self.header else {
-            throw CodecError(.invalid, at: 0, "an EOF packet begins with 0x\(String(first, radix: 16))")
+            throw CodecError(.invalid, at: 0, "invalid first byte 0x\(String(first, radix: 16)) in an EOF packet")
         }
         if capabilities.contains(.deprecateEOF) {
             let ok = try OKPacket(decoding: payload, capabilities: capabilities)

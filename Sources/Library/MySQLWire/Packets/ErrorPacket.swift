@@ -34,7 +34,7 @@ public struct ErrorPacket: Error, Hashable, Sendable {
         var reader = ByteReader(payload)
         let first = try reader.uint8()
         guard first == Self.header else {
-            throw CodecError(.invalid, at: 0, "an error packet begins with 0x\(String(first, radix: 16))")
+            throw CodecError(.invalid, at: 0, "invalid first byte 0x\(String(first, radix: 16)) in an error packet")
         }
         code = ErrorCode(rawValue: try reader.uint16())
         sqlState = ""

@@ -33,7 +33,7 @@ public struct OKPacket: Hashable, Sendable {
         var reader = ByteReader(payload)
         let first = try reader.uint8()
         guard first == Self.header || first == EOFPacket.header else {
-            throw CodecError(.invalid, at: 0, "an OK packet begins with 0x\(String(first, radix: 16))")
+            throw CodecError(.invalid, at: 0, "invalid first byte 0x\(String(first, radix: 16)) in an OK packet")
         }
         affectedRows = try reader.lengthEncodedInteger()
         lastInsertID = try reader.lengthEncodedInteger()

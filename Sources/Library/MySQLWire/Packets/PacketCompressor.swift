@@ -160,7 +160,7 @@ public final class PacketCompressor {
                 }
             }
         }
-        guard isSound else { throw CodecError(.invalid, at: 0, "a compressed packet does not hold what it claims") }
+        guard isSound else { throw CodecError(.invalid, at: 0, "a compressed packet is corrupt or has the wrong length") }
         return plain
     }
 

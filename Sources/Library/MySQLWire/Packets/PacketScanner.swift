@@ -107,7 +107,7 @@ public enum PacketError: Error, Hashable, Sendable {
         switch self {
         case .tooLarge(let limitBytes):
             ErrorPacket(
-                .packetTooLarge, "Got a packet bigger than 'max_allowed_packet' bytes (a Kingbus binlog server reads \(limitBytes))")
+                .packetTooLarge, "Got a packet bigger than 'max_allowed_packet' bytes (Kingbus binlog server limit: \(limitBytes))")
         case .outOfOrder: ErrorPacket(.packetsOutOfOrder, "Got packets out of order")
         }
     }
@@ -116,7 +116,7 @@ public enum PacketError: Error, Hashable, Sendable {
 extension PacketError: CustomStringConvertible {
     public var description: String {
         switch self {
-        case .tooLarge(let limitBytes): "a packet announces more than \(limitBytes) bytes"
+        case .tooLarge(let limitBytes): "a packet exceeds the limit of \(limitBytes) bytes"
         case .outOfOrder(let expected, let found): "a packet has the sequence number \(found), expected \(expected)"
         }
     }

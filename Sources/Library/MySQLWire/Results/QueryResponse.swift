@@ -72,7 +72,7 @@ public struct QueryResponse: Sendable {
     }
 
     private mutating func react(to payload: RawSpan) throws(CodecError) -> Action {
-        guard payload.byteCount > 0 else { throw CodecError(.truncated, at: 0, "the answer to a query holds an empty packet") }
+        guard payload.byteCount > 0 else { throw CodecError(.truncated, at: 0, "the query response contains an empty packet") }
         if state != .done, state != .failed, payload.byte(at: 0) == ErrorPacket.header {
             let packet = try ErrorPacket(decoding: payload)
             state = .done
@@ -82,7 +82,7 @@ public struct QueryResponse: Sendable {
         resultBytes += payload.byteCount
         if state == .awaitingRows { resultBytes += result.columns.count * MemoryLayout<[UInt8]?>.size }
         guard resultBytes <= maxResultBytes else {
-            throw CodecError(.unsupported, at: 0, "the answer to a query is larger than \(maxResultBytes) bytes")
+            throw CodecError(.unsupported, at: 0, "the query response exceeds \(maxResultBytes) bytes")
         }
         switch state {
         case .awaitingHeader: return try receiveHeader(payload)
@@ -96,7 +96,7 @@ public struct QueryResponse: Sendable {
             state = .awaitingRows
             return .wait
         case .awaitingRows: return try receiveRow(payload)
-        case .done, .failed: throw CodecError(.invalid, at: 0, "a packet follows the end of the answer to a query")
+        case .done, .failed: throw CodecError(.invalid, at: 0, "unexpected packet after the end of the query response")
         }
     }
 
@@ -107,12 +107,12 @@ public struct QueryResponse: Sendable {
             try end(packet.status)
             return .ok(packet)
         case Self.localInfileHeader:
-            throw CodecError(.unsupported, at: 0, "the server asks for a local file")
+            throw CodecError(.unsupported, at: 0, "the server requests a local file (LOAD DATA LOCAL)")
         default:
             var reader = ByteReader(payload)
             let count = try reader.lengthEncodedInteger()
             guard count > 0, count <= Self.maxColumns, reader.isAtEnd else {
-                throw CodecError(.invalid, at: 0, "the answer to a query has \(count) columns")
+                throw CodecError(.invalid, at: 0, "invalid column count \(count) in the query response")
             }
             state = .awaitingColumns(left: Int(count))
             return .wait
@@ -144,7 +144,7 @@ public struct QueryResponse: Sendable {
 
     private mutating func end(_ status: StatusFlags) throws(CodecError) {
         guard !status.contains(.moreResultsExist) else {
-            throw CodecError(.unsupported, at: 0, "the server announces a second result, which was not asked for")
+            throw CodecError(.unsupported, at: 0, "the server announced an unexpected second result set")
         }
         state = .done
     }

@@ -56,7 +56,8 @@ package struct SQLDefinitionQuery: Hashable, Sendable {
             throw SQLError(1300, "HY000", "Invalid utf8mb4 character string; a Kingbus binlog server reads names as UTF-8")
         }
         for name in query.subject.names where name.utf8.count > Self.maxNameBytes || name.utf8.contains(0) {
-            throw SQLError(1059, "42000", "Identifier name '\(name.prefix(SQLLimits.maxQuotedCharacters))' is too long, or has a NUL")
+            throw SQLError(
+                1059, "42000", "Identifier name '\(name.prefix(SQLLimits.maxQuotedCharacters))' is too long, or contains a NUL byte")
         }
         self = query
     }

@@ -4,7 +4,7 @@ import Common
 // product, sign.
 extension SQLParser {
     mutating func expression() throws(SQLError) -> SQLExpression {
-        guard nesting < SQLLimits.maxNesting else { throw .tooComplex("it nests deeper than \(SQLLimits.maxNesting) levels") }
+        guard nesting < SQLLimits.maxNesting else { throw .tooComplex("more than \(SQLLimits.maxNesting) levels of nesting") }
         nesting += 1
         defer { nesting -= 1 }
         return try disjunction()

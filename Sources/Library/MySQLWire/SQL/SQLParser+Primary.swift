@@ -108,7 +108,7 @@ extension SQLParser {
 
     /// The operand of a prefix operator. It counts as a level, so that a chain of operators cannot overflow the stack.
     private mutating func nestedPrimary() throws(SQLError) -> SQLExpression {
-        guard nesting < SQLLimits.maxNesting else { throw .tooComplex("it nests deeper than \(SQLLimits.maxNesting) levels") }
+        guard nesting < SQLLimits.maxNesting else { throw .tooComplex("more than \(SQLLimits.maxNesting) levels of nesting") }
         nesting += 1
         defer { nesting -= 1 }
         return try primary()
@@ -129,7 +129,7 @@ extension SQLParser {
                 guard error.number == 1064, case .word = current.kind else { throw error }
                 unreadCalls += 1
                 if unreadCalls > SQLLimits.maxUnreadCalls {
-                    throw .tooComplex("more than \(SQLLimits.maxUnreadCalls) calls with arguments that it does not know")
+                    throw .tooComplex("more than \(SQLLimits.maxUnreadCalls) function calls with unsupported argument syntax")
                 }
                 (at, parameterCount) = (opening, countBefore)
                 try skipParenthesised()
