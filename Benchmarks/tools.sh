@@ -3,7 +3,6 @@
 
 server_pid=''
 
-end_processes() { end_server; }
 end_server() {
     [ -n "$server_pid" ] || return 0
     kill -KILL "$server_pid" 2>/dev/null || true
