@@ -18,7 +18,7 @@ struct AdoptCommand: CtlCommand {
               kingbus-ctl servers adopt db2
 
             EXIT CODES
-              0 the server is the primary, 1 refused, 69 no node responds, 75 timed out, 77 not permitted
+              0 the server is the primary, 1 refused, 69 no node responds, 75 timed out, 77 permission denied
             """
     )
 

@@ -16,7 +16,7 @@ struct TestHookCommand: CtlCommand {
 
             EXIT CODES
               0 the hook succeeded on all members, 1 the hook failed or a node has no hook, 2 a member was not tested or the nodes' \
-            options differ, 69 no node responds, 77 not permitted
+            options differ, 69 no node responds, 77 permission denied
             """
     )
 

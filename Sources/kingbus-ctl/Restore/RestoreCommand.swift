@@ -10,7 +10,7 @@ import MySQLWire
 struct RestoreCommand: LogCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore",
-        abstract: "Restore dropped or truncated tables from a backup, or verify a backup.",
+        abstract: "Restore dropped tables from a backup, or verify a backup. To undo a bad UPDATE or DELETE, use the flashback program.",
         discussion: """
             The command finds the last incident that affected the tables: a DROP or TRUNCATE, a series of them, a dropped column, or a \
             swap by RENAME. It loads the data needed for these tables from the backup into a temporary MySQL server on this host, and \

@@ -24,7 +24,7 @@ struct StatusCommand: RepeatedCommand {
               kingbus-ctl status --admin http://n1:8707,http://n2:8707 --output json
 
             EXIT CODES
-              0 healthy, 2 degraded (the last lines say why), 69 no node responds, 77 not permitted
+              0 healthy, 2 degraded (the last lines say why), 69 no node responds, 77 permission denied
             """
     )
 

@@ -42,7 +42,7 @@ extension Triage {
         case nil: nil
         case .possible?: "the application can commit"
         case .stopped?: "the application cannot commit"
-        default: "it is not known whether the application can commit"
+        default: "it is unknown whether the application can commit"
         }
     }
 

@@ -17,7 +17,7 @@ struct WaitCommand: CtlCommand {
               kingbus-ctl wait --gtid 3e11fa47-71ca-11e1-9e33-c80aa9429562:1-23 --for replicas
 
             EXIT CODES
-              0 done, 69 no node responded before the timeout, 75 timed out (the message says what is missing), 77 not permitted
+              0 done, 69 no node responded before the timeout, 75 timed out (the message says what is missing), 77 permission denied
             """
     )
 

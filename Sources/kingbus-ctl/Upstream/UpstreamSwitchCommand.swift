@@ -22,7 +22,7 @@ extension UpstreamCommand {
                   kingbus-ctl upstream switch mysql://repl@db2:3306
 
                 EXIT CODES
-                  0 the cluster reads from the new server, 1 refused, 75 timed out, 77 not permitted
+                  0 the cluster reads from the new server, 1 refused, 75 timed out, 77 permission denied
                 """
         )
 

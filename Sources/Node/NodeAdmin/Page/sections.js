@@ -37,7 +37,7 @@ function findings({ alerts, triage, members, upstream, replicas }) {
 }
 
 const COMMITS = { possible: "the application can commit", stopped: "the application cannot commit",
-  unknown: "it is not known whether the application can commit" };
+  unknown: "it is unknown whether the application can commit" };
 
 /** The commands in a hint get the cluster's name, so that they can be copied. Those that read a file take none. */
 const named = (hint, name) => name ? hint.replace(/kingbus-ctl (?!(?:init|apply|backup|recover)\b)(?=[a-z])/g, `$&-c ${name} `) : hint;
