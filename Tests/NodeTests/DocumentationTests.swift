@@ -134,6 +134,14 @@ import Testing
         #expect(text.contains("/\(name).md)"))
     }
 
+    @Test(arguments: ["Sources", "packaging"]) func `today's files do not send users to such a path`(folder: String) throws {
+        let former = "after-failover|install|kubernetes|library|operating|pitr|placement|recovery|rejoin|servers"
+        for file in try Self.files(in: folder, suffix: "") {
+            guard let text = try? Self.read(file), text.contains("docs/") else { continue }
+            #expect(try Self.matches(#"docs/(\#(former))\.md"#, in: text) == [], "\(file)")
+        }
+    }
+
     @Test func `a guide has at most 1500 words`() throws {
         for page in try Self.files(in: "docs/guides", suffix: ".md") {
             let words: Int = try Self.read(page).split(whereSeparator: \.isWhitespace).count

@@ -68,7 +68,7 @@ at_terminal() {
         [ "$size" -gt "$answered" ] || continue
         case $(head -c "$size" "$output" | tail -n 1 | tr -d '\0') in
             *'[y/N] ' | *'[Y/n] ') echo y >&"$typing" ;;
-            *[Pp]assword*': ' | 'The same again: ') tee -a "$folder/typed.secrets" <"$folder/password" >&"$typing" ;;
+            *[Pp]assword*': ' | 'Repeat the password: ') tee -a "$folder/typed.secrets" <"$folder/password" >&"$typing" ;;
             *) continue ;;
         esac
         answered=$size

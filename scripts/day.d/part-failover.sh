@@ -51,7 +51,7 @@ END
     on "$server" journalctl --unit=mysql | grep ']: kingbus-ctl: ' || fail "kingbus-ctl has not looked at the binlog of $server"
     check_failover
     run desk docs/guides/failover.md "See what happened" 1
-    prints "is the primary instead of $server"
+    prints "was promoted to replace $server"
 
     say "Copy the data of another server"
     with "s/db3/$server/g; s/ --login root//" run desk docs/guides/replace-server.md "Replace a server" 1

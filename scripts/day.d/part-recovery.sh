@@ -21,7 +21,7 @@ recovery_part() {
     prints 'Nothing was changed'
     with "$names" run desk docs/guides/pitr.md "Bring it to the moment before" 2
     with "$names" run desk docs/guides/pitr.md "Bring it to the moment before" 3
-    prints 'is at the end of the log'
+    prints 'is at the end of the cluster log'
     with "$names" run desk docs/guides/recovery.md "Use a spare server"
     [ "$(sql "$primary" 'SELECT COUNT(*) FROM shop_restored.coupons')" -eq 3 ] || fail "the table is not back"
     on kb4 systemctl stop mysql

@@ -6,7 +6,7 @@ replicas_part() {
     say "Replicas, and a client that writes rows from now on"
     start_traffic
     run desk docs/guides/replication.md Replicas 1
-    prints 'replicates from the cluster'
+    prints 'is replicating from the cluster'
     with 's/@db5/@db3/' run desk docs/guides/replication.md Replicas 1 'them, and'
     for node in kb2 kb3; do sql db2 "DO asynchronous_connection_failover_add_source('', '$node', 3307, '', 60)"; done
     run_sql db2 docs/guides/replication.md Replicas 2

@@ -1,6 +1,6 @@
 # docs/guides/kubernetes.md explains how to install and change a cluster.
 
-# The number of nodes, 1 to 9. Three continue when one fails, and five when two fail. Change it with helm upgrade.
+# The number of nodes, 1 to 9. Three tolerate one failure, and five tolerate two. Change it with helm upgrade.
 replicas: 3
 
 # The image of packaging/Dockerfile. The default tag is the release of the chart.
@@ -10,7 +10,7 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# The MySQL servers to read from, as mysql://repl@db1:3306, and the first user for replicas. They only describe a new cluster.
+# The MySQL servers to read from, as mysql://repl@db1:3306, and the first user for replicas. Both apply only to a new cluster.
 upstream: []
 replicaUser: repl
 
@@ -27,12 +27,12 @@ tlsSecretName: ""
 #   log-format: json
 options: {}
 
-# The cluster's file of docs/reference/cluster-file.md, without nodes, token-file and tls-ca. A Job applies it after each install and upgrade. The files
-# that it names are keys of the Secret. With prune, the Job also removes the servers and users that are missing in its lists.
+# The cluster configuration (docs/reference/cluster-file.md), without nodes, token-file and tls-ca. A Job applies it after each install and upgrade.
+# File names in it are keys of the Secret. With prune, the Job also removes servers and users that are not listed.
 cluster: {}
 prune: false
 
-# A Service that leads to the primary among cluster.servers, through HAProxy 2.6 or newer.
+# A Service that routes to the primary among cluster.servers, through HAProxy 2.6 or newer.
 primary:
   enabled: false
   image: haproxy:3.0
@@ -65,7 +65,7 @@ storage:
   size: 100Gi
   className: ""
 
-# A PersistentVolumeClaim that all nodes mount at /mnt/archive, for an archive in a folder. It needs the access mode ReadWriteMany.
+# A PersistentVolumeClaim that all nodes mount at /mnt/archive, for an archive in a directory. It needs the access mode ReadWriteMany.
 archiveClaim: ""
 
 resources:
@@ -73,7 +73,7 @@ resources:
     cpu: 500m
     memory: 384Mi
 
-# required: never two nodes on one machine. preferred: only if there are too few machines.
+# required: never two nodes on one host. preferred: only if there are too few hosts.
 antiAffinity: required
 
 # For all pods. commonLabels are also on all other objects.
@@ -110,11 +110,11 @@ service:
   type: ClusterIP
   annotations: {}
 
-# If true, the Service for the HTTP API also answers without a majority. But then it also leads to pods that are down.
+# If true, the Service for the HTTP API also responds without quorum. It then also routes to pods that are down.
 adminService:
   publishNotReadyAddresses: false
 
-# The address of each node for MySQL servers outside Kubernetes, such as $(POD_NAME).kingbus.example.com:3307. You must lead each such name to
+# The address of each node for MySQL servers outside Kubernetes, such as $(POD_NAME).kingbus.example.com:3307. Each such name must resolve to
 # its pod. The default is the name of the pod, which only works inside Kubernetes.
 mysqlAdvertise: ""
 
@@ -122,7 +122,7 @@ clusterDomain: cluster.local
 # Use "[::]" if the pods have IPv6 addresses.
 listenAddress: 0.0.0.0
 
-# The numbers of the user kingbus in the image.
+# The UID and GID of the user kingbus in the image.
 user: 999
 group: 999
 
