@@ -71,7 +71,7 @@ import Testing
         let firstLine = file.prefix(22)
         let zeros = String(repeating: "A", count: 43)
         let insertions = [
-            "-> other kind\n\n": "was changed", "-> X25519 \(zeros)\n\(zeros)\n": "weak key",
+            "-> other kind\n\n": "was modified", "-> X25519 \(zeros)\n\(zeros)\n": "weak key",
             "-> X25519 \(zeros) more\n\(zeros)\n": "not valid",
             "-> X25519 \(zeros)=\n\(zeros)\n": "not valid", "->  a\n\n": "not valid", "-> a\n\(zeros)\(zeros)\n": "not valid",
             String(repeating: "-> a\n\n", count: 3000): "bytes long",
@@ -100,8 +100,8 @@ import Testing
         let many = try (0...ArchiveKeys.maxCount).map { _ in String(decoding: try ArchiveKeys.random().keyFile.revealed, as: UTF8.self) }
         let reasons = [
             "# empty\n": "no key", keys.recipients[0]: "line 1 is a public key",
-            "\(line)\n\(line.dropLast())": "line 2 is a key with a wrong checksum",
-            "age-encryption.org/v1\n": "encrypted", "AGE-PLUGIN-X-1QQ": "not supported", "KEY=\(line)": "not a key",
+            "\(line)\n\(line.dropLast())": "line 2 is a key with an invalid checksum",
+            "age-encryption.org/v1\n": "encrypted", "AGE-PLUGIN-X-1QQ": "unsupported type of key", "KEY=\(line)": "not an age-keygen key",
             many.joined(): "at most 16",
         ]
         for (text, reason) in reasons {

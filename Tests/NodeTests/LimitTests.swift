@@ -187,7 +187,7 @@ import Testing
         var large = PreparedStatements()
         let text = "SELECT '" + String(repeating: "x", count: PreparedStatements.maxTextBytes / 2 - 9) + "'"
         for _ in 0..<2 { #expect(refusal(&large, text) == nil) }
-        #expect(refusal(&large, "SELECT 1")?.contains("may take \(PreparedStatements.maxTextBytes) bytes") == true)
+        #expect(refusal(&large, "SELECT 1")?.contains("would exceed \(PreparedStatements.maxTextBytes) bytes") == true)
     }
 
     // MARK: - The admin port
@@ -237,7 +237,7 @@ import Testing
         let most = Membership.maxMembers
         #expect(refusal { () throws(AdminError) in try cluster(most - 1).checkGrowth(to: cluster(most)) } == nil)
         let refused = refusal { () throws(AdminError) in try cluster(most).checkGrowth(to: cluster(most + 1)) }
-        #expect(refused == "too_many_members: the cluster has 9 members already, and at most 9 are possible")
+        #expect(refused == "too_many_members: the cluster already has 9 members, and the maximum is 9")
         // An older release may have let the cluster grow beyond the limit.
         let size = most + 3
         for next in [cluster(size), cluster(size - 1), nil] {
@@ -251,7 +251,7 @@ import Testing
             try settings.addConsumer(ConsumerAddition(name: "c\(number)"), neededIndex: 1)
         }
         let refused = refusal { () throws(AdminError) in try settings.addConsumer(ConsumerAddition(name: "more"), neededIndex: 1) }
-        #expect(refused == "too_many_consumers: there are 1000 consumers already, and no more are possible")
+        #expect(refused == "too_many_consumers: the limit of 1000 consumers has been reached")
         try settings.addConsumer(ConsumerAddition(name: "c0", expandCompressed: true), neededIndex: 2)
         #expect(settings.consumers[0].expandCompressed && settings.consumers[0].neededIndex == 1)
 
@@ -270,11 +270,11 @@ import Testing
         let most = UpstreamReplacement.maxServers
         let urls = (0...most).map { "mysql://repl@db\($0)" }
         #expect(refusal(Array(urls.dropLast())) == nil)
-        #expect(refusal(urls) == "bad_request: urls has 33 servers; at most 32 are possible")
+        #expect(refusal(urls) == "bad_request: urls has 33 servers; the maximum is 32")
         let start = "mysql://repl@db1:3306?ssl-ca="
         let longest = start + String(repeating: "a", count: MySQLURL.maxStoredBytes - start.count)
         #expect(refusal([longest]) == nil)
-        #expect(refusal([longest + "a"]) == "bad_request: a URL cannot be used: a MySQL URL has at most 8192 bytes")
+        #expect(refusal([longest + "a"]) == "bad_request: invalid URL: a MySQL URL must not exceed 8192 bytes")
         let password = String(repeating: "p", count: Sealer.maxPasswordBytes)
         #expect(refusal([urls[0]], password) == nil)
         #expect(refusal([urls[0]], password + "p") == "bad_request: the password is longer than 4096 bytes")

@@ -37,7 +37,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("sh", "echo $2; echo $2 >&2; exit 3", "exit code 3"), ("/bin/sh", "echo $2", "does not print JSON"),
+        ("sh", "echo $2; echo $2 >&2; exit 3", "exited with code 3"), ("/bin/sh", "echo $2", "did not print JSON"),
         ("sh", "kill $$", "signal 15"),
         ("sh", #"echo '{"Version": 2, "AccessKeyId": "a", "SecretAccessKey": "hunter2"}'"#, "Version 1"), ("sh", "yes $2", "more than"),
         ("/missing/hunter2", "", "cannot be started"),
@@ -63,7 +63,7 @@ import Testing
             pending.cancel()
             try waitUntil("its child to end") { access(child, F_OK) != 0 }
             let impatient = store.handle(limits: StoreLimits(idleMilliseconds: 50, retryMilliseconds: 0))
-            expectError(.unreachable, "has not ended within 0.05 s") { try impatient.delete("a") }
+            expectError(.unreachable, "did not exit within 0.05 s") { try impatient.delete("a") }
         }
     }
 }

@@ -76,7 +76,7 @@ import Testing
         variables["HOME"] = nil
         #expect(try source() == .container(endpoint(mock + "/v1"), authorization: nil))
         variables["AWS_CONTAINER_CREDENTIALS_FULL_URI"] = "http://agent.invalid/v1"
-        expectError(.invalidSetting, "needs https") { try source() }
+        expectError(.invalidSetting, "must use https") { try source() }
         variables["AWS_CONTAINER_CREDENTIALS_FULL_URI"] = nil
         // The metadata service is never asked without auth=instance.
         expectError(.noCredentials, "--credentials-file", "auth=instance") { try source() }
@@ -163,7 +163,7 @@ import Testing
             }
             guard service != .instance else { return }
             _ = try folder.write(Array("old.token".utf8), "token")
-            let message = expectError(.noCredentials, service == .container ? "HTTP 401" : "the token is wrong") { try store.delete("a") }
+            let message = expectError(.noCredentials, service == .container ? "HTTP 401" : "the token is invalid") { try store.delete("a") }
             #expect(!message.contains("old.token"))
         }
     }
@@ -182,7 +182,7 @@ import Testing
         #expect(try [0, 2699, 2700, 6299].map(id) == ["id1", "id1", "id2", "id2"])
         status = 500
         #expect(try [6300, 6329, 6330, 7199].map(id) == ["id2", "id2", "id2", "id2"] && calls == 5)
-        expectError(.unavailable, "the container's agent", "HTTP 500") { try id(at: 7200) }
+        expectError(.unavailable, "the container credentials endpoint", "HTTP 500") { try id(at: 7200) }
     }
 
     @Test func `a file is read again if the store refuses its key`() async throws {

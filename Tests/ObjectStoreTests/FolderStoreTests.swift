@@ -98,7 +98,7 @@ import Testing
             try #require(mkfifo(folder.path("pipe"), 0o600) == 0)
             defer { close(open(folder.path("pipe"), O_RDWR)) }
             let impatient = store.handle(limits: StoreLimits(idleMilliseconds: 50, retryMilliseconds: 0))
-            expectError(.unreachable, "does not answer") { try impatient.read("pipe", .suffix(1)) }
+            expectError(.unreachable, "is not responding") { try impatient.read("pipe", .suffix(1)) }
             let pending = store.beginRead("pipe", .suffix(1))
             store.cancel()
             expectError(.cancelled) { try pending.wait() }

@@ -55,7 +55,7 @@ import Testing
             #expect(try store.has("a", bytes) && tunnels.load(ordering: .relaxed) > 0)
             expectError(.unreachable, "through the proxy localhost:\(mock.port)", "password") { try open(url, login: "").delete("a") }
             let other = url.replacing("127.1:\(server.port)", with: "127.1:\(mock.port)")
-            #expect(!expectError(.unreachable, "refuses CONNECT") { try open(other).delete("a") }.contains("hunter2"))
+            #expect(!expectError(.unreachable, "rejected CONNECT") { try open(other).delete("a") }.contains("hunter2"))
         }
     }
 

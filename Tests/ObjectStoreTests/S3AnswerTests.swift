@@ -16,17 +16,17 @@ import Testing
     }
 
     private static let refusals: [(HTTPMessage, StoreError.Code, String)] = [
-        (.s3Error(301, "PermanentRedirect", headers: ["x-amz-bucket-region": "eu-west-1"]), .wrongRegion, "write region=eu-west-1"),
+        (.s3Error(301, "PermanentRedirect", headers: ["x-amz-bucket-region": "eu-west-1"]), .wrongRegion, "add region=eu-west-1"),
         (
             .answer(400, "<Error><Code>AuthorizationHeaderMalformed</Code><Region>ap-south-1</Region></Error>"), .wrongRegion,
-            "write region=ap-south-1"
+            "add region=ap-south-1"
         ),
         (.s3Error(403, "InvalidObjectState"), .archivedClass, "GLACIER"), (.s3Error(400, "ExpiredToken"), .wrongCredentials, "expired"),
         (.s3Error(400, "RequestTimeout"), .unavailable, "RequestTimeout"), (.s3Error(501, "NotImplemented"), .refused, "NotImplemented"),
         (.s3Error(400, "InvalidToken", "session-token\nis wrong"), .wrongCredentials, "(InvalidToken: … is wrong)"),
-        (.answer(404, "<html>Not found</html>"), .refused, "not as S3 does"),
-        (.answer(302, headers: ["location": "/elsewhere"]), .refused, "HTTP 302"), (.answer(200, "0123456789"), .refused, "whole object"),
-        (.answer(206, "01", headers: ["content-range": "bytes 0-1/10"]), .badAnswer, "other bytes"),
+        (.answer(404, "<html>Not found</html>"), .refused, "not an S3 response"),
+        (.answer(302, headers: ["location": "/elsewhere"]), .refused, "HTTP 302"), (.answer(200, "0123456789"), .refused, "entire object"),
+        (.answer(206, "01", headers: ["content-range": "bytes 0-1/10"]), .badAnswer, "different range"),
         (.answer(206, "01"), .badAnswer, "range"),
     ]
 
@@ -40,7 +40,7 @@ import Testing
     @Test func `a server that answers 200 to everything stores nothing`() async throws {
         try await withStore(answering: .answer(200, "<html>Welcome</html>")) { store in
             expectError(.badAnswer, "not from S3") { try store.put("a", [1]) }
-            expectError(.badAnswer, "not S3's") { try store.names() }
+            expectError(.badAnswer, "not S3 XML") { try store.names() }
         }
     }
 
@@ -56,9 +56,12 @@ import Testing
         try await withStore(answering: Self.listing(["p/b", "p/a"])) { store in
             expectError(.refused, "directory bucket") { try store.names() }
         }
-        try await withStore(answering: Self.listing(["p/a"], token: "t")) { store in expectError(.badAnswer, "go on") { try store.names() }
+        try await withStore(answering: Self.listing(["p/a"], token: "t")) { store in
+            expectError(.badAnswer, "same continuation token") { try store.names() }
         }
-        try await withStore(answering: Self.listing([], token: "t")) { store in expectError(.badAnswer, "go on") { try store.names() } }
+        try await withStore(answering: Self.listing([], token: "t")) { store in
+            expectError(.badAnswer, "same continuation token") { try store.names() }
+        }
     }
 
     @Test func `a page without a name of ours does not end a listing`() async throws {
@@ -111,9 +114,9 @@ import Testing
             }
             try delete("localhost", "&ca=\(certificate)")
             try delete("localhost", environment: ["AWS_CA_BUNDLE": certificate])
-            expectError(.unreachable, "not signed by a trusted authority", "ca=FILE") { try delete("localhost") }
+            expectError(.unreachable, "not signed by a trusted CA", "ca=FILE") { try delete("localhost") }
             expectError(.unreachable, "for another host") { try delete("127.0.0.1", "&ca=\(certificate)") }
-            expectError(.invalidSetting, privateKey, "no certificate") { try delete("localhost", "&ca=\(privateKey)") }
+            expectError(.invalidSetting, privateKey, "no readable PEM certificate") { try delete("localhost", "&ca=\(privateKey)") }
             expectError(.invalidSetting, "no such file") { try delete("localhost", "&ca=\(certificate).missing") }
         }
         withExtendedLifetime(folder) {}

@@ -48,7 +48,7 @@ import Testing
             let (upload, bytes) = (try store.beginUpload("a", expectedBytes: 0), pattern((8 << 20) + 1))
             try upload.write(bytes.span.bytes)
             proxy.add(.answer(.s3Error(404, "NoSuchUpload"))) { $0.method == "POST" }
-            expectError(.unavailable, "no longer knows the upload") { try upload.finish() }
+            expectError(.unavailable, "upload no longer exists") { try upload.finish() }
             store.cancel()
             upload.abort()
             try waitUntil("the abort") { proxy.requests.contains { $0.method == "DELETE" && $0.target.contains("?uploadId=") } }
@@ -60,7 +60,7 @@ import Testing
             for name in ["a", "b", "c", "d"] { try store.put(name, [1, 2, 3, 4]) }
             proxy.add(.cutAnswer, times: 2) { $0.target.contains("list-type") }
             proxy.add(.cutAnswer, times: 2) { $0.headers["range"] != nil }
-            expectError(.badAnswer, "cannot list s3://tests/", "cut") { try store.handle(limits: oneAttempt).names() }
+            expectError(.badAnswer, "cannot list s3://tests/", "truncated") { try store.handle(limits: oneAttempt).names() }
             expectError(.badAnswer, "cannot read s3://tests/") { try store.handle(limits: oneAttempt).read("a", .suffix(4)) }
             #expect(try store.names() == ["a", "b", "c", "d"])
             #expect(try store.has("a", [1, 2, 3, 4]))
@@ -74,7 +74,7 @@ import Testing
             let pending = (0..<20).map { _ in store.beginRead("a", .suffix(1)) }
             try waitUntil("all ranges to be under way together") { proxy.faultCount == 20 }
             let impatient = store.handle(limits: StoreLimits(idleMilliseconds: 50, retryMilliseconds: 0))
-            expectError(.unreachable, proxy.endpoint, "has not answered for 0.05 s") { try impatient.put("a", [1]) }
+            expectError(.unreachable, proxy.endpoint, "has not responded for 0.05 s") { try impatient.put("a", [1]) }
             store.cancel()
             for read in pending { expectError(.cancelled) { try read.wait() } }
             try waitUntil("the connections to close") { proxy.connectionCount == 0 }
@@ -104,7 +104,7 @@ import Testing
             try store.put("a", [1])
             #expect(proxy.requests.count == 4)
             proxy.add(.answer(.s3Error(403, "RequestTimeTooSkewed", headers: ["date": "Fri, 25 Dec 2026 21:30:00 GMT"])))
-            expectError(.wrongClock, "clocks") { try store.put("a", [1]) }
+            expectError(.wrongClock, "clock skew") { try store.put("a", [1]) }
         }
     }
 
@@ -114,8 +114,8 @@ import Testing
             func put(as credentials: StoreCredentials) throws {
                 try openStore(place.url, credentials: credentials, limits: StoreLimits()).put("a", [2])
             }
-            expectError(.wrongCredentials, "does not know the access key") { try put(as: key("nobody")) }
-            let message = expectError(.wrongCredentials, "secret of the access key is wrong") { try put(as: key("test", "hunter2")) }
+            expectError(.wrongCredentials, "does not recognize the access key") { try put(as: key("nobody")) }
+            let message = expectError(.wrongCredentials, "secret access key is incorrect") { try put(as: key("test", "hunter2")) }
             #expect(!message.contains("hunter2"))
             expectError(.denied, "cannot write s3://tests/", "access is denied") { try put(as: key("reader", "readersecret")) }
             #expect(proxy.requests.count == 4)

@@ -25,17 +25,18 @@ import Testing
     }
 
     @Test(arguments: [
-        ("/mnt/archive", "begins with s3:// or file://"), ("file://mnt/archive", "three slashes"), ("file:///", "needs a folder"),
+        ("/mnt/archive", "must start with s3:// or file://"), ("file://mnt/archive", "three slashes"), ("file:///", "needs a directory"),
         ("file:///a?region=x", "only the parameter timeline"), ("file:///a%00", "control character"), ("file:///100%", "%25"),
-        ("s3://", "bucket's name"), ("s3://host:9000/b", "?endpoint="), ("s3://id:hunter2@b", "--credentials-file"),
+        ("s3://", "bucket name"), ("s3://host:9000/b", "?endpoint="), ("s3://id:hunter2@b", "--credentials-file"),
         ("s3://id:hunter2/x@b", "--credentials-file"), ("s3://b/a b", "prefix"), ("s3://b/a//b", "prefix"), ("s3://b/../a", "prefix"),
-        ("s3://b?secret=hunter2", "only the parameters"), ("s3://b?hunter2", "without a value"), ("s3://b?region=a&region=b", "twice"),
+        ("s3://b?secret=hunter2", "only the parameters"), ("s3://b?hunter2", "without a value"),
+        ("s3://b?region=a&region=b", "duplicate parameter"),
         ("s3://b?region=a.b", "region"), ("s3://b?endpoint=host:9000", "endpoint"), ("s3://b?endpoint=https://id:hunter2@host", "endpoint"),
         ("s3://b?endpoint=https://host/b", "endpoint"), ("s3://b?style=virtual", "style=path"), ("s3://b?auth=role", "auth=instance"),
-        ("s3://b?auth=instance&profile=a", "either"), ("s3://b?endpoint=http://localhost&ca=/a", "https"),
-        ("s3://b?storage-class=glacier", "cannot be read at once"), ("s3://b?storage-class=DEEP_ARCHIVE", "cannot be read at once"),
+        ("s3://b?auth=instance&profile=a", "cannot have both"), ("s3://b?endpoint=http://localhost&ca=/a", "https"),
+        ("s3://b?storage-class=glacier", "cannot be read immediately"), ("s3://b?storage-class=DEEP_ARCHIVE", "cannot be read immediately"),
         ("s3://b?sse=hunter2", "sse=AES256"), ("s3://b?sse=AES256&kms-key=a", "only with sse=aws:kms"),
-        ("s3://b?kms-key=a%20b", "wrong kms-key"),
+        ("s3://b?kms-key=a%20b", "invalid kms-key"),
         ("s3://b?timeline=a/b", "timeline"), ("file:///" + String(repeating: " ", count: 1000), "2048 bytes"),
     ])
     func `a wrong URL is refused with the reason, and without a secret`(text: String, reason: String) {

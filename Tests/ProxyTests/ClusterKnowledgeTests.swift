@@ -47,7 +47,7 @@ extension RoutingAnswer {
 }
 
 @Suite struct ClusterKnowledgeTests {
-    private let closed = "the primary is closed, and the next one is not open yet"
+    private let closed = "no new primary has been promoted yet"
     private let saved = KnownPrimary(RoutingAnswer(.open, "db1", epoch: 4), after: nil)
 
     @Test(arguments: [false, true]) func `without a leader between two primaries, clients go to the former one`(hasSurvivor: Bool) {
@@ -77,17 +77,17 @@ extension RoutingAnswer {
 
     @Test func `writers wait from the closing of a primary until a node has seen the next one writable`() {
         var proxy = Listener()
-        #expect(proxy.way() == "no node has answered yet")
+        #expect(proxy.way() == "no Kingbus node has responded yet")
         proxy.hear(.init(.leaving, "db1", epoch: 1))
         #expect(proxy.way() == "db1")
         proxy.hear(.init(.leaving, "db1", epoch: 1, writable: false))
-        #expect(proxy.way() == "the primary db1 does not accept writes" && proxy.way(.reader) == "db1")
+        #expect(proxy.way() == "the primary db1 is not writable" && proxy.way(.reader) == "db1")
         proxy.hear(.init(.closed, epoch: 2))
         #expect(proxy.way() == closed && proxy.way(.reader) == closed)
         proxy.hear(.init(.open, "db2", epoch: 2, writable: nil), from: "n3")
-        #expect(proxy.way() == "no node has seen the primary db2 accept writes yet")
+        #expect(proxy.way() == "no Kingbus node has confirmed yet that the primary db2 is writable")
         proxy.hear(.init(.open, "db2", epoch: 2, writable: false))
-        #expect(proxy.way() == "the primary db2 does not accept writes")
+        #expect(proxy.way() == "the primary db2 is not writable")
         proxy.hear(.init(.open, "db2", epoch: 2))
         #expect(proxy.way() == "db2")
     }
@@ -98,7 +98,7 @@ extension RoutingAnswer {
         #expect(!proxy.knowledge.directions(at: proxy.now).isDraining)
         drain.drain = 7
         proxy.hear(drain)
-        #expect(proxy.way() == "a switchover is replacing the primary db1" && proxy.way(.reader) == "db1")
+        #expect(proxy.way() == "a switchover from the primary db1 is in progress" && proxy.way(.reader) == "db1")
         var informed = proxy
         informed.hear(.init(.open, "db1", epoch: 1, index: 19), from: "n3")
         #expect(informed.way() == "db1")
@@ -177,14 +177,14 @@ extension RoutingAnswer {
         var proxy = Listener(saved: saved)
         proxy.hear(.init(.closed, epoch: 5))
         proxy.lose("n1", "n2", "n3")
-        #expect(proxy.way() == closed + ", and no node answers: refused")
+        #expect(proxy.way() == closed + ", and no Kingbus node responds: refused")
     }
 
     @Test func `the saved primary is used only after the nodes had their chance`() {
         var proxy = Listener(saved: saved)
         proxy.lose("n1")
         proxy.hear(.init(.open, "db1", epoch: 4), from: "n2", hasLeader: false)
-        #expect(proxy.way() == "no node has answered yet")
+        #expect(proxy.way() == "no Kingbus node has responded yet")
         var (silent, failed, informed) = (proxy, proxy, proxy)
         silent.knowledge.endStart()
         failed.lose("n3")

@@ -57,7 +57,7 @@ import Testing
         let (readers, writers) = (try await TestedPort(.reader), try await TestedPort(to: db2, wait: .milliseconds(50)))
         readers.lead(to: db1, replicas: [db2])
         let reader = try await readers.connect()
-        #expect(try await writers.refusal().hasSuffix("it has sent no greeting"))
+        #expect(try await writers.refusal().hasSuffix("timed out waiting for the handshake"))
         try await reader.expect("db1")
     }
 
@@ -88,7 +88,7 @@ import Testing
         #expect(try await port.refusal() == "1053 kingbus-ctl proxy: there is none")
         port.lead(to: db1)
         #expect(
-            try await port.refusal().hasPrefix("1053 kingbus-ctl proxy: the primary db1 at \(db1.destination.address) cannot be reached"))
+            try await port.refusal().hasPrefix("1053 kingbus-ctl proxy: the primary db1 at \(db1.destination.address) is unreachable"))
         try await port.waitForClients(0)
     }
 
@@ -96,7 +96,7 @@ import Testing
         let db1 = try await ScriptedServer("db1")
         let port = try await TestedPort(to: db1, limit: 1)
         let first = try await port.connect(expecting: "db1")
-        #expect(try await port.refusal() == "1040 kingbus-ctl proxy: too many connections: its limit of open files allows 1")
+        #expect(try await port.refusal() == "1040 kingbus-ctl proxy: too many connections: the proxy's open files limit allows 1")
         try await db1.accepted[0].channel.close()
         try await first.channel.close()
         try await port.waitForClients(0)

@@ -39,7 +39,7 @@ import Testing
         }
         let read = try await fixture.ask(
             .post, "/v1/upstream/stop", headers: [.authorization: "Bearer read-secret", .contentType: "application/json"], tokens: both)
-        #expect(read.failure == "403 read_only_token: this token may only read")
+        #expect(read.failure == "403 read_only_token: this token is read-only")
         #expect(fixture.changed.isEmpty)
         let full = try await fixture.ask(
             .post, "/v1/upstream/stop", headers: [.authorization: "Bearer full-secret", .contentType: "application/json"], tokens: both)
@@ -61,7 +61,7 @@ import Testing
         let details = #" by=unknown request="POST /v1/upstream/stop" user=ann"#
         #expect(
             lines.withLock { $0 }.filter { $0.hasPrefix("change") } == [
-                "change refused: this is not the node's token" + details, "change refused: this token may only read" + details,
+                "change refused: the token is not valid for this node" + details, "change refused: this token is read-only" + details,
             ])
     }
 

@@ -33,8 +33,9 @@ import Testing
     }
 
     @Test(arguments: [
-        (#"{"url":"s3://id:hidden@logs/shop"}"#, "contains no credentials"), (#"{"secret_access_key":"hidden"}"#, "need both"),
-        (#"{"access_key_id":"id","secret_access_key":"hidden\n"}"#, "printable"), (#"{"keys":["hidden"]}"#, "line 1 is not a key"),
+        (#"{"url":"s3://id:hidden@logs/shop"}"#, "must not contain credentials"), (#"{"secret_access_key":"hidden"}"#, "require both"),
+        (#"{"access_key_id":"id","secret_access_key":"hidden\n"}"#, "printable"),
+        (#"{"keys":["hidden"]}"#, "line 1 is not an age-keygen key"),
         (#"{"keys":[]}"#, "no key"), (#"{"when_full":"hidden"}"#, "must be"),
     ])
     func `a wrong value is refused with its cause, and is not repeated`(body: String, cause: String) throws {

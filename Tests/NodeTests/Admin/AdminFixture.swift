@@ -66,7 +66,7 @@ final class AdminFixture: LeaderBackend, StatusBackend, LogBackend, MembersBacke
 
     func entryAnswer(_ index: UInt64) throws(AdminError) -> EntryAnswer {
         guard index <= AdminSamples.entry.index else {
-            throw AdminError(.notFound, code: .noEntry, message: "entry \(index) is not committed here")
+            throw AdminError(.notFound, code: .noEntry, message: "entry \(index) is not committed on this node")
         }
         return AdminSamples.entry
     }

@@ -96,17 +96,17 @@ import Testing
             let error = await #expect(throws: NodeError.self) { try await AdminFixture().server(listen: bound).run() }
             #expect(
                 error?.description
-                    == "the admin API cannot listen on \(bound): the address is in use; stop the program that uses it, or choose another address with --admin-listen"
-            )
+                    == "the admin API cannot listen on \(bound): the address is already in use; "
+                    + "stop the program that uses it, or choose another address with --admin-listen")
         }
     }
 
     @Test func `the errors for an address of another machine and for an unknown name differ`() async throws {
         let elsewhere = HostPort(host: "192.0.2.1", port: 0)
         let foreign = await #expect(throws: NodeError.self) { try await AdminFixture().server(listen: elsewhere).run() }
-        #expect(foreign?.description.contains("192.0.2.1:0: this machine does not have the address") == true)
+        #expect(foreign?.description.contains("192.0.2.1:0: the address does not belong to this host") == true)
         let nowhere = HostPort(host: "no-such-host.invalid", port: 0)
         let unknown = await #expect(throws: NodeError.self) { try await AdminFixture().server(listen: nowhere).run() }
-        #expect(unknown?.description.contains("no-such-host.invalid:0: the host name has no address") == true)
+        #expect(unknown?.description.contains("no-such-host.invalid:0: the host name cannot be resolved") == true)
     }
 }

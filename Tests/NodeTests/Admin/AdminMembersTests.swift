@@ -36,11 +36,11 @@ import Testing
         let fixture = AdminFixture()
         #expect(try await fixture.change(.delete, "/v1/members/n9").failure == "404 unknown_member: the cluster has no member 'n9'")
         #expect(
-            try await fixture.change(.post, "/v1/members", #"{"name":"n4"}"#).failure == #"400 bad_request: the body lacks "peer""#)
+            try await fixture.change(.post, "/v1/members", #"{"name":"n4"}"#).failure == #"400 bad_request: the body is missing "peer""#)
         #expect(
             try await fixture.change(.post, "/v1/members", #"{"name":"n4","peer":"kb4:7707","role":"voter"}"#).failure
                 == #"400 bad_request: the body has the unknown key "role""#)
-        #expect(try await fixture.ask(.get, "/v1/members/n4").failure == "405 method_not_allowed: this path answers DELETE only")
+        #expect(try await fixture.ask(.get, "/v1/members/n4").failure == "405 method_not_allowed: this path supports only DELETE")
         #expect(fixture.changed.isEmpty)
     }
 
@@ -51,11 +51,11 @@ import Testing
                 {"chain":"efcdab8967452301ff00000000000000","index":42,"kind":"noop","payload_crc32c":7,"term":3}
 
                 """)
-        #expect(try await fixture.ask(.get, "/v1/entries/43").failure == "404 no_entry: entry 43 is not committed here")
+        #expect(try await fixture.ask(.get, "/v1/entries/43").failure == "404 no_entry: entry 43 is not committed on this node")
         for index in ["-1", "x", "18446744073709551616", "1.5"] {
             #expect(
                 try await fixture.ask(.get, "/v1/entries/\(index)").failure
-                    == "400 bad_request: an entry's index is a whole number, not negative", "\(index)")
+                    == "400 bad_request: the entry index must be a non-negative integer", "\(index)")
         }
     }
 }

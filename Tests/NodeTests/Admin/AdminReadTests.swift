@@ -107,12 +107,12 @@ import Testing
         let fixture = AdminFixture()
         for path in ["/v1", "/v1/statu", "/v1/status/x", "/v2/status", "/%2e%2e/etc/passwd"] {
             let reply = try await fixture.ask(.get, path)
-            #expect(reply.failure == "404 not_found: there is nothing at this path", "\(path)")
+            #expect(reply.failure == "404 not_found: no such path", "\(path)")
         }
         let reply = try await fixture.ask(.delete, "/v1/upstream")
-        #expect(reply.failure == "405 method_not_allowed: this path answers GET, PUT, HEAD only")
+        #expect(reply.failure == "405 method_not_allowed: this path supports only GET, PUT, HEAD")
         #expect(reply.headers[.allow] == "GET, PUT, HEAD")
-        #expect(try await fixture.ask(.get, "/v1/upstream/start").failure == "405 method_not_allowed: this path answers POST only")
-        #expect(try await fixture.ask(.post, "/metrics").failure == "405 method_not_allowed: this path answers GET, HEAD only")
+        #expect(try await fixture.ask(.get, "/v1/upstream/start").failure == "405 method_not_allowed: this path supports only POST")
+        #expect(try await fixture.ask(.post, "/metrics").failure == "405 method_not_allowed: this path supports only GET, HEAD")
     }
 }

@@ -24,9 +24,9 @@ import Testing
         ("{}", #"the body must have one of "to_gtid_set", "keep_bytes" and "keep_age""#),
         (#"{"dry_run":true}"#, #"the body must have one of "to_gtid_set", "keep_bytes" and "keep_age""#),
         (#"{"keep_bytes":1,"keep_age":1}"#, #"the body must have one of "to_gtid_set", "keep_bytes" and "keep_age""#),
-        (#"{"keep_bytes":-1}"#, #""keep_bytes" must be a whole number, not negative"#),
-        (#"{"keep_bytes":"many"}"#, #""keep_bytes" must be a whole number, not negative"#),
-        (#"{"keep_age":1.5}"#, #""keep_age" must be a whole number, not negative"#),
+        (#"{"keep_bytes":-1}"#, #""keep_bytes" must be a non-negative integer"#),
+        (#"{"keep_bytes":"many"}"#, #""keep_bytes" must be a non-negative integer"#),
+        (#"{"keep_age":1.5}"#, #""keep_age" must be a non-negative integer"#),
         (#"{"keep_size":1}"#, #"the body has the unknown key "keep_size""#),
         (#"{"keep_bytes":1,"dry_run":1}"#, #""dry_run" must be true or false"#),
     ])

@@ -103,8 +103,8 @@ import Testing
         test.settings.archive?.archivedBelow = 100
         test.settings.archive?.findings.add(.init(indexes: 10..<20, gtids: gtids, reason: "it is missing"))
         let alert = try #require(try test.overview().answer.alerts?.first)
-        #expect(alert.has(.archiveDamaged) && alert.message == "the archive lacks \(gtids): it is missing")
-        #expect(alert.hint.contains("kingbus-ctl archive accept 10 "))
+        #expect(alert.has(.archiveDamaged) && alert.message == "the archive is missing \(gtids): it is missing")
+        #expect(alert.hint.contains("kingbus-ctl archive accept 10."))
         _ = test.settings.archive?.accept(holeAt: 10)
         #expect(try test.overview().alerts.isEmpty && test.overview().answer.holes?.map(\.accepted) == [true])
     }

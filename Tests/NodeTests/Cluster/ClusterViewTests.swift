@@ -102,12 +102,12 @@ import Testing
             alone.alerts.first
                 == AlertAnswer(
                     code: "no_leader", subject: "cluster",
-                    message: "there is no leader, so commits at a semi-synchronous primary wait until a majority of the nodes runs",
+                    message: "there is no leader, so commits on a semi-synchronous primary block until a quorum of nodes is running",
                     hint:
-                        "A majority of the 3 voters must run: start 1 of n2, n3. If their data is lost, kingbus-ctl recover --help shows how to "
-                        + "continue without them."))
+                        "A quorum of the 3 voters must be running: start 1 of n2, n3. If their data is lost, "
+                        + "kingbus-ctl recover --help shows how to continue without them."))
         let two = ClusterFixture.view(own: ClusterFixture.report("n1"), leader: nil, heard: [(ClusterFixture.report("n2"), .zero)])
-        #expect(two.alerts.first?.hint == "A leader will be elected within seconds. If none is, start n3, and read the logs of n1, n2.")
+        #expect(two.alerts.first?.hint == "A leader should be elected within seconds. If not, start n3, and check the logs of n1, n2.")
     }
 
     @Test func `alerts of other nodes and refusals name the node`() {
@@ -120,8 +120,8 @@ import Testing
             featureLevel: .two)
         #expect(
             view.alerts.map(\.message) == [
-                "4 bytes free", "n2: 4 bytes free", "member n3 refuses this node: this one is empty",
-                "member n4 refuses this node: field 11 is unknown",
+                "4 bytes free", "n2: 4 bytes free", "member n3 refuses connections from this node: this one is empty",
+                "member n4 refuses connections from this node: field 11 is unknown",
             ])
         #expect(view.alerts.map(\.code) == ["disk_space", "disk_space", "member_refused", "member_refused"])
         #expect(view.alerts.last?.hint.contains("release 0.2.0 or newer") == true)
@@ -209,7 +209,7 @@ import Testing
         ) { try ClusterSettings(segmentSize: 1, retainAge: 5).checkLevel([age]) }
         #expect(
             AdminError(error, view.obstacles(to: .two)).message
-                == "an age of the log needs all members to run 0.2.0 or newer; n2 runs 0.1.0; n3 is not reachable")
+                == "an age of the log requires all members to run 0.2.0 or newer; n2 runs 0.1.0; n3 is not reachable")
         let unknown = ClusterFixture.view(own: ClusterFixture.report("n1"), leader: "n1", heard: [])
         #expect(unknown.members.map(\.version) == ["0.2.0", nil, nil])
         #expect(unknown.members.map(\.featureLevel) == [2, nil, nil])

@@ -73,11 +73,11 @@ import Testing
                 == "409 other_name: the --name of the node at kb4:7707 is 'n5', not 'n4'")
         #expect(
             refusal { () throws(AdminError) in try MemberChange.adding("n3", hello("n3"), at: "n3:7707", to: membership) }
-                == "409 name_taken: 'n3' is a member already, with another data directory")
+                == "409 name_taken: 'n3' is already a member, with a different data directory")
         #expect(
             refusal { () throws(AdminError) in
                 try MemberChange.adding("n4", hello("n4", clusterID: SourceID(high: 1, low: 1)), at: "kb4:7707", to: membership)
-            } == "409 not_empty: 'n4' at kb4:7707 belongs to a cluster already")
+            } == "409 not_empty: 'n4' at kb4:7707 already belongs to a cluster")
     }
 
     @Test(arguments: [
@@ -96,7 +96,7 @@ import Testing
             return next
         }
         #expect((refusal == nil) == isAllowed)
-        if !isAllowed { #expect(refusal?.hasPrefix("409 no_majority: without 'n2' there would be no majority") == true) }
+        if !isAllowed { #expect(refusal?.hasPrefix("409 no_majority: removing 'n2' would leave the cluster without a quorum") == true) }
     }
 
     @Test func `a reachable voter cannot be removed until the logs of the others are complete`() throws {
@@ -109,7 +109,7 @@ import Testing
         }
         #expect(
             removing("n2", reachable: ["n1", "n2", "n3"], caughtUp: ["n1", "n2"])
-                == "409 not_caught_up: without 'n2' nothing could be committed until the log of n3 is complete")
+                == "409 not_caught_up: without 'n2', commits would block until these members catch up: n3")
         #expect(removing("n3", reachable: ["n1", "n2", "n3"], caughtUp: ["n1", "n2"]) == nil)
         // An unreachable voter can be removed anyway.
         #expect(removing("n2", reachable: ["n1", "n3"], caughtUp: ["n1"]) == nil)
@@ -140,10 +140,11 @@ import Testing
         #expect(successor("n2", of: members) == "n2")
         #expect(successor("n1", of: members, reachable: false) == "n1")
         #expect(successor(nil, of: members) == "anyone")
-        #expect(successor("n3", of: members) == "409 not_a_voter: 'n3' does not vote, so it cannot lead")
+        #expect(successor("n3", of: members) == "409 not_a_voter: 'n3' is not a voter, so it cannot become the leader")
         #expect(successor("n9", of: members) == "404 unknown_member: the cluster has no member 'n9'")
-        #expect(successor("n2", of: members, reachable: false) == "409 member_unreachable: 'n2' is not reachable, so it cannot lead")
-        #expect(successor(nil, of: [members[0], members[2]]) == "409 not_a_voter: there is no other voter that could lead")
+        #expect(
+            successor("n2", of: members, reachable: false) == "409 member_unreachable: 'n2' is unreachable, so it cannot become the leader")
+        #expect(successor(nil, of: [members[0], members[2]]) == "409 not_a_voter: there is no other voter that could become the leader")
     }
 
     @Test func `a learner is promoted once its log is complete, and a voter stays one`() throws {
@@ -152,7 +153,7 @@ import Testing
         #expect(try MemberChange.promoting("n2", in: membership) { _ in true }?.members.map(\.role) == [.voter, .voter])
         #expect(
             refusal { () throws(AdminError) in try MemberChange.promoting("n2", in: membership) { _ in false } }
-                == "409 not_caught_up: 'n2' does not have everything that is committed yet")
+                == "409 not_caught_up: 'n2' has not caught up with the cluster log yet")
     }
 
     @Test func `a node confirms that it is the leader only while it is`() throws {

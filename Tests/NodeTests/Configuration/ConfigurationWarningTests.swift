@@ -47,7 +47,7 @@ import Testing
         let (full, read) = (try file("full", String(repeating: "a", count: 16)), try file("read", String(repeating: "b", count: 16)))
         #expect(try warnings(["--admin-token-file", full, "--admin-read-token-file", read]) == [])
         try expectWarning("the same token", ["--admin-token-file", full, "--admin-read-token-file", full])
-        try expectWarning("--admin-read-token-file has fewer", ["--admin-token-file", full, "--admin-read-token-file", try file("x", "x")])
+        try expectWarning("--admin-read-token-file is shorter", ["--admin-token-file", full, "--admin-read-token-file", try file("x", "x")])
     }
 
     @Test func `a password that has no effect, or that others can see, causes a warning without the password`() throws {
@@ -66,7 +66,7 @@ import Testing
         ]
         let (own, foreign) = (PeerCertificates.authority, PeerCertificates.foreignAuthority)
         #expect(try warnings(peer + [try file("both.pem", foreign + "\n" + own)]) == [])
-        try expectWarning("refuse the --peer-tls-cert", peer + [try file("foreign.pem", foreign)])
+        try expectWarning("will reject --peer-tls-cert", peer + [try file("foreign.pem", foreign)])
         #expect(try configuration(peer + [try file("own.pem", own)]).warnings(at: 0).count { $0.contains("is not valid before") } == 2)
 
         let admin = [
@@ -74,8 +74,8 @@ import Testing
             try file("admin.key", AdminCertificate.key),
         ]
         #expect(try warnings(admin) == [])
-        try expectWarning("is not for kb2", admin + ["--admin-advertise", "kb2:8707"])
-        try expectWarning("is not for 10.0.0.2", admin + ["--admin-advertise", "10.0.0.2:8707"])
+        try expectWarning("is not valid for kb2", admin + ["--admin-advertise", "kb2:8707"])
+        try expectWarning("is not valid for 10.0.0.2", admin + ["--admin-advertise", "10.0.0.2:8707"])
         try expectWarning("set --admin-advertise", admin + ["--admin-advertise", "0.0.0.0:8707", "--join", "https://127.0.0.1:1"])
     }
 
@@ -105,7 +105,7 @@ import Testing
         ("datadir: /x\n", "datadir in ", "(did you mean 'data-dir'?)"), ("data_dir: /x\n", "data_dir in ", "(did you mean 'data-dir'?)"),
         ("name: n1\nupstream mysql://r:hunter2@db1: 3306\n", "the key in line 2 ", "is not an option of kingbus-node"),
         ("name: n1\nupstream: mysql://r:hunter2@db1: 3306\n", "the configuration file ", "line 2, column 32"),
-        ("upstream: mysql://r:hunter2@db1\nupstream: mysql://r:hunter2@db2\n", "the configuration file ", "upstream is given twice"),
+        ("upstream: mysql://r:hunter2@db1\nupstream: mysql://r:hunter2@db2\n", "the configuration file ", "upstream is specified twice"),
     ])
     func `an error in the file says where it is, and shows no password`(text: String, beginning: String, part: String) throws {
         let path = try file("options.yaml", text)

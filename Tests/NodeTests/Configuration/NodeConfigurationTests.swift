@@ -137,7 +137,7 @@ import Testing
             try configuration(arguments).logIgnoredRetention(ClusterSettings(segmentSize: 1 << 30), logger)
         }
         let line =
-            "--segment-size 1048576 is ignored: the cluster's segments have 1073741824 bytes; change it with kingbus-ctl retention set"
+            "--segment-size 1048576 is ignored: the cluster's segment size is 1073741824 bytes; change it with kingbus-ctl retention set"
         #expect(lines.withLock { $0 } == [line])
     }
 

@@ -70,7 +70,7 @@ import Testing
     func `an alias in a key is refused`(text: String) throws {
         try withFile("name: &a [x]\n\(text)\n") { path in
             let error = #expect(throws: NodeError.self) { try OptionSources(environment: [:], path: path, known: ["name", "data-dir"]) }
-            #expect(error?.description.contains("an alias") == true)
+            #expect(error?.description.contains("a YAML alias") == true)
         }
     }
 

@@ -42,32 +42,33 @@ import Testing
         report.archive = ReportedArchive(timeline: "t", reachesStore: true)
     }
 
-    private static let proof = "proved 3 hours ago, in 41 minutes"
+    private static let proof = "verified 3 hours ago, in 41 minutes"
     private static let good = "recoverable: recoverable from Sunday 02:00 UTC to now; \(proof)"
 
     @Test func `a cluster without drills has one line and no alert`() throws {
-        #expect(try seen { $0.settings.drill = DrillRecord() } == "untried: not proved; kingbus-ctl restore --drill proves one")
+        #expect(try seen { $0.settings.drill = DrillRecord() } == "untried: not verified; verify a backup with kingbus-ctl restore --drill")
     }
 
     @Test func `a proved backup is recoverable to now, and the line says what was not proved`() throws {
         #expect(try seen() == Self.good)
         #expect(try seen { $0.settings.drill[""].passed?.isCompared = false } == Self.good + ", without comparing rows")
         #expect(try seen { $0.settings.drill[""].passed?.backupTime = nil }.contains("from the backup sunday.sql to now"))
-        #expect(try seen { $0.now += 7 * Self.day }.hasSuffix("from 2026-11-15 02:00 UTC to now; proved 7 days ago, in 41 minutes"))
+        #expect(try seen { $0.now += 7 * Self.day }.hasSuffix("from 2026-11-15 02:00 UTC to now; verified 7 days ago, in 41 minutes"))
     }
 
     @Test func `the log does not reach to now while it is behind the primary`() throws {
         #expect(
-            try seen { $0.report.upstream.state = .blocked }.contains("to the end of the log, which gets nothing from the primary now;"))
+            try seen { $0.report.upstream.state = .blocked }.contains(
+                "to the end of the cluster log, which is not receiving from the primary now;"))
         #expect(try seen { $0.report.upstream.lagSeconds = 300 }.contains("to 5 minutes ago;"))
     }
 
     @Test func `a purge or a skip after the backup ends the proof`() throws {
         let broken = "broken drill_log_lost: no longer recoverable from Sunday 02:00 UTC to now: "
         #expect(try seen { $0.before = "1-25" } == Self.good)
-        #expect(try seen { $0.before = "1-30" } == broken + "the log was purged of u:26-30")
+        #expect(try seen { $0.before = "1-30" } == broken + "u:26-30 was purged from the cluster log")
         #expect(try seen { $0.lost = "1-5:22" } == Self.good)
-        #expect(try seen { $0.lost = "1-5:33" } == broken + "the log has skipped u:33")
+        #expect(try seen { $0.lost = "1-5:33" } == broken + "the cluster log has skipped u:33")
         var test = self
         test.before = "1-30"
         #expect(try test.overview().alerts.map(\.code) == ["drill_log_lost"])
@@ -78,13 +79,14 @@ import Testing
         // One hole is before the backup, and the nodes have the other.
         #expect(try seen { try $0.archive(hole: (100..<200, "11-20")) } == Self.good)
         #expect(try seen { try $0.archive(hole: (500..<600, nil)) } == Self.good)
-        #expect(try seen { try $0.archive(hole: (400..<600, "31-50")) }.hasSuffix("to now: the archive lacks u:31-40"))
+        #expect(try seen { try $0.archive(hole: (400..<600, "31-50")) }.hasSuffix("to now: the archive is missing u:31-40"))
         #expect(try seen { try $0.archive(hole: (200..<300, nil)) }.hasPrefix("unknown: not known to be recoverable from Sunday"))
         var test = self
         try test.archive()
-        #expect(try test.seen { $0.settings.archive?.purged = try SampleDrill.set("1-30") }.hasSuffix("the archive was purged of u:26-30"))
+        #expect(
+            try test.seen { $0.settings.archive?.purged = try SampleDrill.set("1-30") }.hasSuffix("u:26-30 was purged from the archive"))
         #expect(try test.seen { $0.settings.archive?.archivedBelow = 400 }.hasPrefix("broken drill_log_lost"))
-        #expect(try test.seen { $0.report.archive?.reachesStore = false }.hasSuffix("no node reaches the archive; \(Self.proof)"))
+        #expect(try test.seen { $0.report.archive?.reachesStore = false }.hasSuffix("no node can reach the archive; \(Self.proof)"))
         #expect(try test.seen { $0.report.archive?.damagedIndex = 300 }.hasPrefix("unknown:"))
     }
 
@@ -96,7 +98,7 @@ import Testing
         var test = self
         test.settings.drill[""].failed = .init(time: now - 300, backup: "monday.sql", reason: "a row differs")
         let failure = "failed drill_failed: the last drill failed 5 minutes ago"
-        #expect(try test.seen() == failure + "; the last one that passed was 3 hours ago, from Sunday 02:00 UTC")
+        #expect(try test.seen() == failure + "; the last successful drill was 3 hours ago, from Sunday 02:00 UTC")
         #expect(try test.seen { $0.settings.drill[""].passed = nil } == failure + ", and none has passed")
         let alert = try #require(try test.overview().alerts.first)
         #expect(alert.code == "drill_failed" && alert.message.hasSuffix("monday.sql failed at 2026-11-15T06:55:00Z: a row differs"))

@@ -46,7 +46,7 @@ struct BypassDecisionTests {
         if bypassed == "db2" {
             #expect(next == .change(.bypasses([bypass.at(.ended)])))
         } else {
-            #expect(wasOpened ? next.waitsFor.hasPrefix("the server of the bypass") : next == .change(.keep))
+            #expect(wasOpened ? next.waitsFor.hasPrefix("the server that is in bypass mode") : next == .change(.keep))
         }
     }
 

@@ -97,12 +97,12 @@ import Testing
             $0["db2"].facts!.channels[0].delaySeconds = 10
         }
         let alert = try #require(overview.alerts.first { $0.has(.serverSuspect) && $0.message.contains("db2") })
-        #expect(alert.hint.hasPrefix("First decide about the primary db1") && alert.hint.contains("SOURCE_DELAY = 0"))
+        #expect(alert.hint.hasPrefix("First resolve the suspect primary db1") && alert.hint.contains("SOURCE_DELAY = 0"))
     }
 
     @Test func `a suspect primary is replaced or waits, and is not opened`() {
         #expect(Self.overview("db1", .synced, seen: Self.restart).decision.next == .perform(.open, on: "db1"))
-        #expect(Self.overview("db1", .suspect, seen: Self.restart).decision.next.waitsFor.hasPrefix("a person to replace or accept db1"))
+        #expect(Self.overview("db1", .suspect, seen: Self.restart).decision.next.waitsFor.hasPrefix("an operator to replace or accept db1"))
         #expect(
             Self.overview("db1", .suspect, { $0.failover.isAutomatic = true }, seen: Self.restart).decision.next == .change(.close(.loss)))
     }

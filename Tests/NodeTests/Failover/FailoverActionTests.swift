@@ -41,7 +41,7 @@ import Testing
     @Test func `a primary whose commits wait for its disk is an alert, and is replaced after the time that is set`() {
         #expect(overview(seconds: 4).alerts == [])
         #expect(
-            overview(seconds: 7).alerts.map { "\($0.code): \($0.hint)" } == ["primary_stuck: Kingbus replaces it when this has lasted 8 s."]
+            overview(seconds: 7).alerts.map { "\($0.code): \($0.hint)" } == ["primary_stuck: Kingbus fails over once this has lasted 8 s."]
         )
         #expect(overview(seconds: 7).decision.next == .idle)
         #expect(overview(seconds: 8).decision.next == .change(.close(.stuck)))
@@ -50,8 +50,8 @@ import Testing
     @Test func `it stays without that setting, without automatic failover, and if commits could be lost`() {
         let kept = [
             ("--stuck-after", overview(seconds: 60) { $0.failover.policy.stuckSeconds = nil }),
-            ("automatic failover is off", overview(seconds: 60) { $0.failover.isAutomatic = false }),
-            ("can be lost", overview(seconds: 60, lossRisk: "d")),
+            ("automatic failover is disabled", overview(seconds: 60) { $0.failover.isAutomatic = false }),
+            ("could be lost", overview(seconds: 60, lossRisk: "d")),
         ]
         for (hint, overview) in kept {
             #expect(overview.decision.next == .idle)
@@ -148,7 +148,7 @@ import Testing
         #expect(throws: Adoption.Refusal.lacks(ServerSamples.set("db1:11"))) {
             try adoption { $0.required = ServerSamples.set("db1:1-11") }
         }
-        #expect(throws: Adoption.Refusal.unsuitable("it does not answer")) { try adoption { $0["db2"].facts = nil } }
+        #expect(throws: Adoption.Refusal.unsuitable("it does not respond")) { try adoption { $0["db2"].facts = nil } }
         #expect(throws: Adoption.Refusal.unsuitable("it is in maintenance")) {
             try adoption { $0.settings.begin(Maintenance(server: "db2", since: 0, until: 20_000, reason: "r")) }
         }
@@ -159,7 +159,7 @@ import Testing
         #expect(throws: Adoption.Refusal.membersTooOld) { try adoption { $0.featureLevel = .four } }
         #expect(throws: Adoption.Refusal.self) { try adoption { $0["db2"].facts!.purged = ServerSamples.set("db2:1") } }
         let held = ServerSamples.settings { _ = $0.setStanding(.held, of: "db2", reason: "it may have left out changes") }
-        #expect(throws: Adoption.Refusal.unsuitable("it waits for a person")) { try adoption { $0.settings = held.failover } }
+        #expect(throws: Adoption.Refusal.unsuitable("it is held until an operator acts")) { try adoption { $0.settings = held.failover } }
         let upgrading = ServerSamples.overview(seen: { view in
             view.featureLevel = .four
             view["db2"].facts!.isReadOnly = false
@@ -176,7 +176,7 @@ import Testing
         var view = ServerSamples.overview().view
         (view.settings, view["db1"].facts, view["db2"].facts, view.stepAge) = (settings.failover, nil, nil, 60)
         view["db3"].facts = ServerSamples.facts("db3")
-        #expect(FailoverDecision(view).next == .wait(for: "db2, which was promoted by hand, or a person to name another server"))
+        #expect(FailoverDecision(view).next == .wait(for: "db2, which was promoted manually, or for an operator to specify another server"))
         _ = settings.redirectPrimary(to: "db3", of: 2)
         view.settings = settings.failover
         let expected: FailoverDecision.Action = chosen == "db3" ? .perform(.endReplication, on: "db3") : .change(.choose("db3"))

@@ -55,7 +55,7 @@ import Testing
             $0.primaryQuietSeconds = quiet
         }
         #expect((overview.decision.next == .change(.close(.silence))) == isReplaced)
-        #expect(overview.alerts.contains { $0.message.hasSuffix("after 10 s without an answer") } == !isReplaced)
+        #expect(overview.alerts.contains { $0.message.hasSuffix("after 10 s without a response") } == !isReplaced)
     }
 
     @Test(arguments: [1, 3, 5] as [UInt64])
@@ -69,7 +69,7 @@ import Testing
         }
         #expect(!settings.failover.mayChangeAutomatically(at: 11_600) && settings.failover.mayChangeAutomatically(at: 11_601))
         let alerts = Self.overview { (state: inout ClusterSettings) in state = settings }.alerts
-        #expect(alerts.first?.hint.hasPrefix("This ends in 27 min.") == true)
+        #expect(alerts.first?.hint.hasPrefix("Automatic failover resumes in 27 min.") == true)
     }
 
     @Test func `a change of the settings keeps those that it does not name, and refuses values out of range`() throws {
@@ -93,7 +93,7 @@ import Testing
         #expect(Self.next(seen: Self.silent) == .change(.close(.silence)) && Self.next(seen: Self.restarted) == .perform(.open, on: "db1"))
         #expect(Self.next(Self.maintain(server), seen: Self.silent) == .idle)
         #expect(
-            Self.next(Self.maintain(server), seen: Self.restarted) == (server.isEmpty ? .wait(for: "the end of the maintenance") : .idle))
+            Self.next(Self.maintain(server), seen: Self.restarted) == (server.isEmpty ? .wait(for: "maintenance to end") : .idle))
         #expect(Self.overview(Self.maintain(server)).answer.paused == "\(server.isEmpty ? "the cluster" : server) is in maintenance")
     }
 
@@ -141,7 +141,7 @@ import Testing
             unopened(&$0)
             $0["db1"].facts = nil
         }
-        #expect(restarted == .wait(for: "the end of the maintenance"))
+        #expect(restarted == .wait(for: "maintenance to end"))
     }
 
     @Test(arguments: ["", "db1"])
@@ -160,7 +160,7 @@ import Testing
         }
         #expect(Self.next(left, seen: open) == .change(.standing(.fenced, of: "db1")))
         #expect(Self.next(fenced, seen: open) == .perform(.fence, on: "db1"))
-        #expect(Self.next(fenced, seen: ServerSamples.replaced) == (server.isEmpty ? .wait(for: "the end of the maintenance") : .idle))
+        #expect(Self.next(fenced, seen: ServerSamples.replaced) == (server.isEmpty ? .wait(for: "maintenance to end") : .idle))
     }
 
     @Test func `a server that is being given back is not fenced`() {
@@ -234,7 +234,7 @@ import Testing
             Self.place(&$0, "db3", zone: "east")
         }
         let answer = Self.overview(zones).answer
-        #expect(answer.servers.map(\.choice) == [nil, "it is not in the zone east, so db3 comes first", "it is in the zone east"])
+        #expect(answer.servers.map(\.choice) == [nil, "it is not in zone east, so db3 is preferred", "it is in zone east"])
         #expect(answer.next == "db3" && answer.servers.map(\.isCandidate) == [false, true, true])
         let closed = Self.overview(
             {
@@ -243,7 +243,8 @@ import Testing
             }, seen: Self.silent
         ).decision
         #expect(
-            closed.next == .change(.choose("db3")) && closed.event(for: .choose("db3"))?.message == "db3 is chosen: it is in the zone east")
+            closed.next == .change(.choose("db3"))
+                && closed.event(for: .choose("db3"))?.message == "db3 was chosen for promotion: it is in zone east")
         let behind = Self.overview(zones) {
             $0["db3"].facts!.executed = ServerSamples.set("db1:1")
             $0["db3"].facts!.channels[0].lagSeconds = 11
@@ -256,10 +257,10 @@ import Testing
     @Test func `a dry run gives the reason for each server`() throws {
         let overview = Self.overview { Self.place(&$0, "db2", zone: "", priority: 0) }
         var plan = try overview.plan(for: FailoverRequest())
-        #expect(plan.next == "db3" && plan.servers.map(\.reason) == ["its priority is 0", "no other server can become the primary"])
+        #expect(plan.next == "db3" && plan.servers.map(\.reason) == ["its priority is 0", "no other server can be promoted"])
         plan = try overview.plan(for: FailoverRequest(to: "db2"))
-        #expect(plan.next == nil && plan.refusal == "no server can take the place of db1: db2: its priority is 0")
-        #expect(try overview.plan(for: FailoverRequest(to: "db1")).refusal == "db1 is the primary already")
+        #expect(plan.next == nil && plan.refusal == "no server can take over from db1: db2: its priority is 0")
+        #expect(try overview.plan(for: FailoverRequest(to: "db1")).refusal == "db1 is already the primary")
         #expect(throws: AdminError.self) { try overview.plan(for: FailoverRequest(to: "db9")) }
     }
 

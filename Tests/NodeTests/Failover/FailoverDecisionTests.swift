@@ -93,7 +93,7 @@ struct FailoverDecisionTests {
             view["db2"].facts?.channels[0].isApplying = false
             view["db2"].facts?.channels[0].applierError = "duplicate key"
         }
-        #expect(Self.next(view) == (reason.contains("other") ? .wait(for: "a server that can become the primary") : .idle))
+        #expect(Self.next(view) == (reason.contains("other") ? .wait(for: "a server that can be promoted") : .idle))
     }
 
     @Test func `a primary that has restarted is opened again once the log has everything of it`() {
@@ -111,7 +111,7 @@ struct FailoverDecisionTests {
         (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
         view["db1"].facts!.executed = Self.set("db1:1-9")
         // It may have replicated by itself, and the lost transactions would come after later ones.
-        #expect(Self.next(view) == .wait(for: "a person to make another server the primary: db1 has lost transactions"))
+        #expect(Self.next(view) == .wait(for: "an operator to promote another server: db1 has lost transactions"))
         view["db1"].facts!.variables["skip_replica_start"] = "ON"
         #expect(Self.next(view) == .perform(.replicate(recovering: Self.set("db1:10")), on: "db1"))
         // If it waits for ACKs from its start on, it would apply nothing.
@@ -210,7 +210,7 @@ struct FailoverDecisionTests {
         #expect(Self.next(view) == .perform(.makeReadOnly, on: "db1"))
         (view["db1"].facts!.isReadOnly, view["db1"].facts!.isSuperReadOnly) = (true, true)
         #expect(Self.next(view) == .change(.close(.request)))
-        #expect(Self.next(view) { $0["db2"].facts!.executed = Self.set("db1:1-9") } == .wait(for: "db2 to have everything"))
+        #expect(Self.next(view) { $0["db2"].facts!.executed = Self.set("db1:1-9") } == .wait(for: "db2 to catch up"))
         #expect(Self.next(view) { $0["db1"].facts!.executed = Self.set("db1:1-11") } == .wait(for: "the last transactions of db1"))
     }
 
@@ -221,7 +221,7 @@ struct FailoverDecisionTests {
         if reason == "it takes too long" { view.stepAge = 6 }
         if reason == "the primary cannot be made read-only" { view["db1"].isBackingOff = true }
         // The statement of a leader of release 0.5.0 may still wait at the server.
-        if !view.isOwnStep { #expect(Self.next(view) { $0.featureLevel = .five } == .wait(for: "an earlier change to end")) }
+        if !view.isOwnStep { #expect(Self.next(view) { $0.featureLevel = .five } == .wait(for: "an earlier switchover to finish")) }
         view.stepAge = 13
         #expect(Self.next(view) == .change(.keep))
         #expect(Self.next(view) { $0["db1"].facts!.isReadOnly = true } == .perform(.open, on: "db1"))
@@ -233,9 +233,9 @@ struct FailoverDecisionTests {
         (view["db1"].facts!.isReadOnly, view["db1"].facts!.isSuperReadOnly) = (true, true)
         #expect(Self.next(view) == .change(.close(.request)))
         view["db3"].facts!.executed = ServerSamples.set("db1:1-9")
-        #expect(Self.next(view) == .wait(for: "db3 to have everything"))
+        #expect(Self.next(view) == .wait(for: "db3 to catch up"))
         view["db3"].facts = nil
-        #expect(Self.next(view) == .wait(for: "db3, which cannot become the primary now (it does not answer)"))
+        #expect(Self.next(view) == .wait(for: "db3, which cannot be promoted now (it does not respond)"))
         view.stepAge = 6
         #expect(Self.next(view) == .perform(.open, on: "db1"))
     }
@@ -271,11 +271,11 @@ struct FailoverDecisionTests {
         view["db2"].facts!.executed = ServerSamples.set("db1:1-9")
         view["db2"].facts!.channels[0].source = view.address!
         view.stepAge = 1
-        #expect(Self.next(view) == .wait(for: "db2 to have everything"))
+        #expect(Self.next(view) == .wait(for: "db2 to catch up"))
         view["db2"].facts!.channels[0].isApplying = false
         #expect(Self.next(view) == .perform(.receive(from: view.address!), on: "db2"))
         view["db2"].facts!.channels[0].applierError = "duplicate key"
-        #expect(Self.next(view) == .wait(for: "db2 to have everything"))
+        #expect(Self.next(view) == .wait(for: "db2 to catch up"))
         view.stepAge = ChoiceRules.timeout
         #expect(Self.next(view) == .change(.choose("db3")))
         // The other one may have lost its source together with the primary. It gets a new one when it is chosen.
@@ -283,7 +283,7 @@ struct FailoverDecisionTests {
         #expect(Self.next(view) == .change(.choose("db3")))
         view["db2"].facts!.channels[0].applierError = ""
         view["db2"].facts!.channels[0].isApplying = true
-        #expect(Self.next(view) == .wait(for: "db2 to have everything"))
+        #expect(Self.next(view) == .wait(for: "db2 to catch up"))
     }
 
     @Test func `a candidate that fails before it is open is replaced, and one that fails later is followed by a new failover`() {
@@ -371,7 +371,7 @@ struct FailoverDecisionTests {
         #expect(FailoverDecision.Action.wait(for: "db2").waitsFor == "db2")
         #expect(FailoverDecision.Action.change(.choose("db2")).waitsFor == "")
         let undo = FailoverDecision.Action.perform(.undo(Self.set("db1:11-13")), on: "db1")
-        #expect(undo.waitsFor == "db1 to undo 3 transactions that only it has")
+        #expect(undo.waitsFor == "db1 to roll back 3 errant transactions")
     }
 
     @Test func `the next primary is opened only with everything, and after it has stopped to replicate`() {
@@ -381,7 +381,7 @@ struct FailoverDecisionTests {
         view["db2"].facts!.channels[0] = ReplicationChannel()
         #expect(Self.next(view) == .change(.open("db2")))
         view["db2"].facts!.executed = Self.set("db1:1-9")
-        #expect(Self.next(view) == .wait(for: "db2 to have everything"))
+        #expect(Self.next(view) == .wait(for: "db2 to catch up"))
         #expect(Self.next(view) { $0["db2"].facts!.waitsForACK = true } == .perform(.fence, on: "db2"))
         view.stepAge = 1
         #expect(Self.next(view) == .perform(.receive(from: HostPort(host: "n1", port: 3307)), on: "db2"))
@@ -392,9 +392,10 @@ struct FailoverDecisionTests {
         view["db1"].facts = nil
         #expect(Self.next(view) == .change(.choose("db2")))
         view["db2"].facts!.executed = Self.set("db1:1-10,db2:1")
-        #expect(Self.next(view) == .perform(.examine(Self.set("db2:1"), unprovedReason: "somebody has written to this replica"), on: "db2"))
+        #expect(
+            Self.next(view) == .perform(.examine(Self.set("db2:1"), unprovedReason: "a client wrote directly to this replica"), on: "db2"))
         view["db2"].evidence = .init(reasonToHold: "they change rows")
-        #expect(Self.next(view) == .wait(for: "a server that can become the primary"))
+        #expect(Self.next(view) == .wait(for: "a server that can be promoted"))
     }
 
     @Test func `a former primary that is back without a surplus can become the primary again`() {

@@ -40,7 +40,7 @@ import Testing
     // MARK: - Undoing
 
     @Test func `only transactions that still waited at the fence are undone without a look at the binary log`() {
-        let lossRisk = "Kingbus has not seen their commits wait"
+        let lossRisk = "Kingbus did not see these commits waiting for an ACK"
         #expect(next(.fenced) == .perform(.examine(Self.set("db1:11-12"), unprovedReason: lossRisk), on: "db1"))
         #expect(
             next(.fenced) { $0["db1"].evidence = .init(expendable: Self.set("db1:12")) }
@@ -108,13 +108,13 @@ import Testing
             ),
             (
                 [.file(after: 5), .statement(11, thread: 1, insert), .statement(12, thread: 2, insert), .rotate, .file(after: 12)],
-                "have ended"
+                "completed on this server"
             ),
-            ([.file(after: 5), .statement(11, thread: 1, insert), .statement(12, thread: 2, insert)], "have ended"),
+            ([.file(after: 5), .statement(11, thread: 1, insert), .statement(12, thread: 2, insert)], "completed on this server"),
             ([.file(after: 5), .statement(11, thread: 1, insert), .statement(12, thread: 1, insert), .file(after: 12)], "committed again"),
             (
                 [.file(after: 10), .statement(11, thread: 1, insert), .statement(12, thread: 2, insert), .file(after: 12)],
-                "since it had started"
+                "since it started"
             ),
             ([.file(after: 5), .payload(11, thread: 1), .payload(12, thread: 2), .file(after: 12)], nil),
             ([.file(after: 5), .payload(11, thread: 1), .payload(12, thread: 1), .file(after: 12)], "committed again"),
@@ -197,7 +197,7 @@ import Testing
         func action(_ evidence: ServerRecord.Evidence) -> FailoverDecision.Action {
             next { ($0["db2"].facts!.executed, $0["db2"].evidence) = ($0.log.union(errant), evidence) }
         }
-        #expect(action(.init()) == .perform(.examine(errant, unprovedReason: "somebody has written to this replica"), on: "db2"))
+        #expect(action(.init()) == .perform(.examine(errant, unprovedReason: "a client wrote directly to this replica"), on: "db2"))
         #expect(action(.init(expendable: errant)) == .perform(.cover(errant, of: "db2"), on: "db1"))
     }
 

@@ -10,12 +10,12 @@ import Testing
 
     @Test func `what was waited for is not reported after it has happened`() {
         var status = FailoverStatus()
-        status.decided(.wait(for: "db2 to have everything"), at: Self.start)
-        #expect(status.waitsFor == "db2 to have everything")
+        status.decided(.wait(for: "db2 to catch up"), at: Self.start)
+        #expect(status.waitsFor == "db2 to catch up")
         status.decided(.change(.open("db2")), at: Self.start)
         #expect(status.waitsFor == "")
         status.decided(.perform(.fence, on: "db1"), at: Self.start)
-        #expect(status.waitsFor == "db1 to end its clients' writes")
+        #expect(status.waitsFor == "db1 to be fenced")
         status.decided(.idle, at: Self.start)
         #expect(status.waitsFor == "")
     }
@@ -42,6 +42,6 @@ import Testing
 
     @Test func `a message names the node whose folder has the saved transactions`() {
         let tools = ServerTools(folder: "/var/lib/kingbus/surplus", node: "n2", logger: Logger(label: "test"))
-        #expect(tools.place(of: tools.folder + "/db1") == "on the node n2 in /var/lib/kingbus/surplus/db1")
+        #expect(tools.place(of: tools.folder + "/db1") == "on node n2 in /var/lib/kingbus/surplus/db1")
     }
 }

@@ -72,20 +72,20 @@ import Testing
             Takeover(of: plain("db2"), role: .untouched, isCandidate: true, clone: .wanted, clusterUUID: "c").changes(isNew: false) == [])
         #expect(
             Takeover(of: plain("db1"), role: .primary, isCandidate: true, clone: .wanted, clusterUUID: "c").changes(isNew: true).contains {
-                $0.contains("commits wait")
+                $0.contains("every commit waits")
             })
     }
 
     @Test func `the plans name the syncs that a registration sets, and that leave takes back`() {
         let relaxed = plain("db2") { $0.replica.facts.variables["sync_binlog"] = "0" }
         let takeover = Takeover(of: relaxed, role: .replica, isCandidate: true, clone: .wanted, clusterUUID: "c")
-        #expect(takeover.changes(isNew: true).contains { $0.contains("sync_binlog=1") && $0.contains("one more disk sync") })
+        #expect(takeover.changes(isNew: true).contains { $0.contains("sync_binlog=1") && $0.contains("one more fsync") })
         #expect(!takeover.changes(isNew: false).contains { $0.contains("sync_binlog") })
         var settings = settings([plain("db1"), relaxed])
         settings.remember(relaxed.record(of: ["sync_binlog"]), of: relaxed.facts.serverUUID)
         var synced = taken("db2", isPrimary: false)
         synced.replica.facts.variables["sync_binlog"] = "1"
-        #expect(handback("db2", synced, settings).changes.contains { $0.hasPrefix("set sync_binlog=0 again") })
+        #expect(handback("db2", synced, settings).changes.contains { $0.hasPrefix("restore sync_binlog=0,") })
     }
 
     @Test func `a copy starts read-only after leave, although its my.cnf lacks the line of the others`() throws {
@@ -109,7 +109,7 @@ import Testing
         var inventory = taken("db2", isPrimary: false)
         inventory.replica.facts.grants = Grants(["GRANT \(privilege) ON *.* TO `kingbus`@`%`"])
         let warnings = handback("db2", inventory, settings([plain("db1"), plain("db2")]), keeps: false).warnings
-        #expect(warnings.contains { $0.contains("cannot see its events") } == (privilege != "EVENT"))
+        #expect(warnings.contains { $0.contains("cannot see its scheduled events") } == (privilege != "EVENT"))
     }
 
     @Test func `a missing plugin needs no restart`() {
@@ -118,7 +118,7 @@ import Testing
         facts.checkRequirements()
         #expect(
             facts.findings.first { $0.name == "semi-sync" }?.remedy.hint(at: nil)
-                == "Run there: SET GLOBAL super_read_only = OFF; INSTALL PLUGIN rpl_semi_sync_source SONAME 'semisync_source.so'; "
+                == "Run on that server: SET GLOBAL super_read_only = OFF; INSTALL PLUGIN rpl_semi_sync_source SONAME 'semisync_source.so'; "
                 + "SET GLOBAL super_read_only = ON.")
     }
 
@@ -150,7 +150,7 @@ import Testing
         #expect(primary.settings.contains("SET PERSIST_ONLY read_only = OFF") && primary.settings.contains("RESET REPLICA ALL"))
         let former = handback("db1", taken("db1", isPrimary: false), settings)
         #expect(former.settings.contains("SET PERSIST_ONLY read_only = ON") && former.source?.source == "db2:3306")
-        #expect(former.warnings.contains { $0.contains("gets no super_read_only") })
+        #expect(former.warnings.contains { $0.contains("will have super_read_only=OFF") })
     }
 
     @Test(arguments: [(2, false), (1, true)])

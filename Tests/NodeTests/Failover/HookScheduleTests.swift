@@ -74,7 +74,7 @@ import Testing
     @Test func `the time of a planned change begins when its hook has ended`() throws {
         var leader = Leader()
         leader.commit { $0.leavePrimary(to: "db2", at: 1) }
-        #expect(leader.next(stepAge: 9) == .wait(for: "the hook before-change"))
+        #expect(leader.next(stepAge: 9) == .wait(for: "the hook 'before-change'"))
         #expect(leader.schedule.wanted.first?.input.contains(#""planned":true"#) == true)
         try leader.end("before-change")
         #expect(leader.next(stepAge: 9) == .perform(.makeReadOnly, on: "db1"))
@@ -85,9 +85,9 @@ import Testing
     @Test func `a failure of that hook gives the change up, and the next change asks again`() throws {
         var leader = Leader()
         leader.commit { $0.leavePrimary(to: "db2", at: 1) }
-        try leader.end("before-change", failure: "ended with exit code 1")
+        try leader.end("before-change", failure: "exited with code 1")
         #expect(leader.settings.failover.primary?.step == .open && leader.wanted == ["failed"])
-        #expect(leader.settings.history.events.last?.message.hasSuffix("has cancelled the change: it ended with exit code 1") == true)
+        #expect(leader.settings.history.events.last?.message.hasSuffix("canceled the switchover: it exited with code 1") == true)
         leader.commit { $0.leavePrimary(to: "db2", at: 1) }
         #expect(leader.wanted == ["failed"])
         try leader.end("failed")
@@ -99,15 +99,15 @@ import Testing
         var leader = Leader(level: level)
         leader.choose()
         leader.change()
-        #expect(leader.next() == .wait(for: "the hook closed"))
-        let silence = level == .five ? ", for at least 3 s" : ""
+        #expect(leader.next() == .wait(for: "the hook 'closed'"))
+        let silence = level == .five ? " for at least 3 s" : ""
         #expect(
             leader.schedule.wanted.map(\.input) == [
                 #"{"cause":"silence","cluster":null,"epoch":2,"event":"closed","from":"db1","from_address":"db1:3306","#
-                    + #""message":"db1 is closed: it no longer answers\#(silence)","planned":false,"server":"db1","#
-                    + #""server_address":"db1:3306","to":null,"to_address":null}"# + "\n"
+                    + #""message":"Kingbus no longer acknowledges commits from db1: it was unresponsive\#(silence)","planned":false,"#
+                    + #""server":"db1","server_address":"db1:3306","to":null,"to_address":null}"# + "\n"
             ])
-        try leader.end("closed", failure: "was ended after 10 seconds")
+        try leader.end("closed", failure: "timed out after 10 seconds")
         #expect(leader.next() == .change(.open("db2")) && leader.alerts == [])
         leader.commit { $0.openPrimary("db2", of: 2, at: 1) }
         #expect(leader.wanted == ["promoted"])
@@ -120,14 +120,14 @@ import Testing
         var leader = Leader(isRequired: true, level: level)
         leader.choose()
         leader.schedule.waivedEpoch = 1
-        try leader.end("closed", failure: "ended with exit code 1")
-        let reason = "the hook closed to succeed (it ended with exit code 1), or for kingbus-ctl failover --to db2 --force"
+        try leader.end("closed", failure: "exited with code 1")
+        let reason = "the hook 'closed' to succeed (it exited with code 1), or for kingbus-ctl failover --to db2 --force"
         #expect(leader.next() == .wait(for: reason) && leader.wanted == [])
         leader.now = leader.now + HookSchedule.repeatPause
         #expect(leader.next() == .wait(for: reason) && leader.wanted == ["closed"])
-        try leader.end("closed", failure: "ended with exit code 1")
+        try leader.end("closed", failure: "exited with code 1")
         leader.change()
-        #expect(leader.next() == .wait(for: "the hook closed"))
+        #expect(leader.next() == .wait(for: "the hook 'closed'"))
         try leader.end("closed")
         #expect(leader.next() == .change(.open("db2")))
     }
@@ -137,15 +137,15 @@ import Testing
         var requested = leader
         requested.commit { $0.closePrimary(of: 1, because: .request, at: 1) }
         requested.commit { $0.choosePrimary("db2", of: 2, at: 1) }
-        try requested.end("closed", failure: "ended with exit code 1")
+        try requested.end("closed", failure: "exited with code 1")
         #expect(requested.next() == .change(.open("db2")))
 
         leader.choose()
-        try leader.end("closed", failure: "ended with exit code 1")
+        try leader.end("closed", failure: "exited with code 1")
         leader.schedule.waivedEpoch = 2
         #expect(leader.next() == .change(.open("db2")))
         leader.record()
-        #expect(leader.settings.history.events.contains { $0.hook == .failed("ended with exit code 1") })
+        #expect(leader.settings.history.events.contains { $0.hook == .failed("exited with code 1") })
         leader.change()
         #expect(leader.next() == .change(.open("db2")))
     }
@@ -205,10 +205,10 @@ import Testing
             leader.commit { $0.keepPrimary(at: 1) }
             try leader.end("failed", failure: failure)
         }
-        try giveUp(failure: "ended with exit code 2")
+        try giveUp(failure: "exited with code 2")
         leader.commit { $0.setStanding(.held, of: "db3", reason: "r") }
         try leader.end("held")
-        #expect(leader.alerts == ["hook_failed: the hook failed for db1 at 1970-01-01T02:30:00Z ended with exit code 2"])
+        #expect(leader.alerts == ["hook_failed: the failed hook for db1 at 1970-01-01T02:30:00Z exited with code 2"])
         var later = ServerSamples.overview(seen: { $0.now = 9000 + 3600 })
         later.history = leader.settings.history
         #expect(later.alerts == [])

@@ -30,23 +30,23 @@ struct OpeningTests {
         (view[name].facts!.isReadOnly, view[name].facts!.channels) = (false, [ReplicationChannel()])
     }
 
-    @Test(arguments: ["db3 accepts writes", "it has the lock of a running backup", "it does not let Kingbus log in"])
+    @Test(arguments: ["db3 is writable", "it has a backup lock", "it rejects the login of the Kingbus account"])
     func `the dry run, the command and the leader refuse a planned change for the same reason`(_ reason: String) throws {
         func spoil(_ view: inout View) {
             view.isOwnStep = true
-            if reason.contains("writes") { Self.takeOut("db3", &view) }
+            if reason.contains("writable") { Self.takeOut("db3", &view) }
             view["db2"].facts!.hasBackupLock = reason.contains("backup")
-            if reason.contains("log in") { view["db2"].refusesLogin = true }
+            if reason.contains("login") { view["db2"].refusesLogin = true }
         }
         let (overview, request) = (ServerSamples.overview(seen: spoil), FailoverRequest(to: "db2"))
-        #expect(try overview.plan(for: request).refusal == "no server can take the place of db1: db2: \(reason)")
+        #expect(try overview.plan(for: request).refusal == "no server can take over from db1: db2: \(reason)")
         #expect(throws: AdminError.self) { try overview.check(request) }
-        #expect(Self.next(Self.leaving, seen: spoil) == .wait(for: "db2, which cannot become the primary now (\(reason))"))
+        #expect(Self.next(Self.leaving, seen: spoil) == .wait(for: "db2, which cannot be promoted now (\(reason))"))
     }
 
     @Test func `a forced change is refused, too, while a server that nobody may close accepts writes`() throws {
         let overview = ServerSamples.overview(seen: { Self.takeOut("db3", &$0) })
-        #expect(try overview.plan(for: FailoverRequest(to: "db2", force: true)).refusal?.hasSuffix("db3 accepts writes") == true)
+        #expect(try overview.plan(for: FailoverRequest(to: "db2", force: true)).refusal?.hasSuffix("db3 is writable") == true)
         #expect(try overview.plan(for: FailoverRequest(to: "db3", force: true)).next == "db3")
     }
 
@@ -62,7 +62,7 @@ struct OpeningTests {
             $0["db3"].facts = nil
         }
         #expect(alone.decision.next == .perform(.endLocks, on: "db2"))
-        #expect(alone.decision.reasonToPrefer("db2", besides: []).hasSuffix("ends the session that has the lock of a running backup there"))
+        #expect(alone.decision.reasonToPrefer("db2", besides: []).hasSuffix("kills the session that holds a backup lock on it"))
     }
 
     @Test func `a planned change that cannot end goes back, but not after a person could have stepped in`() {
@@ -104,7 +104,7 @@ struct OpeningTests {
     @Test func `a second person is told that a change is under way`() {
         for change in [Self.leaving, Self.chosen(.request)] {
             let error = #expect(throws: AdminError.self) { try ServerSamples.overview(change).check(FailoverRequest(to: "db3")) }
-            #expect(error?.message == "the primary is being replaced with db2 already")
+            #expect(error?.message == "a primary change to db2 is already in progress")
         }
     }
 
@@ -117,9 +117,9 @@ struct OpeningTests {
             }
         }
         let before = ServerSamples.overview(zones)
-        #expect(before.alerts.map(\.code) == ["no_candidate"] && before.alerts[0].message.contains("it is not in the zone east"))
+        #expect(before.alerts.map(\.code) == ["no_candidate"] && before.alerts[0].message.contains("it is not in zone east"))
         let after = ServerSamples.overview(zones) { ($0["db1"].facts, $0.isPrimarySilent) = (nil, true) }
-        #expect(after.decision.next == .wait(for: "a server in the zone east that can become the primary"))
+        #expect(after.decision.next == .wait(for: "a server in zone east that can be promoted"))
         #expect(before.next == nil && before.successors == ["db2", "db3"])
         #expect(try after.plan(for: FailoverRequest()).next == "db2")
         var settings = ServerSamples.settings(zones)
@@ -215,9 +215,9 @@ struct OpeningTests {
                 view["db2"].progress = progress
             }
         }
-        #expect(next(stalledFor: 1) == .wait(for: "db2 to have everything"))
+        #expect(next(stalledFor: 1) == .wait(for: "db2 to catch up"))
         #expect(next(stalledFor: 2) == .perform(.endLocks, on: "db2"))
-        #expect(next(stalledFor: 2, hasOther: true) == .wait(for: "db2 to have everything"))
+        #expect(next(stalledFor: 2, hasOther: true) == .wait(for: "db2 to catch up"))
     }
 
     @Test func `a replica whose own transactions change no data replaces a lost primary, also after a change of the leader`() {
@@ -230,7 +230,7 @@ struct OpeningTests {
         }
         func automatic(_ settings: inout ClusterSettings) { settings.failover.isAutomatic = true }
         func closed(_ settings: inout ClusterSettings) { _ = settings.closePrimary(of: 1, because: .silence, at: 1) }
-        let examine = FailoverDecision.Action.perform(.examine(own, unprovedReason: "somebody has written to this replica"), on: "db2")
+        let examine = FailoverDecision.Action.perform(.examine(own, unprovedReason: "a client wrote directly to this replica"), on: "db2")
         for step in [automatic, closed, Self.chosen(.silence)] { #expect(next(step, nil) == examine) }
         #expect(next(automatic, .init(expendable: own)) == .change(.close(.silence)))
         #expect(next(closed, .init(expendable: own)) == .change(.choose("db2")))

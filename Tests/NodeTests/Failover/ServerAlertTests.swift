@@ -47,22 +47,22 @@ import Testing
             title: "a replica is offline", seen: { $0["db2"].facts!.isOffline = true }, alerts: ["server_login"], text: "offline_mode = OFF"
         ),
         Case(
-            title: "nobody has allowed a failover", seen: lost, silent: ["db1"], alerts: ["primary_gone"], text: "automatic failover is off"
-        ),
+            title: "nobody has allowed a failover", seen: lost, silent: ["db1"], alerts: ["primary_gone"],
+            text: "automatic failover is disabled"),
         Case(
             title: "the primary is gone, and may have reported commits that the cluster lacks", change: automatic,
             seen: { view in
                 lost(&view)
                 view.lossRisk = "another replica is connected"
-            }, silent: ["db1"], alerts: ["primary_gone"], text: "can be lost (another replica is connected)"),
+            }, silent: ["db1"], alerts: ["primary_gone"], text: "could be lost (another replica is connected)"),
         Case(
             title: "the primary is about to be replaced", change: automatic, seen: lost, silent: ["db1"], alerts: ["primary_gone"],
-            text: "being replaced"),
+            text: "failover is in progress"),
         Case(
             title: "all are gone", change: automatic,
             seen: { ($0["db1"].facts, $0["db2"].facts, $0["db3"].facts, $0.isPrimarySilent) = (nil, nil, nil, true) },
             silent: ServerSamples.names,
-            alerts: ["primary_gone", "server_unsuitable", "server_unsuitable"], text: "no other server can become the primary"),
+            alerts: ["primary_gone", "server_unsuitable", "server_unsuitable"], text: "no other server can be promoted"),
         Case(
             title: "there is no primary", change: { _ = $0.closePrimary(of: 1, because: .request, at: 1) },
             alerts: ["no_primary", "server_returning"], text: "there is no primary"),
@@ -83,7 +83,7 @@ import Testing
             text: "another"),
         Case(
             title: "semi-sync has timed out", seen: { $0["db1"].facts!.hasStoppedWaiting = true }, alerts: ["primary_semi_sync"],
-            text: "stopped"),
+            text: "fallen back to asynchronous"),
         Case(
             title: "the old plugin has a short timeout",
             seen: { $0["db1"].facts!.variables = ["rpl_semi_sync_master_enabled": "ON", "rpl_semi_sync_master_timeout": "1000"] },
@@ -98,16 +98,17 @@ import Testing
             title: "a commit does not end",
             seen: { last("db1", 5, &$0) { ($0.owned, $0.isAwaitingACK) = (ServerSamples.set("db1:11"), true) } },
             alerts: ["primary_stuck"],
-            text: "has not ended for 5 s"),
+            text: "has been blocked for 5 s"),
         Case(
             title: "a backup locks the primary", seen: { last("db1", 5, &$0) { $0.isLocked = true } }, alerts: ["primary_stuck"],
             text: "read lock"),
         Case(
             title: "the primary is full", seen: { $0["db1"].facts!.hasFreeConnection = false }, alerts: ["server_login"],
-            text: "no free connection"),
+            text: "has reached max_connections"),
         Case(
             title: "the primary logs only some databases", seen: { $0["db1"].facts!.binlogFilters = ["binlog_ignore_db": "a"] },
-            alerts: ["server_settings"], text: "Remove binlog_ignore_db from the my.cnf of db1, and restart it. Its replicas lack"),
+            alerts: ["server_settings"],
+            text: "Remove binlog_ignore_db from the my.cnf of db1, and restart the server. Its replicas are missing"),
         Case(
             title: "three primaries were replaced",
             change: { settings in
@@ -123,7 +124,7 @@ import Testing
     private static let replicas: [Case] = [
         Case(
             title: "a server has not answered yet", seen: { $0["db3"].facts = nil }, alerts: ["server_unknown"],
-            text: "db3 has not answered n1"),
+            text: "db3 has not responded to n1"),
         Case(
             title: "a replica is delayed", seen: { $0["db2"].facts!.channels[0].delaySeconds = 60 }, alerts: ["server_unsuitable"],
             text: "SOURCE_DELAY = 0"),
@@ -169,7 +170,7 @@ import Testing
             seen: { view in
                 ServerSamples.replaced(&view)
                 view["db1"].facts = nil
-            }, silent: ["db1"], alerts: ["server_unsuitable"], text: "end db1 with SIGKILL"),
+            }, silent: ["db1"], alerts: ["server_unsuitable"], text: "kill db1 with SIGKILL"),
         Case(
             title: "a former primary waits for a person",
             change: { settings in
@@ -201,7 +202,8 @@ import Testing
         overview.loginFailures["db2"] = ClientError(.refused(.accessDenied), at: "db2:3306", "Access denied")
         #expect(
             overview.alerts.map(\.hint) == [
-                "If it was restored from a snapshot from before a rotate, run kingbus-ctl attach mysql://root@db2:3306 --run. "
+                "If the server was restored from a snapshot taken before a password rotation, "
+                    + "run kingbus-ctl attach mysql://root@db2:3306 --run. "
                     + "Otherwise run kingbus-ctl servers add db2 mysql://k@db2:3306 --password-file FILE."
             ])
     }
@@ -240,7 +242,7 @@ import Testing
             })
         func hint(_ code: String) -> String { overview.alerts.first { $0.code == code }?.hint ?? "" }
         #expect(hint("server_returning").hasPrefix("Run on db2: START REPLICA SQL_THREAD."))
-        #expect(hint("primary_gone").hasSuffix("First correct what the alerts say about that server."))
+        #expect(hint("primary_gone").hasSuffix("First fix the problems that the alerts report for that server."))
     }
 
     @Test func `only a former primary that greets nobody is to be killed`() {
@@ -248,7 +250,7 @@ import Testing
             var overview = ServerSamples.overview({ _ = $0.setStanding(standing, of: "db2") })
             overview.loginFailures["db2"] = ClientError(.silent, at: "db2:3306", "the server sends nothing")
             let hint = overview.alerts.first { $0.code == "server_login" }?.hint
-            #expect(hint?.contains("end db2 with SIGKILL") == (standing != .member))
+            #expect(hint?.contains("kill db2 with SIGKILL") == (standing != .member))
         }
     }
 
@@ -261,7 +263,7 @@ import Testing
                     $0["db2"].facts!.waitsForACK = waits
                 },
                 reported: { $0.problems["db2"] = "the server sends nothing" })
-            #expect(overview.alerts.contains { $0.hint.contains("end db2 with SIGKILL") } == isAdvised)
+            #expect(overview.alerts.contains { $0.hint.contains("kill db2 with SIGKILL") } == isAdvised)
         }
     }
 
@@ -338,7 +340,7 @@ import Testing
         }
         #expect(overview.decision.next == .wait(for: "db2 to become read-only"))
         let alert = try #require(overview.alerts.first { $0.has(.serverWritable) })
-        #expect(alert.message.hasSuffix("transactions that the cluster does not have: \(ServerSamples.set("db2:1-3"))"))
+        #expect(alert.message.hasSuffix("has errant transactions: \(ServerSamples.set("db2:1-3"))"))
     }
 
     @Test func `a leader that has never reached the primary takes the risk of loss from the others`() {

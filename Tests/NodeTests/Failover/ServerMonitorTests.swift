@@ -31,7 +31,7 @@ import Testing
                 } catch { continuation.resume(returning: error.reason) }
             }.detach()
         }
-        #expect(reason == "another server answers there, with the server_uuid \(ScriptedSource().serverUUID)")
+        #expect(reason == "a different server responds at this address (server_uuid \(ScriptedSource().serverUUID))")
         try await port.close()
     }
 

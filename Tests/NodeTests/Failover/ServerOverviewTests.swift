@@ -182,7 +182,7 @@ import Testing
             view["db2"].facts!.channels[0].lagSeconds = 60
             view["db3"].facts = nil
         }
-        let reasons = "no_candidate: no server can take the place of db1: db2: it is 60 s behind; db3: it does not answer"
+        let reasons = "no_candidate: no server can take over from db1: db2: it is 60 s behind; db3: it does not respond"
         #expect(refusal(FailoverRequest(), seen: behind) == reasons)
         let aheadOfLog: (inout FailoverDecision.View) -> Void = { view in
             behind(&view)
@@ -198,7 +198,7 @@ import Testing
                     behind(&view)
                     view["db1"].facts = nil
                 }) == nil)
-        #expect(refusal(FailoverRequest(to: "db3", force: true), seen: behind)?.hasSuffix("db3: it does not answer") == true)
+        #expect(refusal(FailoverRequest(to: "db3", force: true), seen: behind)?.hasSuffix("db3: it does not respond") == true)
         #expect(
             refusal(FailoverRequest(force: true), { _ = $0.closePrimary(of: 1, because: .request, at: 1) })?.hasPrefix("change_in_progress")
                 == true)
@@ -219,13 +219,13 @@ import Testing
     @Test func `clients write to the open primary only, and the log decides which one that is`() {
         let facts = ServerSamples.facts("db1")
         #expect(probe(facts).reasonNotToWrite(to: "db1") == nil)
-        #expect(probe(nil).reasonNotToWrite(to: "db1") == "it does not answer")
+        #expect(probe(nil).reasonNotToWrite(to: "db1") == "it does not respond")
         #expect(probe(nil).reasonNotToWrite(to: "db1", isWritableForOthers: true) == nil)
         var closed = facts
         closed.isOffline = true
-        #expect(probe(closed).reasonNotToWrite(to: "db1") == "it does not accept clients")
+        #expect(probe(closed).reasonNotToWrite(to: "db1") == "it has offline_mode=ON")
         closed.isReadOnly = true
-        #expect(probe(closed).reasonNotToWrite(to: "db1") == "it does not accept writes")
+        #expect(probe(closed).reasonNotToWrite(to: "db1") == "it is read-only")
         #expect(probe(facts).reasonNotToWrite(to: "db2") == "it is not the primary")
         #expect(probe(facts, after: ServerSamples.replace).reasonNotToWrite(to: "db1") == "it is not the primary")
         #expect(probe(nil).reasonNotToWrite(to: "db9") == "it is not registered")
@@ -241,28 +241,28 @@ import Testing
         // The log of a follower is a moment behind.
         #expect(reason() == nil && overview.answer.servers.map(\.lagSeconds) == [0, 0, 0])
         overview.view["db1"].facts?.waitsForACK = false
-        #expect(reason()?.hasPrefix("its lag is not known") == true && overview.answer.servers.map(\.lagSeconds) == [0, nil, nil])
+        #expect(reason()?.hasPrefix("its lag is unknown") == true && overview.answer.servers.map(\.lagSeconds) == [0, nil, nil])
         overview.view["db1"].facts = nil
         overview.view["db2"].facts?.bypass = BypassMark(BypassRecord(id: 1, primaryUUID: ServerSamples.uuid("db1")))
-        #expect(reason()?.hasPrefix("its lag is not known") == true)
+        #expect(reason()?.hasPrefix("its lag is unknown") == true)
     }
 
     @Test func `clients read from replicas that are not too far behind, and never from a former primary`() {
         var facts = ServerSamples.facts("db2")
         #expect(probe(facts).reasonNotToRead(from: "db2", maxLag: 0) == nil)
         facts.isReadOnly = false
-        #expect(probe(facts).reasonNotToRead(from: "db2", maxLag: nil) == "it accepts writes")
+        #expect(probe(facts).reasonNotToRead(from: "db2", maxLag: nil) == "it is writable")
         (facts.isReadOnly, facts.executed, facts.channels[0].lagSeconds) = (true, ServerSamples.set("db1:1-9"), nil)
         #expect(probe(facts).reasonNotToRead(from: "db2", maxLag: nil) == nil)
-        #expect(probe(facts).reasonNotToRead(from: "db2", maxLag: 5) == "its lag is not known")
+        #expect(probe(facts).reasonNotToRead(from: "db2", maxLag: 5) == "its lag is unknown")
         facts.channels[0].lagSeconds = 6
-        #expect(probe(facts).reasonNotToRead(from: "db2", maxLag: 5) == "it is 6 s behind")
+        #expect(probe(facts).reasonNotToRead(from: "db2", maxLag: 5) == "it lags by 6 s")
         #expect(probe(facts).reasonNotToRead(from: "db2", maxLag: 6) == nil)
         facts.isOffline = true
-        #expect(probe(facts).reasonNotToRead(from: "db2", maxLag: 6) == "it does not accept clients")
-        #expect(probe(nil).reasonNotToRead(from: "db2", maxLag: nil) == "it does not answer")
+        #expect(probe(facts).reasonNotToRead(from: "db2", maxLag: 6) == "it has offline_mode=ON")
+        #expect(probe(nil).reasonNotToRead(from: "db2", maxLag: nil) == "it does not respond")
         #expect(probe(ServerSamples.facts("db1")).reasonNotToRead(from: "db1", maxLag: nil) == "it is the primary")
         let former = probe(ServerSamples.facts("db2"), after: ServerSamples.replace).reasonNotToRead(from: "db1", maxLag: nil)
-        #expect(former == "it was the primary, and does not replicate again yet")
+        #expect(former == "it is a former primary and has not rejoined as a replica yet")
     }
 }

@@ -60,13 +60,13 @@ import Testing
     }
 
     @Test(arguments: [
-        ("/v1/routing?epoch=-1", #""epoch" is not a whole number"#), ("/v1/routing?proxy=a", #""proxy" needs "run" and "sequence""#),
-        ("/v1/routing?proxy=a%1Bb&run=1&sequence=1", #""proxy" is not a name of at most 128 visible ASCII characters"#),
-        ("/v1/primary?after=-1", #""after" is not an epoch: a whole number, not negative"#),
-        ("/v1/primary?after=", #""after" is not an epoch: a whole number, not negative"#),
+        ("/v1/routing?epoch=-1", #""epoch" must be an integer >= 0"#), ("/v1/routing?proxy=a", #""proxy" requires "run" and "sequence""#),
+        ("/v1/routing?proxy=a%1Bb&run=1&sequence=1", #""proxy" must be a name of at most 128 visible ASCII characters"#),
+        ("/v1/primary?after=-1", #""after" must be an epoch (a non-negative integer)"#),
+        ("/v1/primary?after=", #""after" must be an epoch (a non-negative integer)"#),
         ("/v1/primary?since=3", #"the query parameter "since" is unknown"#),
         ("/v1/servers/db2/replica?maxlag=5", #"the query parameter "maxlag" is unknown"#),
-        ("/v1/servers/db2/replica?max_lag=x", #""max_lag" is not a time: seconds, or a text like 1m"#),
+        ("/v1/servers/db2/replica?max_lag=x", #""max_lag" must be seconds, or a duration like 1m"#),
     ])
     func `a wrong query parameter is refused`(path: String, problem: String) async throws {
         #expect(try await AdminFixture().ask(.get, path).failure == "400 bad_request: \(problem)")

@@ -74,7 +74,7 @@ struct SilentHostTests {
             if $0.name == "n1" { $0.priority = 60 }
         }
         #expect(preferred.preferredLeader(primaryZone: "east") == nil)
-        #expect(preferred.zoneWarning(serverZones: [])?.hasPrefix("the zone west has 2 of the 3 voters (n1, n2)") == true)
+        #expect(preferred.zoneWarning(serverZones: [])?.hasPrefix("zone west has 2 of the 3 voters (n1, n2)") == true)
         #expect(Self.cluster { $0.zone = "west" }.zoneWarning(serverZones: ["west"]) == nil)
         #expect(Self.cluster { $0.zone = $0.name }.zoneWarning(serverZones: ["west"]) == nil)
     }
@@ -133,7 +133,7 @@ struct SilentHostTests {
             return progress.reasonForWaiting
         }
         #expect(reason(isAwaitingACK: false) == nil && reason(isAwaitingACK: true, logGrows: true) == nil)
-        #expect(reason(isAwaitingACK: true) == "a commit has not ended for 6 s")
+        #expect(reason(isAwaitingACK: true) == "a commit has been blocked for 6 s")
     }
 
     @Test func `a node with an old log sends clients to its primary only while it sees that there is no other one`() {

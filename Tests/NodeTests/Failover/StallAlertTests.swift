@@ -24,7 +24,7 @@ import Testing
         overview.openRun = LogState.OpenRun(index: 1, offset: 0, gtid: try! GTID(parsing: "\(ServerSamples.uuid("db1")):11"))
         overview.openRun?.lastOffset = 48_000_000
         #expect(overview.alerts.map(\.code) == ["large_transaction"])
-        #expect(overview.alerts.first?.message.hasSuffix("a1:11, of which 48 MB are stored") == true)
+        #expect(overview.alerts.first?.message.hasSuffix("a1:11 (48 MB stored)") == true)
         #expect(overview.view["db1"].progress.reasonForWaiting == nil)
     }
 
@@ -80,7 +80,7 @@ import Testing
 
     @Test func `the log's hint for a lock-out names its condition and its risk`() {
         let hint = UpstreamFailure.stalledLogin("no answer").hint
-        #expect(hint.contains("If it is still the primary") && hint.contains("reported before the cluster has them"))
+        #expect(hint.contains("If it is still the primary") && hint.contains("confirmed to clients before the cluster has stored them"))
     }
 
     @Test func `without a majority, the hint has the bypass if that would help, and no failover is promised`() throws {
@@ -99,23 +99,23 @@ import Testing
             ($0["db2"].facts!.isReadOnly, $0["db2"].facts!.channels) = (false, [])
         }[0]
         for alert in [open, closed, replaced] {
-            #expect(alert.message == "there is no leader" && alert.hint.contains("does not know whether the application can commit"))
+            #expect(alert.message == "there is no leader" && alert.hint.contains("cannot tell whether the application can commit"))
         }
-        #expect(open.hint.contains("If commits wait and") && closed.hint.contains("If no server accepts writes and"))
+        #expect(open.hint.contains("If commits are blocked and") && closed.hint.contains("If no server is writable and"))
         #expect(!replaced.hint.contains("bypass"))
         let bypassed = alerts { $0.take(marks: [], remembered: [BypassRecord(id: 1, primaryUUID: ServerSamples.uuid("db1"))]) }[0]
         #expect(bypassed.message == "there is no leader" && !bypassed.hint.contains("bypass"))
         let gone = alerts { ($0["db1"].facts, $0.isPrimarySilent) = (nil, true) }
         #expect(!gone[0].hint.contains("bypass"))
         #expect(
-            gone.first { $0.has(.primaryGone) }?.message.hasSuffix("not replaced as the primary until the cluster has a leader") == true)
+            gone.first { $0.has(.primaryGone) }?.message.hasSuffix("failover cannot start until the cluster has a leader") == true)
     }
 
     @Test func `two voters are a warning`() {
         var cluster = ServerSamples.overview().cluster
         #expect(cluster.pairWarning == nil)
         cluster.membership.members.removeLast()
-        #expect(cluster.pairWarning?.contains("the loss of either one") == true)
+        #expect(cluster.pairWarning?.contains("losing either one") == true)
     }
 
     @Test func `a follower whose log is a moment behind does not report a paused failover`() {
@@ -137,13 +137,13 @@ import Testing
 
     @Test func `the history says why a change was given up, and who has read what is undone`() {
         var view = ServerSamples.overview().view
-        (view.isOwnStep, view.leavingWait) = (true, "db2 to have everything")
+        (view.isOwnStep, view.leavingWait) = (true, "db2 to catch up")
         view["db1"].formerReaders = [DirectReader(serverID: 7, serverUUID: ServerSamples.uuid("db7"))]
         let decision = FailoverDecision(view)
-        #expect(decision.event(for: .keep)?.message.hasSuffix("it has waited too long for db2 to have everything") == true)
+        #expect(decision.event(for: .keep)?.message.hasSuffix("it timed out waiting for db2 to catch up") == true)
         #expect(
-            decision.event(for: .standing(.undoing, of: "db1"))?.message.hasPrefix("the replica with the server_id 7 read from db1") == true
-        )
+            decision.event(for: .standing(.undoing, of: "db1"))?.message.hasPrefix("the replica with server_id 7 replicated from db1")
+                == true)
     }
 
     @Test func `a replica that lacks skipped transactions is not told to start its replication`() {

@@ -76,7 +76,7 @@ import Testing
         let refusal = try #require(RewindRefusal(lines: [RewindRefusal(kind, reason).record[...], "flashback: any wording"]))
         let error = HoldReason(server: "db1").refused(refusal, savedAt: "here")
         #expect(error.needsPerson && error.reason.contains(reason) && error.reason.contains("kingbus-ctl servers rejoin db1"))
-        #expect(error.reason.contains("Give it a new copy of another server's data") == (kind != .privilege))
+        #expect(error.reason.contains("Re-clone db1 from another server") == (kind != .privilege))
         #expect(error.reason.contains("servers trim") == (kind == .transaction))
         #expect(RewindRefusal(lines: ["flashback: \(reason)"]) == nil)
     }

@@ -210,7 +210,7 @@ struct FlowControlTests {
         #expect(expected() == 0.6)
     }
 
-    @Test(arguments: [(59, false, nil), (60, false, "so that db2 keeps up"), (9, true, nil), (10, true, "more than the target of 2 s")])
+    @Test(arguments: [(59, false, nil), (60, false, "so that db2 can keep up"), (9, true, nil), (10, true, "more than the target of 2 s")])
     func `the alert comes after a minute, or sooner if the target is missed`(seconds: Int64, isAbove: Bool, text: String?) {
         var period = ThrottlingPeriod()
         let start = NIODeadline.uptimeNanoseconds(1 << 40)
@@ -226,7 +226,7 @@ struct FlowControlTests {
         #expect(overview.alerts.allSatisfy { $0.message.contains(text ?? "") && $0.hint.contains("--target-lag never") })
     }
 
-    @Test(arguments: [(3, "with gaps, and db2 still needs more than the target"), (6, nil)] as [(Int64, String?)])
+    @Test(arguments: [(3, "intermittently, but db2 still needs more than the target"), (6, nil)] as [(Int64, String?)])
     func `the alert lasts through a short stall, and never says that a server above the target keeps up`(gap: Int64, text: String?) {
         var period = ThrottlingPeriod()
         let start = NIODeadline.uptimeNanoseconds(1 << 40)
@@ -281,7 +281,7 @@ struct FlowControlTests {
         var overview = ServerSamples.overview { _ in }
         overview.view = site.view
         #expect(overview.firstChoice == "db2" && overview.answer.next == "db3" && overview.answer.failoverSeconds == 3.6)
-        #expect(overview.answer.servers.map(\.choice).contains("it needs too long to catch up, so db3 would take over"))
+        #expect(overview.answer.servers.map(\.choice).contains("it would take too long to catch up, so db3 would take over"))
 
         site = BusySiteModel(target: nil)
         site.prefer("db2")

@@ -52,7 +52,7 @@ import Testing
         let node = try await PeerNode("n1")
         let server = try await RawServer(answer: Array("HTTP/1.1 400 Bad Request\r\n\r\n".utf8))
         let error = await #expect(throws: PeerError.self) { _ = try await node.peers.probe(server.address, expecting: nil) }
-        #expect(error?.message.contains("the server there uses HTTP") == true)
+        #expect(error?.message.contains("the remote end uses HTTP") == true)
         await server.close()
         await node.peers.close()
     }
@@ -75,7 +75,9 @@ import Testing
         // This node trusts the right authority, but shows a certificate of another one.
         let impostor = try await PeerNode(
             "n3", tls: PeerCertificates.tls(certificate: PeerCertificates.foreignCertificate, key: PeerCertificates.foreignKey))
-        for (other, reason) in [(foreign, "was not signed by a CA in --peer-tls-ca"), (impostor, "signed by a CA in its --peer-tls-ca?")] {
+        for (other, reason) in [
+            (foreign, "was not signed by a CA in --peer-tls-ca"), (impostor, "signed by a CA in the other node's --peer-tls-ca?"),
+        ] {
             let error = await #expect(throws: PeerError.self) { _ = try await other.peers.probe(node.address, expecting: nil) }
             #expect(error?.message.contains(reason) == true)
             #expect(error?.message.contains("OPENSSL") == false)
@@ -95,7 +97,7 @@ import Testing
         let with = try await PeerNode("n1", tls: PeerCertificates.tls(), logger: logger)
         let without = try await PeerNode("n2", logger: logger)
         await #expect(throws: PeerError.self) { _ = try await without.peers.probe(with.address, expecting: nil) }
-        #expect(lines.withLock { $0 }.contains { $0.contains("speaks without TLS") })
+        #expect(lines.withLock { $0 }.contains { $0.contains("does not use TLS") })
         await #expect(throws: PeerError.self) { _ = try await with.peers.probe(without.address, expecting: nil) }
         #expect(lines.withLock { $0 }.contains { $0.contains("uses TLS, but this node's peer port does not") })
         await PeerNode.close(with, without)

@@ -26,8 +26,8 @@ import Testing
     private static let mine = PeerIdentity(name: "n1", incarnation: 1)
     private static let notMine = PeerIdentity(name: "n1", incarnation: 9)
     private static let wayBack =
-        "it has forgotten its vote and its log. To bring the node back: kingbus-ctl members remove n2, "
-        + "then kingbus-ctl members add n2 n2:7707, while the node runs"
+        "it has lost its vote and its log. To rejoin the node: run kingbus-ctl members remove n2, "
+        + "then kingbus-ctl members add n2 n2:7707 while the node is running"
 
     static let rows = [
         Row(what: "another version", local: cluster, hello: cluster, version: 9, verdict: "version", message: "version 9"),
@@ -37,21 +37,21 @@ import Testing
         Row(what: "one that is not known here yet", local: cluster, hello: cluster, name: "n7", verdict: "member"),
         Row(
             what: "a member that expects another", local: cluster, hello: cluster, expected: notMine, verdict: "other_member",
-            message: "n2 expects n1 with data directory 9 here, and this is n1 with data directory 1"),
+            message: "n2 expects n1 with data directory 9 at this address, but this is n1 with data directory 1"),
         Row(what: "another cluster", local: cluster, hello: other, verdict: "other_cluster", message: "\(other)"),
         Row(what: "an empty node that is a member", local: cluster, verdict: "wait", message: "the leader will send"),
         Row(
             what: "an empty node under a member's name", local: cluster, incarnation: 5, verdict: "cluster_exists",
-            message: "n2 is a member of this cluster with another data directory; this one is empty: " + wayBack),
+            message: "n2 is already a member of this cluster, but its data directory is now empty: " + wayBack),
         Row(
             what: "an empty node", local: cluster, name: "n5", verdict: "cluster_exists",
-            message: "this cluster exists already; add the node by kingbus-ctl members add n5 n5:7707"),
+            message: "this cluster already exists; add the node with kingbus-ctl members add n5 n5:7707"),
         Row(what: "both are empty", verdict: "probe"),
         Row(what: "both are empty, and another is expected", expected: notMine, verdict: "probe"),
         Row(what: "a cluster founds this node", hello: cluster, expected: mine, verdict: "founding"),
         Row(
             what: "a cluster finds this node emptied", hello: cluster, expected: notMine, verdict: "other_member",
-            message: "To bring the node back: kingbus-ctl members remove n1, then kingbus-ctl members add n1 n1:7707"),
+            message: "To rejoin the node: run kingbus-ctl members remove n1, then kingbus-ctl members add n1 n1:7707"),
         Row(what: "a cluster expects nobody here", hello: cluster, verdict: "probe"),
         Row(what: "a visit", local: cluster, hello: cluster, isProbe: true, verdict: "visitor"),
         Row(what: "a visit from another cluster", local: cluster, hello: other, isProbe: true, verdict: "other_cluster"),

@@ -88,7 +88,7 @@ import Testing
         let full = try repair(fixture, members: [await fixture.member], hasRoom: { _ in false })
         #expect(full.status.damaged.map(\.path) == [fixture.path(1)])
         task = Task { await full.run() }
-        try await eventually { full.status.damaged.first?.obstacle?.contains("no room") == true }
+        try await eventually { full.status.damaged.first?.obstacle?.contains("not enough disk space") == true }
         task.cancel()
         await task.value
 

@@ -173,9 +173,9 @@ import Testing
             #expect(try dump(RecordedSessions.dump(file: name, position: 4), from: service).numbers == Array(first...15), "\(name)")
         }
         let refused = try dump(RecordedSessions.dump(file: "b.000002", position: 4), from: service)
-        #expect(refused.error?.message.contains("ask for 'e2-b_kb.000002'") == true)
+        #expect(refused.error?.message.contains("request 'e2-b_kb.000002'") == true)
         let former = try dump(RecordedSessions.dump(file: "b.000001", position: 4), from: service)
-        #expect(former.error?.message.contains("ask for 'e2-b.000001'") == true)
+        #expect(former.error?.message.contains("request 'e2-b.000001'") == true)
     }
 
     @Test func `a dump goes on with new transactions, and gives its place back`() throws {

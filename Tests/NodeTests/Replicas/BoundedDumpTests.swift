@@ -226,7 +226,7 @@ import Testing
         #expect(try client(Self.ends[0], of: service).dump(holding("")).numbers == [1, 2, 3])
         let wrong = try client("repl+until=14:05", of: service)
         let error = try ReceivedDump(wrong.ask(wrong.response(.cachingSHA2))).error
-        #expect(error?.code == .accessDenied && error?.message.contains("'14:05' is not a time") == true && !wrong.isOpen)
+        #expect(error?.code == .accessDenied && error?.message.contains("'14:05' is not a UTC time") == true && !wrong.isOpen)
     }
 
     @Test func `wrong passwords count for the user, whatever the bounds are`() throws {

@@ -158,7 +158,7 @@ import Testing
         let budgets = budgets(files: 1024, otherFiles: 740)
         #expect(
             messages.value == [
-                "the process may open only 1024 files, so it accepts 60 connections at the MySQL port and 64 at the admin port"
+                "the open files limit is only 1024, so the node accepts 60 connections on the MySQL port and 64 on the admin port"
             ])
         budgets.divide(otherFiles: 740)
         #expect(budgets.reached.alerts().isEmpty)

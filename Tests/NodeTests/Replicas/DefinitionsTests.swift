@@ -60,7 +60,7 @@ import Testing
             throw DefinitionSource.Absence(reason: "the test is over")
         }
         let warning = await definitions.missingGrants()
-        #expect(warning?.hasSuffix("cannot be checked: it has not answered in time") == true)
+        #expect(warning?.hasSuffix("cannot be checked: the upstream did not respond in time") == true)
         isOver.set(true)
         monitor.locked { monitor.changed() }
     }

@@ -60,7 +60,7 @@ import Testing
         #expect(try received(patient).isEmpty && patient.isActive)
         patient.embeddedEventLoop.advanceTime(by: .milliseconds(1))
         // `mysqladmin ping` succeeds at any error below 2000.
-        try expectRefusal(patient, ErrorCode(rawValue: 2003), "this node is starting: it opens its log")
+        try expectRefusal(patient, ErrorCode(rawValue: 2003), "this node is starting: it is opening the cluster log")
 
         phase.set(.founding(["'n2' is not there"], isShort: false))
         try expectRefusal(try client(of: port), .cannotConnect, "this node is starting: it waits for its cluster")
@@ -72,7 +72,7 @@ import Testing
     @Test func `a client that sends something before the greeting gets the error at once`() throws {
         let channel = try client(of: MySQLPort(phase: phase, connections: connections))
         try channel.writeInbound(ByteBuffer(bytes: [1, 0, 0, 1, 0]))
-        try expectRefusal(channel, .cannotConnect, "it opens its log")
+        try expectRefusal(channel, .cannotConnect, "it is opening the cluster log")
     }
 
     @Test func `only so many clients may wait, and the oldest makes room`() throws {

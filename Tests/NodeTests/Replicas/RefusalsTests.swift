@@ -66,7 +66,7 @@ import Testing
         let refusal = try #require(service.refusals.all().first)
         #expect(refusal.reader == Refusals.Reader(address: "10.0.0.9", user: PortClient.user, serverID: 2, serverUUID: Self.uuid))
         #expect((refusal.host, refusal.count, refusal.code) == ("r2", 2, 1236))
-        #expect(refusal.reason == "it needs transactions that are purged: \(SourceFile.set("3-5"))")
+        #expect(refusal.reason == "it requires transactions that have been purged: \(SourceFile.set("3-5"))")
         _ = client.ask(RecordedSessions.dump(SourceFile.set("1-5")))
         #expect(service.refusals.all().isEmpty)
         client.close()

@@ -152,7 +152,7 @@ import Testing
         loop.advanceTime(by: .seconds(50))
         #expect(!client.isOpen)
         #expect(service.openCount == 0)
-        #expect(service.refusals.all().map(\.reason) == ["it has taken nothing for 100 s (net_write_timeout)"])
+        #expect(service.refusals.all().map(\.reason) == ["it has not read any data for 100 s (net_write_timeout)"])
     }
 
     @Test func `a node that is cut off sends replicas on that have everything, but not so often that they give up`() throws {

@@ -249,7 +249,7 @@ import Testing
         #expect(second.position == old[0].position)
         let name = level == .six ? "b_kb.000004" : "e2-b.000002"
         func expectRefusal(at offset: UInt64) throws {
-            #expect(try dump("b.000002", offset).error?.message.contains("ask for '\(name)'") == true, "\(offset)")
+            #expect(try dump("b.000002", offset).error?.message.contains("request '\(name)'") == true, "\(offset)")
         }
         for offset in [4, old[0].position] { try expectRefusal(at: offset) }
         try fixture.roll()
@@ -276,7 +276,7 @@ import Testing
         let client = try PortClient(service)
         defer { client.close() }
         let dump = try client.dump(RecordedSessions.dump(file: "b.000002", position: UInt32(old)))
-        #expect(dump.numbers.isEmpty && dump.error?.message.contains("ask for 'b_kb.000004'") == true)
+        #expect(dump.numbers.isEmpty && dump.error?.message.contains("request 'b_kb.000004'") == true)
     }
 
     @Test func `a position that means the same at both servers is served`() throws {
@@ -296,7 +296,7 @@ import Testing
         try fixture.append([first.format()], beginsEpoch: true)
         let name = level == .six ? "b_kb.000004" : "e2-b.000002"
         for offset in [4, old] {
-            #expect(try dump("b.000002", offset, upstream: otherFile).error?.message.contains("ask for '\(name)'") == true)
+            #expect(try dump("b.000002", offset, upstream: otherFile).error?.message.contains("request '\(name)'") == true)
             #expect(try dump("b.000002", offset, upstream: .absent).numbers == [2])
         }
         #expect(try dump("b.000002", 4, upstream: .unknown(reason: "it is down")).numbers == [2])
@@ -305,7 +305,7 @@ import Testing
         try fixture.append([third.format()], beginsEpoch: true)
         third.position = 5000
         try fixture.append(third.transaction(3))
-        #expect(try dump("b.000002", old, upstream: otherFile).error?.message.contains("read by GTID") == true)
+        #expect(try dump("b.000002", old, upstream: otherFile).error?.message.contains("replicate by GTID") == true)
         #expect(try dump("node:b.000002", old, upstream: otherFile).numbers == [2, 3])
         #expect(try dump("b.000002", 4, upstream: otherFile).numbers == [2, 3])
         let unchecked = try dump("b.000002", old, upstream: .unknown(reason: "it is down"))
@@ -336,6 +336,6 @@ import Testing
         other.position = 5000
         try fixture.append(other.transaction(4))
         let message = try #require(try dump("b.000002", old[0].position).error?.message)
-        #expect(message.contains("a former primary") && message.contains("ask for 'b_kb.000003'"))
+        #expect(message.contains("a former primary") && message.contains("request 'b_kb.000003'"))
     }
 }

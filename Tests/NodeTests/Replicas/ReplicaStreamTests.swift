@@ -266,7 +266,7 @@ import Testing
         #expect(try Array(events(stream(tool)).dropFirst(3)) == second.map(\.bytes))
         tool.hasAttributes = true
         let refusal = #expect(throws: DumpFailure.self, "mysqlbinlog") { try self.events(self.stream(tool)) }
-        #expect(refusal?.packet.message.hasSuffix("begins in 'b.000001' at position \(second[0].position)") == true)
+        #expect(refusal?.packet.message.hasSuffix("starts in 'b.000001' at position \(second[0].position)") == true)
         // canal needs a row of SHOW BINLOG EVENTS, which names the first file with this beginning.
         #expect(BinlogFiles(fixture.log).files(in: fixture.log.catalog.segments(), fixture.committed.snapshot).map(\.start) == [4])
         #expect(try events(try stream(file: "b.000001", second[0].position)).count == 6)

@@ -77,7 +77,10 @@ import Testing
             ("SELECT UPPER('a') a, LENGTH('é') b, CHAR_LENGTH('é') c, SUBSTRING_INDEX('a.b.c', '.', -2) d", "a, #b, #c, d | A, 2, 1, b.c"),
             ("SELECT LENGTH(UUID()) a", "#a | 36"),
             ("SELECT VERSION(1)", "ERROR 1582: Incorrect parameter count in the call to native function 'version'"),
-            ("SELECT SLEEP(1)", "ERROR 1305: FUNCTION sleep does not exist; this is a Kingbus binlog server, which knows only a few"),
+            (
+                "SELECT SLEEP(1)",
+                "ERROR 1305: FUNCTION sleep does not exist; this is a Kingbus binlog server, which supports only a few functions"
+            ),
             ("SELECT GTID_SUBSET('nonsense', '')", "ERROR 1772: Malformed GTID set specification 'nonsense'."),
             ("SELECT GTID_SUBTRACT('', NULL) a", "a | NULL"),
         ])
@@ -121,7 +124,7 @@ import Testing
     @Test func `what a session may not set is refused with MySQL's numbers`() {
         let privilege =
             "ERROR 1227: Access denied; you need (at least one of) the SUPER or SYSTEM_VARIABLES_ADMIN privilege(s) for this operation;"
-            + " this is a Kingbus binlog server, whose settings kingbus-ctl changes"
+            + " this is a Kingbus binlog server: use kingbus-ctl to change its settings"
         check([
             ("SET GLOBAL wait_timeout = 1", privilege),
             ("SET PERSIST wait_timeout = 1", privilege),
@@ -178,7 +181,7 @@ import Testing
             ("SELECT *", "ERROR 1096: No tables used"),
             (
                 "FLUSH TABLES WITH READ LOCK",
-                "ERROR 1227: Access denied; this is a Kingbus binlog server: FLUSH is not open to SQL clients, kingbus-ctl administers the cluster"
+                "ERROR 1227: Access denied; this is a Kingbus binlog server: FLUSH is not allowed; use kingbus-ctl to administer the cluster"
             ),
         ])
     }

@@ -186,7 +186,7 @@ import Testing
             ("SELECT DATABASE()", "DATABASE() | information_schema"),
             (
                 "SELECT COLUMN_NAME, CAST(x AS CHAR) FROM information_schema.columns WHERE table_schema = %s ORDER BY 1",
-                "ERROR 1227: Access denied; this is a Kingbus binlog server: 'information_schema.columns' needs kingbus-ctl users definitions USER on"
+                "ERROR 1227: Access denied; this is a Kingbus binlog server: to read 'information_schema.columns', run kingbus-ctl users definitions USER on"
             ),
         ])
     }

@@ -48,7 +48,7 @@ import Testing
         let before = settings.history.events.count
         for names in [["db2", "db3"], ["db3"]] { try settings.rotatePassword(of: names, to: "new", at: 2, sealer) }
         let events = settings.history.events.dropFirst(before)
-        #expect(isLeaving && events.count == 1 && events.first?.message.contains("at db2 is rotated") == true)
+        #expect(isLeaving && events.count == 1 && events.first?.message.contains("on db2 was rotated") == true)
     }
 
     @Test func `a connection ends with its user, at a disconnection, or if TLS becomes required, and not at another password`() throws {
@@ -93,7 +93,7 @@ import Testing
         var channel = ReplicationChannel()
         channel.applierError = message
         let held = HoldReason(server: "db1").refused(RewindRefusal(.data, message), savedAt: "here")
-        #expect(channel.error.hasSuffix(end) && held.reason.contains("\(end). It is saved"), "\(channel.error)")
+        #expect(channel.error.hasSuffix(end) && held.reason.contains("\(end). They are saved"), "\(channel.error)")
     }
 
     @Test func `a former primary gets the TLS of the others, raised to that of the cluster, and never the CA of another machine`() throws {

@@ -23,9 +23,9 @@ import Testing
     @Test func `a new certificate that cannot be used now is refused, and one that is in use is not`() {
         #expect(refusal(dates(from: 99, to: 101)) == nil)
         let expired = dates(from: 0, to: 100)
-        #expect(refusal(expired) == "the certificate n1.pem of --peer-tls-cert has expired on 1970-04-11T00:00:00Z")
+        #expect(refusal(expired) == "the certificate n1.pem (--peer-tls-cert) expired on 1970-04-11T00:00:00Z")
         #expect(refusal(expired, inUse: [expired]) == nil)
-        #expect(refusal(dates(from: 101, to: 200)) == "the certificate n1.pem of --peer-tls-cert is not valid before 1970-04-12T00:00:00Z")
+        #expect(refusal(dates(from: 101, to: 200)) == "the certificate n1.pem (--peer-tls-cert) is not valid before 1970-04-12T00:00:00Z")
     }
 
     @Test func `an alert begins three weeks before the end, or in the last quarter of a short life`() throws {
@@ -34,7 +34,7 @@ import Testing
         #expect(try #require(year.alert(at: 344 * Self.day)).message.hasSuffix("expires on 1971-01-01T00:00:00Z"))
         #expect(
             try #require(year.alert(at: 365 * Self.day)).message.hasSuffix(
-                "has expired on 1971-01-01T00:00:00Z, so this node cannot connect to the others"))
+                "has expired on 1971-01-01T00:00:00Z, so this node cannot connect to the other nodes"))
         let short = dates(from: 0, to: 4)
         #expect(short.alert(at: 3 * Self.day - 1) == nil && short.alert(at: 3 * Self.day) != nil)
     }

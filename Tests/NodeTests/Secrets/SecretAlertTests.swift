@@ -37,14 +37,14 @@ import Testing
 
     @Test func `the passwords are encrypted again once all members have the same first line`() {
         let (old, new) = (secret("A"), secret("B", needsOther: true))
-        let begin = "secret_change: the secret file has a new first line, but the other ones are still needed: "
-        #expect(messages(view(new, old, old)) == [begin + "n2 has another first line; n3 has another first line"])
-        #expect(messages(view(old, new, new)) == [begin + "n1 has another first line"])
-        #expect(messages(view(new, new, nil)) == [begin + "n3 runs 0.4.0, which cannot change it"])
+        let begin = "secret_change: the secret file has a new secret in its first line, but the old secrets are still needed: "
+        #expect(messages(view(new, old, old)) == [begin + "n2 has a different first line; n3 has a different first line"])
+        #expect(messages(view(old, new, new)) == [begin + "n1 has a different first line"])
+        #expect(messages(view(new, new, nil)) == [begin + "n3 runs 0.4.0, which cannot rotate the secret"])
         #expect(messages(view(new, new, new, silent: ["n3"])) == [begin + "n3 is not reachable"])
         for waiting in [view(new, old, old), view(new, new, nil), view(new, new, new, silent: ["n3"])] { #expect(!waiting.agreesOnSecret) }
         #expect(view(new, new, new).agreesOnSecret)
-        #expect(messages(view(new, new, new)) == [begin + "the leader encrypts the passwords again"])
+        #expect(messages(view(new, new, new)) == [begin + "the leader is re-encrypting the passwords"])
         // The change is committed, and one member is behind.
         let done = secret("B", check: "B")
         #expect(messages(view(done, done, new)) == [begin + "n3 has not received the change yet"])
@@ -59,9 +59,9 @@ import Testing
             return view.secretAlerts
         }
         let (old, new) = (["token": "1", "read-token": "2", "ca": "3"], ["token": "4", "read-token": "2", "ca": "5"])
-        let end = ", so a replaced one may still work"
-        #expect(alerts(new, new, old).map(\.message) == ["n3 does not have the admin token, CA file of n1, n2" + end])
-        #expect(alerts(["read-token": "6"], old, old).map(\.message) == ["n1 does not have the read token of n2, n3" + end])
+        let end = ", so an old token or CA may still be accepted"
+        #expect(alerts(new, new, old).map(\.message) == ["n3 does not have the same admin token, CA file as n1, n2" + end])
+        #expect(alerts(["read-token": "6"], old, old).map(\.message) == ["n1 does not have the same read token as n2, n3" + end])
         #expect(alerts(new, nil, old).map { $0.code == "secret_change" && $0.hint.hasPrefix("Install the newest bundle") } == [true])
         #expect(alerts(new, new, new).isEmpty && alerts(new, nil, nil).isEmpty && alerts(new, new, [:]).isEmpty)
         #expect(alerts(new, new, old, silent: ["n3"]).isEmpty && alerts(new, new, old, lastSecret: "B").isEmpty)
@@ -93,6 +93,7 @@ import Testing
         #expect(view.agreesOnSecret)
         #expect(!self.view(lost, lost, lost, silent: ["n2", "n3"]).agreesOnSecret)
         let other = self.view(lost, lost, secret("C", unreadable: ["user repl"]))
-        #expect(!other.agreesOnSecret && other.secretAlerts.first?.hint.hasPrefix("Give all nodes the same --secret-file") == true)
+        #expect(!other.agreesOnSecret)
+        #expect(other.secretAlerts.first?.hint.hasPrefix("Use the same secret file (--secret-file) on all nodes") == true)
     }
 }

@@ -48,7 +48,7 @@ import Testing
             links.servers.append(.init(name: name, link: link, certificate: try presented(name, by: company), isRegistered: name == "db1"))
         }
         let expected: Set<String> = [
-            "the CA CN=company in \(trust)", "the client certificate \(client) of ssl-cert", "the certificate of the upstream db2",
+            "the CA CN=company in \(trust)", "the client certificate \(client) (ssl-cert)", "the certificate of the upstream db2",
         ]
         #expect(subjects(links) == expected)
     }
@@ -65,6 +65,6 @@ import Testing
     @Test func `a reader depends on its certificate and on the CA of that one`() throws {
         let malformed = PeerCertificate(bytes: [1, 2, 3], begin: 0, end: 0)
         let links = TLSLinks(readers: [try presented("cdc", by: company): "db3", malformed: "db4"], readerAuthority: trust)
-        #expect(subjects(links) == ["the client certificate CN=cdc of the reader db3", "the CA CN=company in \(trust)"])
+        #expect(subjects(links) == ["the client certificate CN=cdc of the binlog client db3", "the CA CN=company in \(trust)"])
     }
 }

@@ -72,7 +72,7 @@ import Testing
         _ = try log.step()
         log.stop()
         #expect(try await !carryOut())
-        #expect(said("--force-new-cluster is ignored: it was carried out before"))
+        #expect(said("--force-new-cluster is ignored: it was already applied"))
         let again = try open()
         #expect(again.recovered.state?.membership == grown)
         again.stop()
@@ -106,7 +106,7 @@ import Testing
 
     @Test func `an empty data directory is refused, so that the option is not carried out after the node has joined a cluster`() async {
         let error = await #expect(throws: NodeError.self) { try await self.carryOut() }
-        #expect(error?.exitCode == 64 && error?.description.contains("has no log") == true)
+        #expect(error?.exitCode == 64 && error?.description.contains("has no cluster log") == true)
     }
 
     @Test func `a minority of running members does not prevent it`() {

@@ -47,7 +47,7 @@ import Testing
     @Test func `a cluster that does not answer is no reason to give up`() async {
         let error = await #expect(throws: NodeError.self) { try await joining("http://127.0.0.1:1").ask() }
         #expect(error?.exitCode == 1)
-        #expect(error?.description.contains("no node answers: http://127.0.0.1:1") == true)
+        #expect(error?.description.contains("no node responds: http://127.0.0.1:1") == true)
     }
 
     @Test func `a member has a cluster, and a refused connection proves nothing`() async throws {

@@ -14,8 +14,8 @@ import Testing
         arguments: [
             (IOError(errnoCode: ECONNRESET, reason: "connection reset (error set)"), "connection reset by peer"),
             (IOError(errnoCode: EADDRINUSE, reason: "bind(descriptor:ptr:bytes:)"), "address already in use"),
-            (ChannelError.connectTimeout(.seconds(3)), "no answer within 3.0 s"), (ChannelError.ioOnClosedChannel, "it is closed"),
-            (ChannelError.eof, "it is closed"), (CancellationError(), "CancellationError()"),
+            (ChannelError.connectTimeout(.seconds(3)), "no response within 3.0 s"), (ChannelError.ioOnClosedChannel, "connection closed"),
+            (ChannelError.eof, "connection closed"), (CancellationError(), "CancellationError()"),
         ] as [(any Error, String)])
     func `an error of NIO is shown without its types and functions, whoever the connection is with`(error: any Error, text: String) {
         #expect(ConnectionReason.describe(error) == text)
@@ -32,9 +32,9 @@ import Testing
     }
 
     @Test(arguments: [
-        (nil, PeerCertificates.key, "cert.pem cannot be used: no certificate in PEM format can be read from it"),
-        (PeerCertificates.certificate, "nonsense", "key.pem cannot be used: it does not hold a private key"),
-        (PeerCertificates.certificate, PeerCertificates.foreignKey, "key.pem does not belong to the certificate"),
+        (nil, PeerCertificates.key, "cert.pem cannot be used: the file contains no readable PEM certificate"),
+        (PeerCertificates.certificate, "nonsense", "key.pem cannot be used: the file contains no PEM private key"),
+        (PeerCertificates.certificate, PeerCertificates.foreignKey, "key.pem does not match the certificate"),
     ])
     func `a certificate or key that cannot be used is named with the reason`(certificate: String?, key: String, text: String) throws {
         let folder = FileManager.default.temporaryDirectory.appending(path: "kingbus-files-\(UInt64.random(in: .min ... .max))")

@@ -76,7 +76,7 @@ import Testing
         try await withServers { port in
             for _ in 1...20 {
                 let failed = connect("dead", port) { $0.lookupTimeout = .milliseconds(50) }
-                #expect(await outcome(failed) == "the lookup of the host's name got no answer within 0.05 s")
+                #expect(await outcome(failed) == "the host name lookup timed out after 0.05 s")
             }
             names.answer("db", "127.0.0.1")
             #expect(await outcome(connect("db", port)) == "127.0.0.1")
@@ -102,8 +102,8 @@ import Testing
             let address = try SocketAddress(ipAddress: "127.0.0.1", port: 0)
             #expect(await next(.success([address])) == "127.0.0.1")
             #expect(await next(.failure(.failed("no name server"))) == "127.0.0.1")
-            #expect(await next(.failure(.unknownName)) == "the host's name is not known")
-            #expect(await next(.failure(.failed("no name server"))) == "the lookup of the host's name failed: no name server")
+            #expect(await next(.failure(.unknownName)) == "unknown host name")
+            #expect(await next(.failure(.failed("no name server"))) == "the host name lookup failed: no name server")
         }
     }
 
@@ -143,7 +143,7 @@ import Testing
             #expect(await outcome(connect("db", port)) == "connection refused")
             #expect(
                 await outcome(connect("db", port))
-                    == "the lookup of the host's name got no answer within 0.2 s, and at its last known address: connection refused")
+                    == "the host name lookup timed out after 0.2 s, and at its last known address: connection refused")
             names.answer("db", with: .failure(.unknownName))
         }
     }
@@ -151,9 +151,9 @@ import Testing
     @Test func `the number of threads is limited`() async throws {
         let hanging = (0..<NameResolver.maxNames).map { "n\($0)" }
         for name in hanging { _ = connector.resolver.request(name) { _ in } }
-        #expect(await outcome(connect("db", 1)) == "the lookup of the host's name failed: 256 other lookups have not answered")
+        #expect(await outcome(connect("db", 1)) == "the host name lookup failed: 256 other lookups are still pending")
         for name in hanging { names.answer(name, with: .failure(.unknownName)) }
         names.answer("db", with: .failure(.unknownName))
-        try await eventually { await outcome(connect("db", 1)) == "the host's name is not known" }
+        try await eventually { await outcome(connect("db", 1)) == "unknown host name" }
     }
 }

@@ -166,6 +166,6 @@ extension UpstreamTests {
         let refused = UpstreamFailure.refused(.upstreamAccessDenied, "", hint: "Set the right password with kingbus-ctl upstream set URL")
         #expect(refused.hint(forPrimary: "db1").contains("kingbus-ctl servers add db1 URL --password-file FILE"))
         #expect(refused.hint(forPrimary: "db1").contains("SET sql_log_bin = 0"))
-        #expect(UpstreamFailure.retry(.upstreamSilent, "").hint(forPrimary: "db1") == "Kingbus keeps trying.")
+        #expect(UpstreamFailure.retry(.upstreamSilent, "").hint(forPrimary: "db1") == "Kingbus keeps retrying.")
     }
 }

@@ -23,7 +23,7 @@ import Testing
             login: HandshakeFailure(.refused(ErrorCode(rawValue: number)), "no"), as: "repl", at: "db1:3306")
         #expect((failure.code, failure.kind) == (code, kind))
         #expect(failure.message.contains("db1:3306") && failure.message.hasSuffix("no"))
-        #expect(failure.hint.contains("once a minute") == (kind == .refused))
+        #expect(failure.hint.contains("up to a minute") == (kind == .refused))
         #expect(failure.hint.contains("host_cache") == (number == 1129))
     }
 

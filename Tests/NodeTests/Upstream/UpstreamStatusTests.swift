@@ -21,7 +21,7 @@ import Testing
     @Test func `a leader that has just taken over is not one whose upstream is stopped`() {
         for (answer, state, reason) in [
             (answer(.stopped), UpstreamState.connecting, "a new leader is taking over"),
-            (answer(.connecting), .connecting, "the leader is connecting to it"),
+            (answer(.connecting), .connecting, "the leader is connecting to the upstream"),
             (answer(.connecting, failures: [.retry(.upstreamSilent, "db1 is silent")]), .connecting, "db1 is silent"),
             (answer(.stopped, isStarted: false), .stopped, nil), (answer(.running), .running, nil),
         ] as [(UpstreamStatusAnswer, UpstreamState, String?)] {

@@ -86,7 +86,7 @@ import Testing
         let refused = UpstreamFailure(login: HandshakeFailure(.refused(.accessDenied), "Access denied"), as: "repl", at: "db2:3306")
         let error = AdminError.notChanged([refused])
         #expect(error.message == "the upstream was not changed: the upstream db2:3306 refuses the login of 'repl': Access denied")
-        #expect(error.hint.hasPrefix("Give the password of the user there with --password-file"))
+        #expect(error.hint.hasPrefix("Specify the account's password on that server with --password-file"))
     }
 
     @Test func `a refusal names the transactions`() throws {
@@ -96,7 +96,7 @@ import Testing
         let error = #expect(throws: AdminError.self) { try target.loss(of: target.log, accepted: GTIDSet(), isForced: false) }
         #expect(
             error?.message
-                == "the upstream was not changed: db2:3306 lacks transactions of the log: \(Self.a):4-5, and has transactions that neither the log nor the current upstream has: \(Self.b):1"
+                == "the upstream was not changed: db2:3306 is missing transactions from the cluster log: \(Self.a):4-5, and has transactions that neither the cluster log nor the current upstream has: \(Self.b):1"
         )
     }
 }

@@ -129,7 +129,7 @@ import Testing
         first.lose()
         for name in names[..<2] { world.harm(name.key, .vanishes) }
         let lost = try #require(first.record.executedBefore[names[2].firstIndex])
-        #expect(try refusal { try operations(copy).resume(force: true, isDryRun: true) }.message.hasSuffix("gives up \(lost)"))
+        #expect(try refusal { try operations(copy).resume(force: true, isDryRun: true) }.message.hasSuffix("would lose \(lost)"))
         try operations(copy).resume(force: true)
         #expect(try settings(copy).floor == names[2].firstIndex && settings(copy).purged == lost)
     }

@@ -31,7 +31,7 @@ import Testing
         archiver.start()
         defer { archiver.stop() }
         #expect(holds { archiver.report.reachesStore != nil })
-        #expect(archiver.report.reachesStore == false && archiver.report.accessFailure?.message.contains("not answered yet") == true)
+        #expect(archiver.report.reachesStore == false && archiver.report.accessFailure?.message.contains("not responded yet") == true)
         store.cancel()
         #expect(holds { archiver.report.accessKeyID == store.accessKeyID })
         #expect(archiver.report.accessFailure?.message.contains("access is denied") == true)

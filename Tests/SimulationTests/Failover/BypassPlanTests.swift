@@ -31,18 +31,20 @@ import Testing
     }
 
     @Test func `the replicas are marked before the primary, which is opened if it has restarted`() {
-        #expect(plan().hasPrefix("db2: mark it, so that no failover opens it\ndb1: mark it, and let its commits go on"))
+        #expect(
+            plan().hasPrefix("db2: set the bypass mark, so that no failover promotes it\ndb1: set the bypass mark, and disable semi-sync"))
         let restarted = plan { first, _ in first!.isReadOnly = true }
-        #expect(restarted.contains("db1: open it for writes"))
+        #expect(restarted.contains("db1: make it writable"))
     }
 
     @Test func `a primary that was closed before the leader died gets a bypass, if all candidates show that none was opened`() {
         var known = BypassPlan.Knowledge(closedUUIDs: [Self.uuid(1)])
         #expect(plan(known: known).hasPrefix("refused: "))
         known.interruptedUUID = Self.uuid(1)
-        #expect(plan(known: known).contains("db1: mark it, and let its commits go on"))
-        #expect(plan(known: known) { first, second in (first!.isReadOnly, second!.channels) = (true, []) }.contains("db2: open it"))
-        #expect(plan(known: known, isForced: true) { _, second in second = nil }.contains("a node knows that"))
+        #expect(plan(known: known).contains("db1: set the bypass mark, and disable semi-sync"))
+        #expect(
+            plan(known: known) { first, second in (first!.isReadOnly, second!.channels) = (true, []) }.contains("db2: make it writable"))
+        #expect(plan(known: known, isForced: true) { _, second in second = nil }.contains("a node reports that"))
         #expect(
             plan(known: known, isForced: true) { _, second in (second!.isReadOnly, second!.channels) = (false, []) }.hasPrefix("refused: "))
     }
@@ -51,9 +53,9 @@ import Testing
         func restarted(isForced: Bool) -> String {
             plan(isForced: isForced) { first, _ in (first!.isReadOnly, first!.variables[name]) = (true, "0") }
         }
-        #expect(restarted(isForced: false).hasPrefix("refused: db1 is read-only, and has run without syncing each commit"))
-        #expect(restarted(isForced: true).contains("db1: open it for writes") && restarted(isForced: true).contains("it may lack rows"))
-        #expect(plan { first, _ in first!.variables[name] = "0" }.hasPrefix("db2: mark it"))
+        #expect(restarted(isForced: false).hasPrefix("refused: db1 is read-only, and has run with non-durable settings"))
+        #expect(restarted(isForced: true).contains("db1: make it writable") && restarted(isForced: true).contains("it may have lost rows"))
+        #expect(plan { first, _ in first!.variables[name] = "0" }.hasPrefix("db2: set the bypass mark"))
     }
 
     @Test func `only a certificate that causes the refusal has its remedy in the hint, and it replaces no other hint`() {
@@ -76,9 +78,9 @@ import Testing
     }
 
     @Test func `a candidate that cannot be asked needs force, and another server does not`() {
-        #expect(plan { _, second in second = nil }.hasPrefix("refused: db2 can become the primary, and cannot be asked"))
-        #expect(plan(isForced: true) { _, second in second = nil }.hasPrefix("db1: mark it"))
-        #expect(plan(isSecondCandidate: false) { _, second in second = nil }.hasPrefix("db1: mark it"))
+        #expect(plan { _, second in second = nil }.hasPrefix("refused: db2 is a failover candidate, and cannot be queried"))
+        #expect(plan(isForced: true) { _, second in second = nil }.hasPrefix("db1: set the bypass mark"))
+        #expect(plan(isSecondCandidate: false) { _, second in second = nil }.hasPrefix("db1: set the bypass mark"))
     }
 
     @Test func `a server for reports and a held one are marked, and prevent nothing`() {
@@ -88,12 +90,14 @@ import Testing
         let held = plan(known: .init(closedUUIDs: [Self.uuid(2)])) { first, second in
             (first!.isReadOnly, second!.channels, second!.executed) = (true, [], try! GTIDSet(parsing: "\(Self.uuid(2)):1"))
         }
-        for plan in [reports, held] { #expect(plan.hasPrefix("db2: mark it, so that no failover opens it\ndb1: mark it, and let")) }
+        for plan in [reports, held] {
+            #expect(plan.hasPrefix("db2: set the bypass mark, so that no failover promotes it\ndb1: set the bypass mark, and disable"))
+        }
     }
 
     @Test(arguments: [false, true]) func `a replica that has only flushed needs force`(isForced: Bool) {
         let found = plan(isForced: isForced) { _, second in second!.executed.formUnion(try! GTIDSet(parsing: "\(Self.uuid(2)):1")) }
-        #expect(isForced ? found.hasPrefix("db2: mark it") : found.hasSuffix("add --force."))
+        #expect(isForced ? found.hasPrefix("db2: set the bypass mark") : found.hasSuffix("add --force."))
     }
 
     @Test func `a second bypass keeps the beginning, the reason and the later end of the first`() throws {
@@ -101,25 +105,26 @@ import Testing
         (first.firstNumber, first.until, first.reason) = (7, 9000, "disks")
         (facts.serverUUID, facts.time, facts.bypass) = (Self.uuid(1), 100, BypassMark(first))
         let plan = try BypassPlan([.init(name: "db1", isCandidate: true, facts: .success(facts))], known: .init(), isForced: false)
-        #expect(plan.record(id: 1, at: facts, seconds: 60) == first && plan.warnings.last?.hasPrefix("a bypass runs already") == true)
+        #expect(plan.record(id: 1, at: facts, seconds: 60) == first && plan.warnings.last?.hasPrefix("a bypass is already active") == true)
     }
 
     @Test func `a stopped replica is not opened in place of a primary that does not answer`() {
         let found = plan(known: .init(primaryUUID: Self.uuid(1)), isForced: true) { first, second in (first, second!.channels) = (nil, []) }
-        #expect(found.hasPrefix("refused: the primary cannot be asked"))
+        #expect(found.hasPrefix("refused: cannot query the primary"))
     }
 
     @Test func `force does not override a sign that the primary was replaced`() {
         let own = try! GTIDSet(parsing: "\(Self.uuid(2)):1")
         let refusals = [
-            plan(isForced: true) { _, second in (second!.isReadOnly, second!.channels) = (false, []) }: "db1 and db2 accept writes",
-            plan(isForced: true) { _, second in second!.isReadOnly = false }: "db2 accepts writes, although it replicates",
+            plan(isForced: true) { _, second in (second!.isReadOnly, second!.channels) = (false, []) }:
+                "more than one server is writable: db1 and db2",
+            plan(isForced: true) { _, second in second!.isReadOnly = false }: "db2 is a replica, but is writable",
             plan(isForced: true) { _, second in (second!.executed, second!.channels) = (own, []) }:
                 "db2 has transactions that db1 does not have",
-            plan(isForced: true) { first, _ in first!.isOffline = true }: "db1 is in offline mode",
-            plan(known: .init(closedUUIDs: [Self.uuid(1)]), isForced: true): "a node knows that db1 is not the primary",
-            plan(known: .init(required: own), isForced: true): "db1 lacks transactions that the nodes have",
-            plan(isForced: true) { first, second in (first!.isReadOnly, second!.channels) = (true, []) }: "the primary is not clear",
+            plan(isForced: true) { first, _ in first!.isOffline = true }: "db1 has offline_mode=ON",
+            plan(known: .init(closedUUIDs: [Self.uuid(1)]), isForced: true): "a node reports that db1 is no longer the primary",
+            plan(known: .init(required: own), isForced: true): "db1 is missing transactions that the nodes have",
+            plan(isForced: true) { first, second in (first!.isReadOnly, second!.channels) = (true, []) }: "cannot determine the primary",
         ]
         for (found, reason) in refusals { #expect(found.hasPrefix("refused: \(reason)")) }
     }
@@ -127,7 +132,7 @@ import Testing
     @Test func `a primary that lets nobody in is reported with what a person can still do`() {
         #expect(
             plan { first, _ in first = nil }.contains(
-                "If you have an open session, run in it: SET GLOBAL rpl_semi_sync_source_enabled = OFF"))
+                "If you have an open session, run: SET GLOBAL rpl_semi_sync_source_enabled = OFF"))
     }
 
     @Test func `a mark keeps the rest of its variable, and no reason can end its comment`() throws {

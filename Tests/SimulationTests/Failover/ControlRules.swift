@@ -68,7 +68,7 @@ struct ControlRules {
             }
             if name == primary.former, view.plannedAge != nil { return nil }
             return isInMaintenance(name) ? "\(name) is chosen in maintenance" : primary.step == .closed ? zoneViolation(name, primary) : nil
-        case .wait(for: "the end of the maintenance"):
+        case .wait(for: "maintenance to end"):
             let isClosed = !isOpened && view[primary.server].facts?.isYetToBeOpened == true
             return isFinishing && isClosed ? "a new primary stays closed because of maintenance" : nil
         default: return nil

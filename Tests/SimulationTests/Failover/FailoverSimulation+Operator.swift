@@ -152,7 +152,7 @@ extension FailoverSimulation {
         }
         // A slow write begins the steady minute again, so a person loses patience. That person also overrules the bypass of a held server.
         if hasBypasses, now > Self.duration + 90_000_000, case let running = makeView().bypasses, !running.isEmpty {
-            let isStuck = waitsFor.hasPrefix("the server of the bypass")
+            let isStuck = waitsFor.hasPrefix("the server that is in bypass mode")
             isBypassOverruled = isBypassOverruled || isStuck
             settings.note(bypasses: running.map { $0.at(isStuck ? .ended : .ending) })
         }
