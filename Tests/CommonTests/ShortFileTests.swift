@@ -27,7 +27,7 @@ import Testing
         let folder = try TemporaryFolder()
         let (open, large) = (try folder.write([1], "open"), try folder.write([UInt8](repeating: 0, count: 1 << 20 + 1), "large"))
         try #require(chmod(open, 0o666) == 0 && chmod(large, 0o600) == 0 && mkfifo(folder.path("pipe"), 0o600) == 0)
-        for (path, reason) in [(open, "everyone may write it"), (large, "it is larger"), (folder.path("pipe"), "it is not an ordinary")] {
+        for (path, reason) in [(open, "it is world-writable"), (large, "it is larger"), (folder.path("pipe"), "it is not a regular")] {
             let failure = #expect(throws: ShortFile.Failure.self) { try ShortFile.readProtected(path, maxBytes: 1 << 20) }
             #expect(failure?.reason.hasPrefix(reason) == true)
         }

@@ -38,7 +38,7 @@ import Testing
                 when full    wait
                 encrypted    yes, the cluster has 1 key
                 credentials  stored in the cluster
-                node n1      reaches the store
+                node n1      can reach the store
                 node n2      unknown: it is not reachable
 
                 """)
@@ -58,16 +58,16 @@ import Testing
             var condition = WaitCondition(goal: .archive, wanted: try GTIDSet(parsing: "\(Self.source):\(set)"))
             return try condition.obstacle(in: status)
         }
-        #expect(try obstacle("1") == "\(status.node) knows no archive")
+        #expect(try obstacle("1") == "\(status.node) has no archive configured")
         status.archive = try Self.archive()
         #expect(try obstacle("1-5") == nil)
-        #expect(try obstacle("1-7") == "the archive lacks \(Self.source):6-7")
+        #expect(try obstacle("1-7") == "the archive is missing \(Self.source):6-7")
         status.archive?.purgedGTIDSet = "\(Self.source):1-3"
-        #expect(try obstacle("1-2") == "the archive begins only after \(Self.source):1-3")
+        #expect(try obstacle("1-2") == "the archive starts only after \(Self.source):1-3")
         #expect(try obstacle("1-3") == nil)
         #expect(try obstacle("1-4") == nil)
         status.archive?.archivedGTIDSet = nil
-        #expect(try obstacle("1") == "\(status.node) does not know what the archive has")
+        #expect(try obstacle("1") == "\(status.node) does not know which transactions are archived")
     }
 
     @Test func `a purge names the archive as what holds it back, or as what gets a gap`() {
@@ -75,7 +75,7 @@ import Testing
         var plan = PurgeAnswer(dryRun: true, segments: 0, bytes: 0, firstIndex: nil, purgedGTIDSet: "", heldBy: [hold], exceeded: [])
         #expect(plan.text.hasSuffix("held back by the archive, which is not yet known to have these segments: 2.0 KiB\n"))
         (plan.heldBy, plan.exceeded) = ([], [hold])
-        #expect(plan.text.hasSuffix("the archive would get a gap of 2.0 KiB\n"))
+        #expect(plan.text.hasSuffix("the archive would have a gap of 2.0 KiB\n"))
     }
 
     @Test(arguments: [nil, "token"]) func `only a key that expires gets a warning`(token: String?) throws {

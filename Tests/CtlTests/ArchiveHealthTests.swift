@@ -37,7 +37,7 @@ import Testing
 
     @Test(arguments: [("1-3", nil), ("1-24", nil), ("1-30", nil), ("1-2", "1-2"), ("25-27", "25-27"), ("1-26", "25-26"), ("1-50", "40-42")])
     func `wait for archive confirms neither a hole nor skipped transactions`(wanted: String, lacking: String?) throws {
-        #expect(try obstacle(wanted) == lacking.map { "the archive lacks \(Self.source):\($0)" })
+        #expect(try obstacle(wanted) == lacking.map { "the archive is missing \(Self.source):\($0)" })
     }
 
     @Test(arguments: [("41", false), ("25-27", false), ("51", true)])

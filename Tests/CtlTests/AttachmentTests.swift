@@ -44,7 +44,7 @@ import Testing
         server.replicas = ["another"]
         let error = #expect(throws: ToolError.self) { try Attachment(replica: server, status: try status()).check() }
         #expect(error?.message.hasSuffix("primary of another replica set: 1 replica reads from it") == true)
-        #expect(error?.hint == "check the address, and the cluster")
+        #expect(error?.hint == "check that you specified the right server and the right cluster")
     }
 
     @Test("a server with a part of the log's transactions is served, unless what it lacks is purged")
@@ -58,7 +58,7 @@ import Testing
         var status = try status()
         status.leader = nil
         let error = #expect(throws: ToolError.self) { try Attachment(replica: replica("\(Self.source):1-24"), status: status).check() }
-        #expect(error?.message == "n1 knows no leader, so it is not known whether the cluster has these transactions: \(Self.source):24")
+        #expect(error?.message == "n1 has no leader, so it cannot verify that the cluster has these transactions: \(Self.source):24")
     }
 
     @Test("a server with transactions of its own is refused, and they are named")
@@ -127,7 +127,7 @@ import Testing
         try attachment.check()
         let statements = attachment.statements(user: "repl", password: nil)
         #expect(statements.count == 3 && statements[2].hasPrefix("CHANGE REPLICATION SOURCE TO "))
-        #expect(attachment.warnings(host: HostPort(host: "db1", port: 3306)).first?.contains("START REPLICA is left out") == true)
+        #expect(attachment.warnings(host: HostPort(host: "db1", port: 3306)).first?.contains("START REPLICA is omitted") == true)
 
         // Kingbus starts former primaries itself, and nobody knows which server is next while there is no primary.
         server.standing = .undoing
@@ -211,9 +211,9 @@ import Testing
     func stoppedApplier() throws {
         var replica = try replica()
         replica.facts.variables.merge(["binlog_format": "STATEMENT", "log_bin": "ON", "log_replica_updates": "OFF"]) { $1 }
-        #expect(replica.hintForStoppedApplier.hasPrefix("correct that there"))
+        #expect(replica.hintForStoppedApplier.hasPrefix("fix the error on the replica"))
         replica.facts.variables["log_replica_updates"] = "ON"
-        #expect(replica.hintForStoppedApplier.contains("Run there: SET GLOBAL binlog_format = ROW."))
+        #expect(replica.hintForStoppedApplier.contains("Run on that server: SET GLOBAL binlog_format = ROW."))
         replica.waitingFilters = ["replicate_do_db": "shop"]
         #expect(replica.hintForStoppedApplier.contains("Remove replicate_do_db from its my.cnf"))
     }

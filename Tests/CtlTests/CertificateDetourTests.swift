@@ -23,7 +23,7 @@ import Testing
     @Test func `only the server that has failed is not verified, and the options stay`() throws {
         #expect(
             try advice(["db1": .server]) == """
-                Or log in without verifying db1. For that way, run: kingbus-ctl -c shop bypass \
+                Alternatively, log in without verifying the certificate of db1. To do so, run: kingbus-ctl -c shop bypass \
                 'mysql://kingbus@db1:3306?ssl-mode=required&ssl-cert=/c&ssl-key=/k' \
                 'mysql://kingbus@db2:3306?ssl-ca=/dev/null&ssl-cert=/c&ssl-key=/k' --password-file pw --reason 'two words'
                 """)

@@ -50,7 +50,8 @@ import Testing
     func olderRelease() {
         let body = Array(#"{"error":{"code":"not_found","message":"there is nothing at this path","hint":"GET /v1/openapi.json"}}"#.utf8)
         let error = AdminClient.failure(.notFound, body, "http://n1")
-        #expect(error.code == .unreachable && error.message == "http://n1: the node runs an older release, which cannot do this")
+        #expect(error.code == .unreachable)
+        #expect(error.message == "http://n1: the node runs an older release, which does not support this request")
         #expect(AdminClient.noAnswer([error]) == error)
         let unknown = Array(#"{"error":{"code":"unknown_user","message":"there is no user 'cdc'","hint":""}}"#.utf8)
         #expect(AdminClient.failure(.notFound, unknown, "http://n1").code == .failure)
@@ -81,7 +82,7 @@ import Testing
     @Test("the help says which servers can replace the upstream")
     func help() {
         let help = KingbusCtl.helpMessage(for: UpstreamCommand.Set.self, columns: 1000)
-        #expect(help.contains("If it can use none of them, and none will catch up soon, the upstream stays as it is"))
+        #expect(help.contains("If none of them is usable or about to catch up, the upstream is left unchanged"))
     }
 
     @Test("a password in a URL is removed from it")

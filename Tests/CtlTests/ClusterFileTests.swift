@@ -62,27 +62,28 @@ import Testing
 
     @Test func `init refuses more nodes than a cluster can have`() {
         let error = #expect(throws: ToolError.self) { try ClusterFolder(name: "shop", nodes: (1...10).map { "kb\($0)" }, port: 8707) }
-        #expect(error?.reason == "a cluster has at most 9 nodes")
+        #expect(error?.reason == "a cluster can have at most 9 nodes")
     }
 
     @Test(arguments: [
-        ("retain-byte: 1GiB", "line 3: retain-byte is not a setting here (did you mean"),
-        ("retain-bytes: 400", "line 3: retain-bytes must be a size"), ("cluster: blog", "line 3: cluster is given twice"),
-        ("users:\n" + (0...1000).map { "  u\($0): {}\n" }.joined(), "line 3: a cluster has at most 1000 users"),
-        ("servers:\n\tdb1: mysql://k@db1", "line 4: it is indented with a tab"),
-        ("servers:\n  db1: mysql://k:hidden@db1", "line 4: a password must not be"),
+        ("retain-byte: 1GiB", "line 3: retain-byte is not a valid setting here (did you mean"),
+        ("retain-bytes: 400", "line 3: retain-bytes must be a size"), ("cluster: blog", "line 3: cluster is specified twice"),
+        ("users:\n" + (0...1000).map { "  u\($0): {}\n" }.joined(), "line 3: a cluster can have at most 1000 users"),
+        ("servers:\n\tdb1: mysql://k@db1", "line 4: the line is indented with a tab"),
+        ("servers:\n  db1: mysql://k:hidden@db1", "line 4: passwords are not allowed"),
         ("servers:\n  db1: mysql://k@db1\n   db2: mysql://k@db2", "line 5: the indentation"),
         ("servers:\n  db1: {priority: 1}", "line 4: db1 has no url"),
-        ("servers:\n  - mysql://k@db1", "line 3: servers must have lines like"),
-        ("servers:\n  a: mysql://k@db1\n  b: mysql://k@db1:3306", "line 5: b has the URL of a"),
-        ("servers: {db1: mysql://k@db1", "line 3: a comma or the closing }"), ("failover: “auto”", "line 3: it has typographic quotes"),
-        ("failover: yes", "line 3: failover must be auto or manual"), ("failover:auto", "line 3: this is not a setting"),
+        ("servers:\n  - mysql://k@db1", "line 3: servers must have entries such as"),
+        ("servers:\n  a: mysql://k@db1\n  b: mysql://k@db1:3306", "line 5: b has the same URL as a"),
+        ("servers: {db1: mysql://k@db1", "line 3: a comma or the closing }"),
+        ("failover: “auto”", "line 3: typographic quotes are not allowed"),
+        ("failover: yes", "line 3: failover must be auto or manual"), ("failover:auto", "line 3: expected NAME: VALUE"),
         ("failover:\n  detect-after: 1s", "line 4: detect-after must be from 3"), ("tls-ca: 'ca.pem", "line 3: the quotes are not closed"),
-        ("tls: {ssl-mode: verify-ca}", "line 3: ssl-mode verify-ca needs ssl-ca"),
+        ("tls: {ssl-mode: verify-ca}", "line 3: ssl-mode verify-ca requires ssl-ca"),
         ("tls: {ssl-ca: ca.pem}", "line 3: ssl-ca must be an absolute"),
-        ("tls:\n  replicas: {ssl-cert: /c}", "line 4: ssl-cert and ssl-key belong"),
+        ("tls:\n  replicas: {ssl-cert: /c}", "line 4: ssl-cert and ssl-key must be set together"),
         ("archive:\n  url: file:///a\n  interval: soon", "line 5: "),
-        ("users: " + String(repeating: "[", count: 9999), "line 3: it is nested"),
+        ("users: " + String(repeating: "[", count: 9999), "line 3: the value is nested"),
     ])
     func `a mistake is named with its line`(lines: String, wanted: String) {
         let found = problem("cluster: shop\nnodes: kb1, kb2\n" + lines) ?? ""
@@ -175,7 +176,7 @@ import Testing
             try ClusterAccess(try ConnectionOptions.parse(options), environment: environment).explained(silence)
         }
         #expect(try explained("--admin", "http://other:1") == silence)
-        #expect(try explained("-c", "shop").hint?.hasSuffix("kingbus-ctl -c shop bypass lets them go on") == true)
+        #expect(try explained("-c", "shop").hint?.hasSuffix("kingbus-ctl -c shop bypass unblocks them") == true)
     }
 
     @Test func `the password of repl in the cluster's file is found by the name, and is only for its nodes`() throws {

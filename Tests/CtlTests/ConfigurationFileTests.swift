@@ -30,13 +30,13 @@ import Testing
     }
 
     @Test(arguments: [
-        ("\nadmni: http://a:1", "line 2: 'admni' is not a setting (did you mean 'admin'?)"),
-        ("token: topsecret", "line 1: a token must not"),
-        ("token-file: topsecret\ntoken-file: x", "line 2: token-file is given twice"),
-        ("admin http://a:1", "line 1: this is not a setting"),
-        ("token-file: 0123456789abcdef0123456789abcdef", "line 1: a token must not"), ("token-file:", "line 1: a value is missing"),
+        ("\nadmni: http://a:1", "line 2: unknown setting 'admni' (did you mean 'admin'?)"),
+        ("token: topsecret", "line 1: tokens are not allowed"),
+        ("token-file: topsecret\ntoken-file: x", "line 2: token-file is specified twice"),
+        ("admin http://a:1", "line 1: expected NAME: VALUE"),
+        ("token-file: 0123456789abcdef0123456789abcdef", "line 1: tokens are not allowed"), ("token-file:", "line 1: a value is missing"),
         ("admin: *topsecret", "line 1: a value cannot begin with *"), ("tls-ca: 'topsecret", "line 1: the quotes"),
-        ("tls-ca:\n- topsecret", "line 1: tls-ca needs one value"), ("tls-ca: a\n admin: topsecret", "line 2: the indentation"),
+        ("tls-ca:\n- topsecret", "line 1: tls-ca must be a single value"), ("tls-ca: a\n admin: topsecret", "line 2: the indentation"),
     ]) func `an error names the file and the line, and shows no value`(text: String, message: String) throws {
         let error = try #require(throws: ToolError.self) { try parse(text) }
         #expect(error.code == .usage)

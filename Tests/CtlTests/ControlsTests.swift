@@ -44,7 +44,7 @@ import Testing
                 db2     no    a
                 db3     yes   b
 
-                these writes at the primary would delay the change, or fail in it:
+                these writes on the primary would delay the switchover, or fail during it:
                 SESSION  USER  TIME  ROWS  STATEMENT
                 12       app   40 s  7     -
 
@@ -55,6 +55,7 @@ import Testing
         let event = HistoryEventAnswer(
             number: 1, time: "T", kind: .init(rawValue: "promoted"), message: "m", epoch: 2, seconds: 0.5, hookFailure: "h")
         #expect(
-            HistoryAnswer(events: [event]).text.hasSuffix("T     promoted  -   m; 0.5 s after the change began; the hook has failed: h\n"))
+            HistoryAnswer(events: [event]).text.hasSuffix(
+                "T     promoted  -   m; 0.5 s after the primary change started; the hook failed: h\n"))
     }
 }

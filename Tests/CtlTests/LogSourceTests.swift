@@ -84,7 +84,7 @@ private func cut(after number: Int, isEnd: Bool = false) -> LocateAnswer {
         let rows = (37...44).map { transaction($0) }
         let search = await Self.search([transaction(12)] + statements + rows, timeout: .seconds(3600))
         #expect(search.answer.earlier == statements + rows.suffix(5) && search.failure == nil)
-        #expect(search.text(of: "shop.t").hasSuffix("back to T20. To go on, use --gtid \(source):20\n"))
+        #expect(search.text(of: "shop.t").hasSuffix("back to T20. To continue, use --gtid \(source):20\n"))
     }
 
     @Test func `its timeout ends it, and it is undecided only if it has found nothing`() async {
@@ -97,7 +97,8 @@ private func cut(after number: Int, isEnd: Bool = false) -> LocateAnswer {
         let search = await Self.search([transaction(12)], timeout: .seconds(3600), segments: LocateListing.maxSegments / 2)
         #expect(search.isUndecided && search.failure == nil && search.answer.searchedSegments == LocateListing.maxSegments)
         let text = search.text(of: "shop.t")
-        #expect(text.contains("back to T30. The older log was not searched") && text.contains("--all") && text.hasSuffix(":30\n"))
+        #expect(text.contains("back to T30. The older part of the log was not searched"))
+        #expect(text.contains("--all") && text.hasSuffix(":30\n"))
     }
 
     @Test func `a search of the whole log has no limit`() async {

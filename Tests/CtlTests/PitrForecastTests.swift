@@ -79,7 +79,7 @@ import Testing
     @Test("errant transactions of the backup get other advice than the server's own, and can be accepted")
     func errant() throws {
         var copied = try plan("1-10,\(Self.other):1")
-        #expect(refusal(copied).contains("they are in the backup") && refusal(copied).hasSuffix("--accept-errant \(Self.other):1"))
+        #expect(refusal(copied).contains("they came with the backup") && refusal(copied).hasSuffix("--accept-errant \(Self.other):1"))
         #expect(try refusal(plan("1-10,\(Self.own):1")).contains("restore the backup again"))
         copied.acceptedErrant = try GTIDSet(parsing: "\(Self.other):1,\(Self.own):1,\(Self.source):20")
         #expect(refusal(copied) == "accepted")
@@ -145,7 +145,7 @@ import Testing
     @Test("missing tables name their cause: a dump of one database, or one that is not fully loaded")
     func missingTables() throws {
         #expect(try refusal(forecast(["CREATE TABLE t (a INT)", "rows shop.t", "rows shop.orders"])) == "accepted")
-        #expect(try refusal(forecast(["rows crm.log"])).hasSuffix("recover only them: --database shop"))
+        #expect(try refusal(forecast(["rows crm.log"])).hasSuffix("recover only those databases, use --database shop"))
         #expect(try refusal(forecast(["CREATE TABLE crm.t (a INT)"])).hasSuffix("--database shop"))
         #expect(try refusal(forecast(["rows crm.log"], filter: Self.shop)) == "accepted")
         #expect(try refusal(forecast(["rows shop.stock"])).contains("not fully loaded"))
@@ -161,7 +161,7 @@ import Testing
         }
         #expect(try outcome("shop_restored", "CREATE TABLE") == "accepted")
         #expect(try outcome("kingbus_flashback", "CREATE TABLE IF NOT EXISTS") == "accepted")
-        #expect(try outcome("crm", "CREATE TABLE IF NOT EXISTS").contains("it lacks tables that the log changes: crm.t"))
+        #expect(try outcome("crm", "CREATE TABLE IF NOT EXISTS").contains("it is missing tables that the cluster log changes: crm.t"))
     }
 
     @Test("a filter leaves out both halves of an XA transaction of other tables")
@@ -224,7 +224,7 @@ import Testing
         analysis.take(try QueryEvent(decoding: bytes.span.bytes, checksum: .none), of: try GTID(parsing: "\(Self.source):12"), at: 0)
         let altering = PitrForecast(plan: rows.plan, analysis: analysis, contents: rows.contents)
         try altering.check(systemTimeZone: "UTC")
-        #expect(refusal { try altering.check(systemTimeZone: "CET") }.contains("time zone UTC and the primary's in CET"))
+        #expect(refusal { try altering.check(systemTimeZone: "CET") }.contains("time zone is UTC but the primary's is CET"))
     }
 
     @Test("a time without a zone is refused if only UTC puts a DROP before the cut")

@@ -36,7 +36,7 @@ import Testing
     @Test("a backup with one transaction after the cut is refused, also if it lacks earlier ones")
     func gaps() throws {
         #expect(try refusal(plan(server("1-7:9-10"))) == "accepted")
-        #expect(try refusal(plan(server("1-10:21"))).hasSuffix("after the cut: \(Self.source):21"))
+        #expect(try refusal(plan(server("1-10:21"))).hasSuffix("after the recovery point: \(Self.source):21"))
         #expect(try refusal(plan(server("1-10")), purged: "1-11").hasSuffix("has purged: \(Self.source):11"))
         #expect(try refusal(plan(server("1-10"), skip: "11"), purged: "1-11") == "accepted")
     }
@@ -45,8 +45,9 @@ import Testing
     func skips() throws {
         let note = try plan(server(), skip: "15").note
         #expect(try refusal(plan(server("1-12:15", note: note), skip: "15:17")) == "accepted")
-        #expect(try refusal(plan(server("1-12:15", note: note))).contains("has skipped \(Self.source):15"))
-        #expect(try refusal(plan(server("1-12:15", note: note), skip: "12:15")).hasSuffix("already: \(Self.source):12"))
+        #expect(try refusal(plan(server("1-12:15", note: note))).contains("recovery skipped \(Self.source):15"))
+        let executed = try refusal(plan(server("1-12:15", note: note), skip: "12:15"))
+        #expect(executed.hasSuffix("already executed GTIDs listed in --skip: \(Self.source):12"))
         // It was interrupted before it skipped anything.
         #expect(try refusal(plan(server(note: note))) == "accepted")
     }
@@ -63,19 +64,19 @@ import Testing
         }
         #expect(try refusal() == "accepted")
         #expect(try refusal { $0.version = "5.6.51" }.hasSuffix("MySQL 5.6.51"))
-        #expect(try refusal { $0.variables["group_replication_group_name"] = Self.source }.hasSuffix("Group Replication"))
+        #expect(try refusal { $0.variables["group_replication_group_name"] = Self.source }.hasSuffix("Group Replication member"))
         // Without a note, the channel is somebody else's.
         #expect(try refusal { $0.channels = [ReplicationChannel(name: PitrPlan.channel)] }.contains("a stopped replication"))
         var gone = try #require(status.replicas.first)
         gone.serverUUID = Self.own
         status.goneReplicas = [GoneReplica(gone, lastSeen: "")]
-        #expect(try refusal().contains("server_uuid of the replica"))
+        #expect(try refusal().contains("server_uuid as the replica"))
         registered = [
             ServerStatus(
                 name: "db2", address: "db2:3306", serverUUID: Self.own, role: .replica, standing: .member, priority: 100, version: nil,
                 readOnly: nil, lagSeconds: nil, missingGTIDSet: nil, surplusGTIDSet: nil, reachedBy: [], problems: [])
         ]
-        #expect(try refusal().contains("server_uuid of the registered server db2"))
+        #expect(try refusal().contains("server_uuid as the registered server db2"))
     }
 
     @Test("a server that minds the letter case of names is refused if the primary ignores it")

@@ -9,8 +9,8 @@ import Testing
 
 @Suite struct ProxyCommandTests {
     @Test(arguments: [
-        ("--writers /run/mysql.sock", "cannot be a Unix socket"), ("--readers db1", "--readers is not an address"),
-        ("--wait soon", "is not a time"), ("--zone a/b", "a zone has"),
+        ("--writers /run/mysql.sock", "cannot be a Unix socket"), ("--readers db1", "--readers must be an address"),
+        ("--wait soon", "is not a duration"), ("--zone a/b", "a zone name must have"),
     ]) func `a wrong option is refused with the reason`(line: String, reason: String) throws {
         let error = try #require(throws: (any Error).self) { try ProxyCommand.parse(line.split(separator: " ").map(String.init)) }
         #expect(ProxyCommand.message(for: error).contains(reason))
@@ -34,7 +34,7 @@ import Testing
             ProxyStatus(name: "app2:6446", epoch: 4, silentSeconds: 20, following: false),
         ]
         let text = StatusText(status: status, palette: Palette(isOn: false)).text
-        #expect(text.contains(/PROXY +EPOCH +STATE\napp2:6446 +4 +silent for 20 ?s\napp1:6446 +5 +follows\n/), "\(text)")
+        #expect(text.contains(/PROXY +EPOCH +STATE\napp2:6446 +4 +no contact for 20 ?s\napp1:6446 +5 +following\n/), "\(text)")
     }
 }
 

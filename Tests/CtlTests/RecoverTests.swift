@@ -31,7 +31,7 @@ import Testing
         try node.forceNewCluster()
 
         let again = try RemainingNode(directory.path)
-        #expect(again.isDone && again.text.contains("only member of its new cluster already"))
+        #expect(again.isDone && again.text.contains("already the only member of its new cluster"))
         let result = again.result(isDone: true)
         #expect((result.lastTerm, result.lastIndex, result.done) == (2, 4, true))
         #expect(result.gtidSet == "\(SampleDirectory.source):1" && result.otherMembers.isEmpty)

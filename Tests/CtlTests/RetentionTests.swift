@@ -22,11 +22,11 @@ import Testing
         #expect(
             answer.text == """
                 purged 2 segments of 3.0 GiB
-                replicas cannot get: \(Self.set)
+                replicas cannot fetch: \(Self.set)
                 held back by a replica connected to n2: 1.0 KiB
                 held back by the consumer cdc: 2.0 KiB
                 held back by the mirror b1: 3 B
-                the consumer old lost what it needs: it is behind by more than is kept for it
+                the consumer old lost segments that it needs: its backlog exceeds its retention limit
 
                 """)
     }
@@ -35,9 +35,9 @@ import Testing
     func planned() throws {
         let rest = #""first_index":null,"purged_gtid_set":"","held_by":[],"exceeded":[]}"#
         let plan: PurgeAnswer = try decoded(#"{"dry_run":true,"segments":1,"bytes":10,"# + rest)
-        #expect(plan.text == "would purge 1 segment of 10 B\nreplicas could no longer get: (empty)\n")
+        #expect(plan.text == "would purge 1 segment of 10 B\nreplicas could no longer fetch: (empty)\n")
         let nothing: PurgeAnswer = try decoded(#"{"dry_run":true,"segments":0,"bytes":0,"# + rest)
-        #expect(nothing.text == "nothing to purge\nreplicas cannot get: (empty)\n")
+        #expect(nothing.text == "nothing to purge\nreplicas cannot fetch: (empty)\n")
     }
 
     @Test(
@@ -59,7 +59,7 @@ import Testing
     func retentionText() throws {
         #expect(RetentionAnswer(retainBytes: 1 << 30, retainAge: 604_800).text == "size  at most 1.0 GiB\nage   at most 7d\n")
         #expect(
-            RetentionAnswer(retainBytes: nil, retainAge: nil, segmentSize: 1 << 20).text.hasSuffix("\nfiles  a new one after 1.0 MiB\n"))
+            RetentionAnswer(retainBytes: nil, retainAge: nil, segmentSize: 1 << 20).text.hasSuffix("\nfiles  rotated after 1.0 MiB\n"))
         #expect(RetentionAnswer(retainBytes: nil, retainAge: 90).text == "size  no limit\nage   at most 90s\n")
     }
 
@@ -75,8 +75,8 @@ import Testing
             name: "cdc", state: .purged, connected: false, holdBytes: 1024, neededIndex: 1, behindBytes: 4096, expandCompressed: false)
         #expect(
             ConsumersAnswer(consumers: [consumer]).text == """
-                CONSUMER  STATE                          CONNECTED  UNSENT  KEPT FOR IT  HOLDS UP TO  EXPAND COMPRESSED
-                cdc       purged: what it needs is gone  no         -       4.0 KiB      1.0 KiB      no
+                CONSUMER  STATE                                  CONNECTED  UNSENT  RETAINED  HOLDS UP TO  EXPAND COMPRESSED
+                cdc       purged: the log that it needs is gone  no         -       4.0 KiB   1.0 KiB      no
 
                 """)
         #expect(ConsumersAnswer(consumers: []).text.hasPrefix("there are no consumers"))

@@ -231,7 +231,7 @@ enum SampleStatus {
     @Test("a set that is executed is committed and applied", arguments: [WaitCondition.Goal.committed, .applied])
     func executed(goal: WaitCondition.Goal) throws {
         #expect(try obstacle(goal, "\(SampleStatus.source):5-23") == nil)
-        #expect(try obstacle(goal, "\(SampleStatus.source):5-25") == "n1 lacks \(SampleStatus.source):24-25")
+        #expect(try obstacle(goal, "\(SampleStatus.source):5-25") == "n1 is missing \(SampleStatus.source):24-25")
     }
 
     @Test("a report from before a node had the set does not count for its replicas")
@@ -240,7 +240,7 @@ enum SampleStatus {
         var condition = WaitCondition(goal: .replicas, wanted: try GTIDSet(parsing: "\(SampleStatus.source):1-23"))
         let old = json.replacing("\"match_index\":42,\"applied_index\":42", with: "\"match_index\":42,\"applied_index\":41")
         #expect(old != json)
-        #expect(try condition.obstacle(in: SampleStatus.status(Array(old.utf8))) == "n1 has not reported yet what replica 7 was sent")
+        #expect(try condition.obstacle(in: SampleStatus.status(Array(old.utf8))) == "n1 has not yet reported what it sent to replica 7")
         // The log grows in the meantime. The entry that was the last at first is enough.
         let new = json.replacing("\"commit_index\":42,\"applied_index\":42", with: "\"commit_index\":50,\"applied_index\":50")
         #expect(try condition.obstacle(in: SampleStatus.status(Array(new.utf8))) == nil)
@@ -252,9 +252,9 @@ enum SampleStatus {
         #expect(try obstacle(.replicas, set) == nil)
         #expect(try obstacle(.replicas, set, SampleStatus.json(replicas: "")) == "no replica is connected")
         let behind = SampleStatus.json(replicas: SampleStatus.replica(lag: "0") + "," + SampleStatus.replica(lag: "3"))
-        #expect(try obstacle(.replicas, set, behind) == "replica 7 at n1 is behind by 3 transactions")
+        #expect(try obstacle(.replicas, set, behind) == "replica 7 on n1 lags by 3 transactions")
         #expect(try obstacle(.replicas, set, SampleStatus.json(replicas: SampleStatus.replica(lag: "null"))) != nil)
-        #expect(try obstacle(.replicas, "\(SampleStatus.source):24") == "n1 lacks \(SampleStatus.source):24")
+        #expect(try obstacle(.replicas, "\(SampleStatus.source):24") == "n1 is missing \(SampleStatus.source):24")
     }
 
     @Test("times are numbers with a unit, seconds without one")

@@ -12,7 +12,8 @@ import Testing
         #expect(TestHookCommand.warnings(about: [answers[0]], members: ["n1"]) == [])
         #expect(
             TestHookCommand.warnings(about: answers, members: ["n1", "n2", "n3"]) == [
-                "n3 was not tested; it must run, and --admin must name it", "the nodes differ in --failover-hook-timeout",
+                "n3 was not tested; it must be running and listed in --admin",
+                "the nodes have different values for --failover-hook-timeout",
                 "only some nodes have --failover-hook-required",
             ])
     }

@@ -79,7 +79,7 @@ import Testing
         answer.replicas = [replica(lag: 0)]
         (servers.next, servers.paused) = (nil, "the cluster is in maintenance")
         let lines = try screen(answer, servers)
-        #expect(lines.contains("failover  no server is next; paused: the cluster is in maintenance"), "\(lines)")
+        #expect(lines.contains("failover  no candidate; paused: the cluster is in maintenance"), "\(lines)")
         for name in ["the cluster", "db3"] { #expect(lines.contains("\(name) is in maintenance until noon (1h30m): new disks")) }
         #expect(lines.count { $0.starts(with: /(n|db)[1-3]\s\s/) } == 6 && lines.count <= 24 && !lines.contains { $0.hasPrefix("REPLICA") })
     }
@@ -102,7 +102,7 @@ import Testing
         let view = try #require(picture.view(at: start + .seconds(2)))
         #expect(view.status.node == "n2")
         #expect(view.status.members.map(\.reachable) == [false, true, false])
-        #expect(view.status.alerts.first?.message.hasPrefix("member n1 does not answer: http://n1:1 (Connection refused)") == true)
+        #expect(view.status.alerts.first?.message.hasPrefix("member n1 does not respond: http://n1:1 (Connection refused)") == true)
         #expect(view.outcome == .degraded)
         let lines = TopText(view: view, palette: Palette(isOn: false)).lines()
         #expect(lines.contains { $0.wholeMatch(of: /n1 +- +unreachable +- +- +- .*/) != nil })
@@ -115,7 +115,7 @@ import Testing
         picture.add(answer, from: "http://proxy:1", at: start)
         let view = try #require(picture.view(at: start + .seconds(30)))
         let lines = TopText(view: view, palette: Palette(isOn: false)).lines()
-        #expect(lines[0] == "cluster c: no node has answered for 30 s" && view.outcome == .degraded)
+        #expect(lines[0] == "cluster c: no node has responded for 30 s" && view.outcome == .degraded)
         #expect(lines.count == 6 && lines.suffix(3).allSatisfy { $0.contains(" unreachable ") }, "\(lines)")
     }
 
@@ -157,7 +157,7 @@ import Testing
         #expect(view.replicaRates == ["n2/7": 5])
         let lines = TopText(view: view, palette: Palette(isOn: false)).lines()
         #expect(lines.contains("log       committed to 9, 10 transactions/s"))
-        #expect(lines.contains("cdc       held   yes        14 transactions  2.0 KiB      5 transactions/s"))
+        #expect(lines.contains("cdc       held   yes        14 transactions  2.0 KiB   5 transactions/s"))
         #expect(lines.contains("db1: run kingbus-ctl failover"))
         var named = TopText(view: view, palette: Palette(isOn: false))
         named.cluster = "shop"

@@ -70,7 +70,7 @@ import Testing
         for name in ["binlog.000002", "relay.000001"] { _ = try server.folder.write(encrypted, name) }
         let error = await #expect(throws: ToolError.self) { try await Self.trim(server, log: "1-6") }
         let message = "\(try #require(error))"
-        #expect(message.contains("binlog_encryption=ON") && message.contains("cannot be cut"))
+        #expect(message.contains("binlog_encryption=ON") && message.contains("cannot be trimmed"))
         #expect(!message.contains("relay") && !message.contains("mysqlbinlog"))
         #expect(try server.current == encrypted)
     }
@@ -96,14 +96,14 @@ import Testing
     @Test func `nothing is cut at a server with the mark of a bypass`() async throws {
         let server = try Server()
         _ = try server.folder.write(Array(#"{"init_replica": {"Value": "/* kingbus_bypass id=1 */"}}"#.utf8), "mysqld-auto.cnf")
-        #expect(try await Self.trim(server, log: "1-6").reason?.contains("the mark of a bypass") == true)
+        #expect(try await Self.trim(server, log: "1-6").reason?.contains("a bypass marker") == true)
         #expect(try server.current == server.binlog)
     }
 
     @Test func `nothing is cut if a client has committed again after one of the transactions`() async throws {
         let server = try Server(threadID: 40)
         let result = try await Self.trim(server, log: "1-6")
-        #expect(result.reason?.contains("has reported \(Self.gtid(7))") == true && result.needsAttention)
+        #expect(result.reason?.contains("\(Self.gtid(7)) must have been confirmed") == true && result.needsAttention)
         #expect(try server.current == server.binlog)
         #expect(try await Self.trim(server, log: "1-7").gtidSet == "\(Self.set("8"))")
     }
@@ -120,7 +120,7 @@ import Testing
     @Test func `nothing is cut after a clean shutdown, from an unknown server, or without the cluster's consent`() async throws {
         let server = try Server()
         var result = try await Self.trim(try Server(flags: []), log: "1-6")
-        #expect(result.reason == "the server was shut down in good order" && !result.needsAttention)
+        #expect(result.reason == "the server was shut down cleanly" && !result.needsAttention)
         result = try await Self.trim(server, log: "1-6", uuid: "another")
         #expect(result.reason?.hasPrefix("the server is not registered") == true)
         result = try await Self.trim(
@@ -182,7 +182,7 @@ import Testing
         let setOpenFileLock: Int32 = 37
         #expect(fcntl(descriptor, setOpenFileLock, &whole) == 0)
         let error = await #expect(throws: ToolError.self) { try await Self.trim(server, log: "1-6") }
-        #expect(error?.reason == "the server runs")
+        #expect(error?.reason == "the server is running")
         #expect(try server.current == server.binlog)
     }
 

@@ -30,7 +30,7 @@ import Testing
         let command = try UsersCommand.Passwd.parse(["repl", "--password-file", path, "--keep-old", "1d"])
         #expect(command.keepOld?.seconds == 86_400)
         let mistake = #expect(throws: (any Error).self) { try UsersCommand.Passwd.parse(["repl", "--keep-old", "xx"]) }
-        #expect(mistake.map { UsersCommand.Passwd.message(for: $0) }?.contains("write a time like 90s, 12h or 1d") == true)
+        #expect(mistake.map { UsersCommand.Passwd.message(for: $0) }?.contains("specify a duration such as 90s, 12h or 1d") == true)
         try Data("s3cret\n".utf8).write(to: URL(filePath: path))
         var warnings: [String] = []
         #expect(try command.newPassword.read(for: "repl") { warnings.append($0) } == "s3cret")

@@ -61,7 +61,7 @@ import Testing
         let agreement = try await verify(Cluster(differsFrom: ["n3": first]))
         #expect(agreement.outcome == .different)
         #expect(agreement.difference == Agreement.Difference(index: first, isFirst: true))
-        #expect(agreement.text.hasSuffix("\nthe logs differ from entry \(first) on: n1, n2 | n3\n"))
+        #expect(agreement.text.hasSuffix("\nthe logs differ from entry \(first) onward: n1, n2 | n3\n"))
     }
 
     @Test("entries that not all nodes have applied are not compared")
@@ -73,7 +73,7 @@ import Testing
     func purged() async throws {
         let agreement = try await verify(Cluster(differsFrom: ["n3": 2], purgedBelow: ["n1": 5]))
         #expect(agreement.difference == Agreement.Difference(index: 5, isFirst: false))
-        #expect(agreement.text.contains("entry 5 on, or an earlier one that is purged: n1, n2 | n3"))
+        #expect(agreement.text.contains("entry 5 onward, or from an earlier entry that was purged: n1, n2 | n3"))
         #expect(
             try await verify(Cluster(differsFrom: ["n3": 6], purgedBelow: ["n1": 3])).difference
                 == Agreement.Difference(index: 6, isFirst: true))

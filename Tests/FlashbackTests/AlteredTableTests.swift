@@ -64,7 +64,7 @@ import Testing
         let (plan, verdict) = try undo.examine([folder.write(script.bytes)])
         guard verdict.outcome == .reversible else {
             return verdict.blockers.map {
-                $0.reason.replacing(#/ \(/\S+ at byte [^)]*\)/#, with: "").replacing(#/; (leave|name|use) .*/#, with: "")
+                $0.reason.replacing(#/ \(/\S+ at byte [^)]*\)/#, with: "").replacing(#/; (exclude|specify|use) .*/#, with: "")
             }
         }
         try undo.write(plan, to: folder.path("undo"))
@@ -128,27 +128,27 @@ import Testing
         arguments: [
             (
                 .update(3), ["ALTER TABLE a MODIFY state ENUM('new','paid')"],
-                "`state` of `shop`.`a` has changed since then, the value 'done' in the row with `id`=1 is not in the new list of values: "
-                    + "ALTER TABLE a MODIFY state ENUM('new','paid')"
+                "`state` of `shop`.`a` was altered later, and the value 'done' in the row with `id`=1 is not in the new ENUM or SET "
+                    + "definition: ALTER TABLE a MODIFY state ENUM('new','paid')"
             ),
             (
                 .delete, ["ALTER TABLE a MODIFY stock DECIMAL(1)", "ALTER TABLE a MODIFY stock TINYINT"],
-                "`stock` of `shop`.`a` has changed since then, the value 20 in the row with `id`=1 does not fit into decimal(1,0): "
+                "`stock` of `shop`.`a` was altered later, and the value 20 in the row with `id`=1 does not fit into decimal(1,0): "
                     + "ALTER TABLE a MODIFY stock DECIMAL(1)"
             ),
             (
                 .delete, ["ALTER TABLE a ADD COLUMN c DOUBLE DEFAULT (RAND())"],
-                "`c` of `shop`.`a` was added, and the value that the row with `id`=1 would have got in it is not known: ALTER TABLE a ADD "
+                "`c` of `shop`.`a` was added later, and its value for the row with `id`=1 is unknown: ALTER TABLE a ADD "
                     + "COLUMN c DOUBLE DEFAULT (RAND())"
             ),
-            (.insert, ["DROP TABLE a"], "`shop`.`a` is gone: DROP TABLE a"),
+            (.insert, ["DROP TABLE a"], "`shop`.`a` no longer exists: DROP TABLE a"),
             (
                 .insert, ["DROP TABLE a", "CREATE TABLE a (id INT)"],
                 "`shop`.`a` was dropped, and another table has its name now: DROP TABLE a; CREATE TABLE a (id INT); if the rows were copied to it, add --rows-copied shop.a"
             ),
             (
                 .insert, ["CREATE TABLE b LIKE a", "RENAME TABLE a TO a_old, b TO a"],
-                "another table took the name of `shop`.`a`, and it is not known whether the rows were copied to it: RENAME TABLE a TO a_old, "
+                "another table replaced `shop`.`a`, and it is unknown whether the rows were copied to it: RENAME TABLE a TO a_old, "
                     + "b TO a; if they were, add --rows-copied shop.a, and if not, --rows-not-copied shop.a"
             ),
             (.insert, ["TRUNCATE TABLE a"], "`shop`.`a` was emptied after the change: TRUNCATE TABLE a"),
@@ -201,7 +201,7 @@ import Testing
         let statement = "ALTER TABLE a ADD c VARCHAR(5) FIRST"
         #expect(
             try Self.result(Self.script(.insert, [statement]), output: .binlog) == [
-                "`c` of `shop`.`a` has changed since then, and a row event needs its definition of today, which is not known: \(statement)"
+                "`c` of `shop`.`a` was altered later, and a row event requires its current definition, which is unknown: \(statement)"
             ])
         let renamed = Self.script(.delete, ["ALTER TABLE a RENAME COLUMN price TO cost"], isFull: false)
         #expect(try Self.binlogRow(renamed) == "a[1, 1, 1, 247] @1=1 @2=10 @3=20 @4=3")
@@ -236,7 +236,7 @@ import Testing
         let narrower = "ALTER TABLE t CONVERT TO CHARACTER SET latin1"
         #expect(
             try Self.result(Self.deletion(of: [Array("Я".utf8)], from: .utf8Text("v"), isFull: true, narrower, text)) == [
-                "`v` of `shop`.`t` has changed since then, the value 'Я' in the row with `id`=1 does not fit into varchar(10) in latin1: "
+                "`v` of `shop`.`t` was altered later, and the value 'Я' in the row with `id`=1 does not fit into varchar(10) in latin1: "
                     + narrower
             ])
     }
@@ -253,8 +253,8 @@ import Testing
         let script = Self.deletion(of: texts.map { Array($0.utf8) }, from: .text("v", collation: nil), isFull: false, statement)
         let today = "CREATE TABLE shop.t (id tinyint, v varchar(20), PRIMARY KEY (id)) CHARSET latin1"
         let refusal =
-            "`v` of `shop`.`t` has changed since then, the value '\(texts[0])' in the row with `id`=1 depends on the character set that the "
-            + "column had, which is not known: \(statement)"
+            "`v` of `shop`.`t` was altered later, and the value '\(texts[0])' in the row with `id`=1 depends on the previous "
+            + "character set of the column, which is unknown: \(statement)"
         let inserts = texts.reversed().map { "INSERT INTO `shop`.`t` (`id`, `v`) VALUES (1, '\($0)');" }
         #expect(try Self.result(script, schema: today) == (isUndone ? inserts : [refusal]))
         let old = try Self.schema(today.replacing("20", with: "10"))
@@ -275,7 +275,7 @@ import Testing
             ["INSERT INTO `shop`.`a` (`id`, `price`, `stock`, `state`) VALUES (1, 10, 20, '\(state)');"]
         }
         let refused = try result(changes, old: Self.definition, trusts: false)
-        #expect(refused.count == 1 && refused[0].hasPrefix("`state` of `shop`.`a` has changed since then"), "\(refused)")
+        #expect(refused.count == 1 && refused[0].hasPrefix("`state` of `shop`.`a` was altered later"), "\(refused)")
         #expect(
             try result(changes, old: Self.definition.replacing("'paid','done'", with: "'done','paid'"), trusts: false) == insert("paid"))
         #expect(try result(changes, old: Self.definition, trusts: true) == insert("done"))
@@ -295,7 +295,7 @@ import Testing
         let open = try verdict(longer, schema: Self.definition)
         #expect(open.outcome == .undecidable && open.blockers.allSatisfy { $0.reason.hasSuffix("with --old-schema") })
         let shorter = try verdict(Self.script(.delete, ["ALTER TABLE a MODIFY state ENUM('new')"]))
-        #expect(shorter.outcome == .irreversible && shorter.blockers.allSatisfy { $0.reason.contains("; leave the row out with --where") })
+        #expect(shorter.outcome == .irreversible && shorter.blockers.allSatisfy { $0.reason.contains("; exclude the row with --where") })
         let otherType = try verdict(Self.script(.delete, ["ALTER TABLE a MODIFY price JSON"])).blockers.map(\.reason)
         #expect(otherType.count == 1 && otherType[0].contains("all values of the column") && !otherType[0].contains("--where"))
         for (algorithm, outcome) in [("ALGORITHM=INSTANT", Verdict.Outcome.reversible), ("ALGORITHM COPY", .undecidable)] {
@@ -314,7 +314,8 @@ import Testing
         for (change, isLost) in [(Change.delete, true), (.update(1), true), (.update(2), false), (.insert, false)] {
             let found = try verdict(Self.script(change, ["ALTER TABLE a DROP price"]))
             #expect(found.outcome == .reversible)
-            #expect(found.warnings.contains { $0.hasPrefix("`price` of `shop`.`a` is gone, so its old values are not restored") } == isLost)
+            let warning = "`price` of `shop`.`a` was dropped, so its old values are not restored"
+            #expect(found.warnings.contains { $0.hasPrefix(warning) } == isLost)
         }
     }
 
@@ -347,7 +348,7 @@ import Testing
             (
                 0b10, [1],
                 [
-                    "`v` of `shop`.`a` has changed since then, the value NULL in the row with `id`=1 does not fit into a NOT NULL column: "
+                    "`v` of `shop`.`a` was altered later, and the value NULL in the row with `id`=1 is not allowed in a NOT NULL column: "
                         + statement
                 ]
             ), (0, [1, 2], []),
@@ -516,11 +517,11 @@ import Testing
         func warnings(_ statements: [String]) throws -> [String] {
             let folder = try TemporaryFolder()
             let warnings = try UndoEngine.rowsOnly.examine([folder.write(Self.script(.delete, statements).bytes)]).verdict.warnings
-            return warnings.filter { !$0.hasPrefix("a binlog holds the values of ENUM and SET columns as numbers") }
+            return warnings.filter { !$0.hasPrefix("a binlog stores ENUM and SET values as numbers") }
         }
         #expect(try warnings(["ALTER TABLE b DROP COLUMN price", "DROP TABLE c", "CREATE TABLE d (id INT)", "TRUNCATE TABLE b"]) == [])
         let told = try warnings(["TRUNCATE TABLE a"])
         #expect(
-            told.count == 1 && told[0].hasPrefix("after changes to be undone, rows of `shop`.`a` were removed or added without row events"))
+            told.count == 1 && told[0].hasPrefix("after the selected changes, rows of `shop`.`a` were removed or added without row events"))
     }
 }

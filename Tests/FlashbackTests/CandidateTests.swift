@@ -60,7 +60,7 @@ import ToolArguments
         #expect(try log.list() == ["1 00:00:00 several 20 UPDATE shop.items: price (20 transactions of 1 row)"])
         #expect(try Candidates(blocked: [], log.walk).total.mayHaveSeveralThreads)
         for _ in 0..<20 { log.update("stock", thread: nil) }
-        #expect(try CandidateText.warnings(Candidates(blocked: [], log.walk)).joined().contains("may mix the accident"))
+        #expect(try CandidateText.warnings(Candidates(blocked: [], log.walk)).joined().contains("may mix bad changes"))
     }
 
     @Test("a script on one thread is one line, and choosing it takes all of its transactions and no others")

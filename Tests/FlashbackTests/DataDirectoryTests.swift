@@ -58,7 +58,7 @@ import Testing
         try killed.write(commit: 1)
         let verdict = try UndoEngine(output: .binlog).examine(namesSegment ? try killed.segments : [killed.path]).verdict
         #expect(verdict.transactionCount == 0)
-        #expect(verdict.warnings.count { $0.contains("the events after entry 1 are left out") } == 1)
+        #expect(verdict.warnings.count { $0.contains("the events after entry 1 are skipped") } == 1)
     }
 
     @Test func `a warning has only the beginning of a long GTID set`() throws {
@@ -87,7 +87,7 @@ import Testing
         let killed = try SampleDirectory()
         try killed.write()
         let warnings = try killed.segments.map { try UndoEngine(output: .binlog).examine([$0]).verdict.warnings }
-        #expect(warnings.map { $0.contains { $0.contains("are left out") } } == [false, true])
+        #expect(warnings.map { $0.contains { $0.contains("are skipped") } } == [false, true])
     }
 
     @Test("a log without all committed entries is refused, wherever it ends")

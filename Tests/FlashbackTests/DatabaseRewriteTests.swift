@@ -64,7 +64,7 @@ import Testing
         let input = try folder.write(Self.script.bytes)
         #expect { try Self.undo(.binlog, "SHOP->copy").examine([input]) } throws: { ($0 as? ToolError)?.code == .usage }
         let warnings = try Self.undo(.binlog, "shpo->copy").examine([input]).verdict.warnings
-        #expect(warnings.contains { $0.contains("is in a database `shpo`") })
+        #expect(warnings.contains { $0.contains("no changes were found in the database `shpo`") })
     }
 
     @Test("a schema may have the old names or the new ones")

@@ -45,7 +45,7 @@ import Testing
         let folder = try TemporaryFolder()
         let path = try folder.write(BinlogScript.oneInsert.bytes)
         let error = #expect(throws: ToolError.self) { try undo.examine([path]) }
-        #expect(error?.code == .usage && error?.reason.contains("does not leave out `shop`.`a`") == true)
+        #expect(error?.code == .usage && error?.reason.contains("does not exclude `shop`.`a`") == true)
     }
 
     @Test("two tables whose names differ only by letter case can be told apart")
@@ -64,7 +64,10 @@ import Testing
         "there is a warning for a filter that matches nothing",
         arguments: [
             (["--exclude-table", "b"], "--exclude-table b matches no table"), (["--gtid", ""], "--gtid is empty"),
-            (["--exclude-gtid", "00000000-0000-0001-0000-000000000002:2"], ":2 of --exclude-gtid matches no transaction"),
+            (
+                ["--exclude-gtid", "00000000-0000-0001-0000-000000000002:2"],
+                "--exclude-gtid 00000000-0000-0001-0000-000000000002:2 matches no transaction"
+            ),
             (["--server-id", "2"], "--server-id 2 matches no transaction"), (["--type", "delete"], "--type delete selects nothing"),
             (["--since", "2020-01-01T00:00:00Z"], "no transaction was committed at 2020-01-01T00:00:00Z or later"),
             (["--stop-position", "4"], "the filters select no transaction"),
@@ -97,7 +100,8 @@ import Testing
             let database = DatabaseSchema(tables: try TableSchema.tables(parsing: Array(schema.utf8)), knowsForeignKeys: true)
             undo.schema = SchemaStore(database, of: "mysql://db", isLive: true, logLine: { _ in })
             let folder = try TemporaryFolder()
-            return try undo.examine([folder.write(script.bytes)]).verdict.warnings.filter { $0.contains("rows that are gone (`fk`)") }
+            let verdict = try undo.examine([folder.write(script.bytes)]).verdict
+            return verdict.warnings.filter { $0.contains("rows that no longer exist (`fk`)") }
         }
         #expect(try warnings("--exclude-table", "orders").count == 1)
         #expect(try warnings("--table", "items").count == 1)

@@ -51,7 +51,7 @@ import Testing
         undo.logLine = { told.append($0) }
         let verdict = try Self.examine(piped: bytes, at: folder.path("pipe"), undo)
         #expect(verdict.outcome == .reversible && verdict.transactionCount == 1)
-        #expect(told.count == 1 && told[0].hasPrefix("\(bytes.count) bytes of the input were copied into "))
+        #expect(told.count == 1 && told[0].hasPrefix("copied \(bytes.count) bytes of the input to temporary files in "))
         #expect(try folder.names == ["pipe"])
     }
 
@@ -71,7 +71,7 @@ import Testing
         undo.schema = SchemaStore(DatabaseSchema(tables: tables, knowsForeignKeys: true), of: "today", isLive: true, logLine: { _ in })
         let path = folder.path("pipe")
         let reasons = try Self.examine(piped: script.bytes, at: path, undo).warnings
-        let reason = "`v` of `shop`.`a` is gone, so its old values are not restored: ALTER TABLE a DROP COLUMN v (\(path) at byte "
+        let reason = "`v` of `shop`.`a` was dropped, so its old values are not restored: ALTER TABLE a DROP COLUMN v (\(path) at byte "
         #expect(reasons.map { $0.hasPrefix(reason) } == [true], "\(reasons)")
     }
 
@@ -97,7 +97,7 @@ import Testing
         let path = try folder.write(Self.anonymous(), "binlog.000001")
         let other = folder.path("other")
         #expect(link(path, other) == 0)
-        #expect { try Self.examine([path, other]) } throws: { "\($0)".contains("it is there twice") }
+        #expect { try Self.examine([path, other]) } throws: { "\($0)".contains("this input was specified twice") }
     }
 
     @Test("a copy of a file without GTIDs is refused, compressed or cut short")
@@ -110,7 +110,7 @@ import Testing
         var longer = bytes
         longer += bytes[BinlogMagic.plain.count...]
         for copy in [archive, try folder.write(longer, "copy")] {
-            #expect { try Self.examine([path, copy]) } throws: { "\($0)".contains("it is there twice: \(path) has the same changes") }
+            #expect { try Self.examine([path, copy]) } throws: { "\($0)".contains("duplicate input: \(path) contains the same changes") }
             #expect(throws: ToolError.self) { try Self.examine([path, later, copy]) }
         }
         #expect(throws: ToolError.self) { try Self.examine([later, archive]) }
@@ -125,17 +125,17 @@ import Testing
             try folder.write(Self.anonymous(time: UInt32(100 * number), previous: previous), "binlog.00000\(number)")
         }
         #expect(try Self.examine(files).warnings == [])
-        #expect { try Self.examine([files[1], files[0]]) } throws: { "\($0)".contains("it was written before \(files[1])") }
+        #expect { try Self.examine([files[1], files[0]]) } throws: { "\($0)".contains("this file was written before \(files[1])") }
         #expect(
             try Self.examine([files[0], files[2]]).warnings == [
-                "between \(files[0]) and \(files[2]), files are missing: their changes are not taken into account"
+                "binlog files are missing between \(files[0]) and \(files[2]): their changes are not taken into account"
             ])
         let late = try folder.write(Self.anonymous(time: 50, previous: previous), "late")
-        #expect(try Self.examine([files[0], late]).warnings.map { $0.contains("was begun before") } == [true])
+        #expect(try Self.examine([files[0], late]).warnings.map { $0.contains("has an earlier start time than") } == [true])
         // The file's own name counts, and not that of a link.
         let link = folder.path("link")
         #expect(symlink("binlog.000001", link) == 0)
-        #expect { try Self.examine([files[1], link]) } throws: { "\($0)".contains("it was written before \(files[1])") }
+        #expect { try Self.examine([files[1], link]) } throws: { "\($0)".contains("this file was written before \(files[1])") }
     }
 
     @Test("a file without GTIDs that is missing between others with some is found by the names")
@@ -151,7 +151,7 @@ import Testing
             try folder.write(Self.anonymous(time: 300, previous: source + "1"), "binlog.000003"),
         ]
         #expect(try Self.examine(files).warnings.map { $0.contains("files are missing") } == [true])
-        #expect { try Self.examine(files.reversed()) } throws: { "\($0)".contains("in the order in which they were written") }
+        #expect { try Self.examine(files.reversed()) } throws: { "\($0)".contains("in chronological order") }
     }
 
     @Test("for an input of MariaDB, there is a warning that no UUID can match")
@@ -160,7 +160,7 @@ import Testing
         undo.transactions.included = try GTIDSet(parsing: "00000000-0000-0001-0000-000000000002:1")
         let verdict = try Self.examine([Corpus.path("rows-mariadb-10.11.000002")], undo)
         #expect(verdict.transactionCount == 0)
-        #expect(verdict.warnings.contains { $0.contains("--gtid names only MySQL's, so nothing in it can match") })
+        #expect(verdict.warnings.contains { $0.contains("--gtid specifies only MySQL GTIDs, so nothing in this input can match") })
         undo.transactions = TransactionFilter(included: try GTIDSelection(parsing: "0-1-1:999999"), excluded: nil)
         #expect(try !Self.examine([Corpus.path("rows-mariadb-10.11.000002")], undo).warnings.contains { $0.contains("can match") })
     }

@@ -61,7 +61,7 @@ import Testing
         for (later, shadow) in [(Self.ghost, "_a_gho"), (Array(Self.ghost.dropLast()), "_a_ghc"), (triggered, "_a_new")] {
             let (lines, warnings) = try Self.result(later, schema: schema)
             #expect(lines == [Self.undone])
-            #expect(warnings.contains { $0.hasPrefix("changes of `shop`.`\(shadow)` are left out") }, "\(warnings)")
+            #expect(warnings.contains { $0.hasPrefix("changes to `shop`.`\(shadow)` are skipped") }, "\(warnings)")
         }
     }
 
@@ -82,7 +82,7 @@ import Testing
         let later = ["CREATE TABLE b LIKE a", "rows b", "RENAME TABLE a TO old, b TO a"]
         #expect(
             try Self.result(later) { $0.hints.copied = [TablePattern("shop.a")] }.lines == [
-                "the rows of `shop`.`b` are copies from the table whose name it took: \(later[2]); leave them out with --exclude-table shop.b"
+                "the rows of `shop`.`b` were copied from the table that it replaced: \(later[2]); exclude them with --exclude-table shop.b"
             ])
         let spared = try Self.result(later) { undo in
             undo.hints.copied = [TablePattern("shop.a")]
@@ -95,7 +95,7 @@ import Testing
     func filledAfterSwap() throws {
         let later = ["RENAME TABLE b TO old", "CREATE TABLE b LIKE old", "rows b"]
         let lines = try Self.result(later) { $0.hints.copied = [TablePattern("shop.b")] }.lines
-        #expect(lines.count == 1 && lines[0].hasPrefix("rows that were inserted into `shop`.`b` may be copies"), "\(lines)")
+        #expect(lines.count == 1 && lines[0].hasPrefix("rows inserted into `shop`.`b` may have been copied"), "\(lines)")
     }
 
     @Test("a warning names the table that is changed, if another one has the old name")
@@ -103,7 +103,7 @@ import Testing
         let later = ["RENAME TABLE a TO old", "CREATE TABLE a LIKE old"]
         let (lines, warnings) = try Self.result(later)
         #expect(lines == [Self.undone.replacing("`a`", with: "`old`")])
-        #expect(warnings.count == 1 && warnings[0].hasPrefix("changes of `shop`.`a` are undone in `shop`.`old`"), "\(warnings)")
+        #expect(warnings.count == 1 && warnings[0].hasPrefix("changes to `shop`.`a` are undone in `shop`.`old`"), "\(warnings)")
         #expect(try Self.result(later) { $0.hints.copied = [TablePattern("a")] } == ([Self.undone], []))
         #expect(try Self.result([later[0]]).warnings == [])
     }
@@ -147,6 +147,6 @@ import Testing
         undo.schema = SchemaStore(database, of: "today", isLive: false, logLine: { _ in })
         let folder = try TemporaryFolder()
         let blockers = try undo.examine([folder.write(script.bytes)]).verdict.blockers
-        #expect(blockers.contains { $0.reason.contains("`shop`.`c` refers ON DELETE CASCADE") })
+        #expect(blockers.contains { $0.reason.contains("`shop`.`c` references with ON DELETE CASCADE") })
     }
 }

@@ -51,13 +51,13 @@ import Testing
             try Self.undo(schema).examine([folder.write(script.bytes)]).verdict.blockers.map(\.reason)
         }
         for script in [Self.script(key: []), Self.script(key: [0, 1]), Self.script(key: [0], of: .year)] {
-            #expect(try blockers(script).map { $0.contains("needs a primary key of one integer column") } == [true])
+            #expect(try blockers(script).map { $0.contains("requires a primary key of one integer column") } == [true])
         }
         let child = """
             CREATE TABLE shop.a (v tinyint, id tinyint PRIMARY KEY); USE shop;
             CREATE TABLE c (p tinyint, CONSTRAINT fk FOREIGN KEY (p) REFERENCES a (id));
             """
-        #expect(try blockers(Self.script(key: [1]), child).map { $0.contains("`shop`.`c` refers to `id` of `shop`.`a`") } == [true])
+        #expect(try blockers(Self.script(key: [1]), child).map { $0.contains("`shop`.`c` references `id` of `shop`.`a`") } == [true])
     }
 
     @Test("it is only for sql and for deleted rows", .enabled(if: runsAllTests))

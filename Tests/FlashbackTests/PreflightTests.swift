@@ -45,7 +45,7 @@ import Testing
             ("SAVEPOINT s", nil), ("RELEASE SAVEPOINT s", nil), ("SET @@SESSION.GTID_NEXT='AUTOMATIC'", nil),
             ("DROP /*!40005 TEMPORARY */ TABLE IF EXISTS `x`", nil), ("/* c */ create temporary table x (a int)", nil),
             ("UPDATE a SET b=1", "1: a statement without row images: UPDATE a SET b=1"),
-            ("ROLLBACK TO s", "1: a ROLLBACK, which undid some of the rows before it and not others"),
+            ("ROLLBACK TO s", "1: a ROLLBACK that rolled back only some of the preceding row changes"),
             ("drop\ttable  x", "1: DDL: drop table x"),
             ("/*!50001 CREATE VIEW v AS SELECT 1 */", "1: DDL: /*!50001 CREATE VIEW v AS SELECT 1 */"),
             ("/*!999999 ANALYZE */ TRUNCATE TABLE t", "1: a statement without row images: /*!999999 ANALYZE */ TRUNCATE TABLE t"),
@@ -99,7 +99,7 @@ import Testing
             #expect(try undo.examine([path]).verdict.transactionCount == count, "\(start) to \(stop ?? 0)")
         }
         for (start, reason) in [
-            (second + 1, "is inside the event that ends here"), (begin, "is inside the transaction that begins here; use \(second) "),
+            (second + 1, "is inside the event that ends here"), (begin, "is inside the transaction that starts here; use \(second) "),
             (end + 1, "the file ends before --start-position"),
         ] {
             var undo = UndoEngine(output: .binlog)
@@ -119,7 +119,7 @@ import Testing
         script.rows(.writeRows, 1, [[2]])
         script.commit()
         let told = try Self.blockers(script, UndoEngine(output: .sql))
-        #expect(told.count == 1 && told[0].hasPrefix("2: the binlog does not name the columns of `shop`.`a`"))
+        #expect(told.count == 1 && told[0].hasPrefix("2: SQL output requires the column names of `shop`.`a`"))
     }
 
     @Test("an event of an unknown type is an obstacle in each transaction that has one")
@@ -138,7 +138,7 @@ import Testing
         let folder = try TemporaryFolder()
         let path = try folder.write(BinlogScript.oneInsert.bytes)
         #expect { try UndoEngine(output: .binlog).examine([path, path]) } throws: {
-            ($0 as? ToolError)?.code == .failure && "\($0)".contains("is there twice")
+            ($0 as? ToolError)?.code == .failure && "\($0)".contains("was specified twice")
         }
     }
 
@@ -159,7 +159,7 @@ import Testing
         let folder = try TemporaryFolder()
         let path = try folder.write(BinlogScript.oneInsert.bytes)
         let undo = UndoEngine(output: .binlog)
-        #expect { try undo.write(undo.examine([path]).plan, to: path) } throws: { "\($0)".contains("it is an input") }
+        #expect { try undo.write(undo.examine([path]).plan, to: path) } throws: { "\($0)".contains("the output file is also an input") }
         #expect(try folder.names == ["binlog.000001"])
     }
 
@@ -178,9 +178,9 @@ import Testing
         script.commit()
         #expect(
             try Self.blockers(script) == [
-                "1: a DELETE from `shop`.`a` does not hold column 2: binlog_row_image was not FULL",
-                "1: an UPDATE of `shop`.`a` does not hold the old value of column 2: binlog_row_image was not FULL",
-                "1: an INSERT into `shop`.`a` holds neither column 3 nor a primary key that the binlog names: binlog_row_image was "
+                "1: the row image of a DELETE from `shop`.`a` is missing column 2: binlog_row_image was not FULL",
+                "1: an UPDATE of `shop`.`a` was logged without the old value of column 2: binlog_row_image was not FULL",
+                "1: the row image of an INSERT into `shop`.`a` contains neither column 3 nor a known primary key: binlog_row_image was "
                     + "not FULL",
             ])
     }
@@ -237,7 +237,7 @@ import Testing
             let path = try folder.write(script.bytes)
             let verdict = try undo.examine([path]).verdict
             #expect(verdict.transactionCount == 2)
-            #expect(verdict.warnings == ["transaction \(Self.gtid)2 in \(path) was never finished, and is left out"])
+            #expect(verdict.warnings == ["transaction \(Self.gtid)2 in \(path) is incomplete and is skipped"])
             try undo.undo([path], to: folder.path("undo"))
             let rows = try RowChanges.read(folder.path("undo")).transactions.flatMap { $0.flatMap { $0.map(\.before) } }
             #expect(rows == [["3"], ["1"]])
@@ -254,7 +254,7 @@ import Testing
         script.commit()
         #expect(
             try Self.blockers(script) == [
-                ": an INCIDENT: the binlog lost changes here", "1: an event of a type that is not known (99)",
+                ": an INCIDENT event: changes are missing from the binlog here", "1: an event of unknown type (99)",
             ])
     }
 
@@ -319,7 +319,7 @@ import Testing
             undo.transactions.included = try GTIDSet(parsing: Self.gtid + set)
             return try Self.warnings(script, undo).filter { !$0.contains("ON DELETE CASCADE") }.map { $0.prefix { $0 != "(" } }
         }
-        let kept = "changes of `shop`.`a` are kept, although they are later than undone ones "
+        let kept = "later changes to `shop`.`a` are not undone "
         #expect(try warnings("1") == [kept[...]])
         #expect(try warnings("1-2") == [kept[...]])
         #expect(try warnings("2") == [])
@@ -356,11 +356,11 @@ import Testing
         }
         #expect(try add(["CREATE USER x", "GRANT SELECT ON a TO x", "CREATE VIEW v AS SELECT * FROM a", "REPAIR TABLE b"]) == [])
         let others = try add(["DELETE FROM b", "INSERT INTO b VALUES (1)"])
-        #expect(others.map { $0.contains("of other tables") && $0.contains("(the first: DELETE FROM b (") } == [true])
+        #expect(others.map { $0.contains("of other tables") && $0.contains("(first: DELETE FROM b (") } == [true])
         // After a GTID event.
         let position = script.bytes.count + 48
         let told = try add(["DELETE FROM A WHERE b=1", "CALL p()", "REPAIR TABLE shop.a", "DELETE FROM a", "DELETE FROM a"])
-        let head = "statements are kept, although they are later than undone changes and may have changed the same rows or their tables: "
+        let head = "later statements are not undone, and may have changed the same rows or their tables: "
         #expect(told.count == 2 && told[0].hasPrefix(head + "DELETE FROM A WHERE b=1 ("))
         #expect(told[0].contains("binlog.000001 at byte \(position), \(Self.gtid)9); CALL p() ("))
         #expect(told[0].hasSuffix("; and 2 more"))
@@ -378,7 +378,7 @@ import Testing
         script.query(text)
         var undo = UndoEngine(output: .binlog)
         undo.transactions.included = try GTIDSet(parsing: Self.gtid + "1")
-        #expect(try Self.warnings(script, undo).contains { $0.hasPrefix("statements are kept") } == isNamed)
+        #expect(try Self.warnings(script, undo).contains { $0.hasPrefix("later statements are not undone") } == isNamed)
     }
 
     @Test("there is also a warning for a kept change in a compressed transaction")
@@ -387,7 +387,7 @@ import Testing
         // It changes shop.t, and so does the next transaction, which is compressed and kept.
         undo.transactions.included = try GTIDSet(parsing: "d3cbdedb-e555-11f1-a893-02fc00000001:11")
         let warnings = try undo.examine([Corpus.path("mysql-9.7.4-shapes.000001")]).verdict.warnings
-        #expect(warnings.contains { $0.hasPrefix("changes of `shop`.`t` are kept") && $0.contains("02fc00000001:13)") })
+        #expect(warnings.contains { $0.hasPrefix("later changes to `shop`.`t` are not undone") && $0.contains("02fc00000001:13)") })
     }
 
     private static func warnings(_ script: BinlogScript, _ undo: UndoEngine) throws -> [String] {

@@ -30,8 +30,8 @@ import Testing
             }
         }
         #expect(try blockers(0, 1) == ["3: the file ends inside"])
-        #expect(try blockers(1, 2) == ["3: the relay log begins"])
-        #expect(try blockers(0, 2) == ["2: the file ends inside", "4: the relay log begins"])
+        #expect(try blockers(1, 2) == ["3: the relay log starts"])
+        #expect(try blockers(0, 2) == ["2: the file ends inside", "4: the relay log starts"])
     }
 
     @Test("the names show the order of relay logs if the replica has forgotten which GTIDs it has received")
@@ -40,7 +40,7 @@ import Testing
         #expect(try UndoEngine.rowsOnly.examine(files).verdict.transactionCount == 1)
         let reversed = Array(Corpus.relayLogs("relay-mysql-9.7.4").reversed())
         let error = #expect(throws: ToolError.self) { try UndoEngine.rowsOnly.examine(reversed) }
-        #expect(error?.reason.contains("in the order") == true)
+        #expect(error?.reason.contains("in chronological order") == true)
     }
 
     @Test("relay logs in the wrong order are refused if their names do not show the order")
@@ -49,7 +49,7 @@ import Testing
         let later = try folder.write(Corpus.bytes("relay-mysql-9.7.4.000004"), "later")
         let earlier = try folder.write(Corpus.bytes("relay-mysql-9.7.4.000002"), "earlier")
         let error = #expect(throws: ToolError.self) { try UndoEngine.rowsOnly.examine([later, earlier]) }
-        #expect(error?.reason.contains("in the order") == true)
+        #expect(error?.reason.contains("in chronological order") == true)
     }
 
     @Test("the transactions after the rest of one can be undone")

@@ -55,7 +55,7 @@ import Testing
         let counts = try repair { $0.overwrites = overwrites }
         #expect((overwrites ? counts?.overwritten : counts?.conflicts) == 1)
         #expect(server.values[2] == (overwrites ? 20 : 55))
-        #expect(try conflicts().contains("the row was changed since, in `v`"))
+        #expect(try conflicts().contains("the row was changed later, in `v`"))
     }
 
     @Test func `the repair waits for a locked row only while it holds no other`() throws {

@@ -52,7 +52,8 @@ import Testing
         undo.transactions.included = try gtids.map { try GTIDSet(parsing: $0) }
         let (plan, verdict) = try undo.examine([folder.write(script.bytes)])
         guard verdict.outcome == .reversible else { throw Refused(verdict: verdict) }
-        #expect(plan.laterChange != nil || !verdict.warnings.contains { $0.contains("changes of `shop`.`a` are kept") })
+        let warnsOfLaterChanges = verdict.warnings.contains { $0.contains("changes to `shop`.`a`") && $0.contains("are not undone") }
+        #expect(plan.laterChange != nil || !warnsOfLaterChanges)
         let summary = try undo.summary(plan)
         #expect(summary.tables.keys.map(\.table) == ["a"])
         return (summary.run, summary.transactionCount, plan.laterChange)

@@ -69,10 +69,11 @@ import Testing
     @Test("a table with another definition in the schema leaves the result open, and a missing table only for sql")
     func otherTables() throws {
         for (schema, why, binlog) in [
-            ("CREATE TABLE shop.b (id tinyint)", "does not have the table `shop`.`a`", Verdict.Outcome.reversible),
+            ("CREATE TABLE shop.b (id tinyint)", "does not contain `shop`.`a`", Verdict.Outcome.reversible),
             (
                 "CREATE TABLE shop.a (id tinyint, v tinyint)",
-                "does not have `shop`.`a` as it was then: the binlog has 3 columns and the schema 2", .reversible
+                "does not match `shop`.`a` at the time of the change: the table has 3 columns in the binlog, but 2 in the schema",
+                .reversible
             ),
         ] {
             let verdict = try Self.verdict(Self.changes, schema)
@@ -98,7 +99,7 @@ import Testing
             """
         #expect(
             try Self.reasons(Self.changes, schema) == [
-                "`shop`.`a` has triggers (`log`), which sql would fire again, although the rows already hold their effects; --repair and binlog output do not fire them"
+                "`shop`.`a` has triggers (`log`), which SQL output would fire again, although the binlog already contains their effects; --repair and binlog output do not fire them"
             ])
         #expect(try Self.verdict(Self.changes, schema).outcome == .irreversible)
         #expect(try Self.reasons(Self.changes, schema, output: .binlog) == [])
@@ -110,8 +111,8 @@ import Testing
         named.commit()
         let head = String(decoding: try folder.undo(named, UndoEngine(output: .sql)), as: UTF8.self).prefix { $0 != ";" }
         #expect(
-            head.contains("# It is not known whether tables have triggers")
-                && head.contains("# With --schema, all of this is known for `shop`.`a`.\n"))
+            head.contains("# Unknown whether tables have triggers")
+                && head.contains("# Add --schema to check all of this for `shop`.`a`.\n"))
     }
 
     private static let cascading = """
@@ -137,14 +138,14 @@ import Testing
             #expect(verdict.blockers.map(\.gtid) == ["00000000-0000-0001-0000-000000000002:1"])
             #expect(
                 verdict.blockers.map { $0.reason.prefix { $0 != ":" } } == [
-                    "a DELETE from `shop`.`a`, to which `shop`.`c` (`fk`) refers ON DELETE CASCADE"
+                    "a DELETE from `shop`.`a`, which `shop`.`c` (`fk`) references with ON DELETE CASCADE"
                 ])
             let key = Self.parents(version, images: [[1, 2], [3, 2]], type: .updateRows)
             let update = try Self.verdict(key, Self.cascading, output: output)
             #expect(update.blockers.map(\.gtid) == ["00000000-0000-0001-0000-000000000002:1"])
             #expect(
                 update.blockers.map { $0.reason.prefix { $0 != ":" } } == [
-                    "an UPDATE of a key of `shop`.`a`, to which `shop`.`c` (`fk`) refers ON UPDATE CASCADE"
+                    "an UPDATE of a key of `shop`.`a`, which `shop`.`c` (`fk`) references with ON UPDATE CASCADE"
                 ])
         }
         let other = Self.parents(version, images: [[1, 2], [1, 3]], type: .updateRows)
@@ -154,7 +155,7 @@ import Testing
         #expect(try Self.verdict(unchecked, Self.cascading).outcome == .reversible)
         // It is not known.
         let warnings = try Self.verdict(delete, nil, output: .binlog).warnings
-        #expect(warnings.count == 1 && warnings[0].hasPrefix("changes by foreign keys"))
+        #expect(warnings.count == 1 && warnings[0].hasPrefix("foreign key cascades"))
         #expect(try Self.verdict(delete, "CREATE TABLE shop.a (id tinyint, v tinyint)", output: .binlog).warnings.isEmpty)
     }
 
@@ -181,7 +182,7 @@ import Testing
             script.commit()
             return try Self.verdict(script, schema, output: .binlog) { $0.rows.tables = [TablePattern("shop.c")] }.warnings
         }
-        let told = "changes of `shop`.`a` are kept, although they are later than undone ones of `shop`.`c` "
+        let told = "changes to `shop`.`a` that follow the selected changes to `shop`.`c` are not undone "
         #expect(try warnings(Self.cascading).map { $0.hasPrefix(told) } == [true])
         let chain = """
             CREATE TABLE shop.a (id tinyint, v tinyint); USE shop;
@@ -192,7 +193,7 @@ import Testing
         #expect(try warnings(chain.replacing("ON DELETE CASCADE", with: "")) == [])
         #expect(try warnings(chain, .writeRows) == [])
         #expect(try warnings(chain, flags: RowsEvent.Flags.showsCascades.rawValue) == [])
-        #expect(try warnings(nil).contains { $0.contains("it is not known whether they changed the same rows through foreign keys") })
+        #expect(try warnings(nil).contains { $0.contains("it is unknown whether they cascaded to the same rows through foreign keys") })
     }
 
     @Test("output is refused if rows that are deleted again may delete kept ones")
@@ -201,14 +202,14 @@ import Testing
         func warnings(_ schema: String?) throws -> [String] {
             try Self.verdict(script, schema, output: .binlog) { $0.rows.tables = [TablePattern("shop.a")] }.warnings
         }
-        #expect(try warnings(Self.cascading).map { $0.hasSuffix("which are not checked") } == [true])
+        #expect(try warnings(Self.cascading).map { $0.hasSuffix("this is not checked") } == [true])
         #expect(try warnings(nil) == [])
         script.begin()
         script.table(2, "c")
         script.rows(.writeRows, 2, [[1]])
         script.commit()
         let risk =
-            "rows that are deleted from `shop`.`a` again change rows that refer to them by then, also rows that are kept (`shop`.`c` "
+            "undoing INSERTs into `shop`.`a` cascades to child rows, including rows that are not selected (`shop`.`c` "
             + "(`fk`), ON DELETE CASCADE)"
         for output in UndoEngine.Output.allCases {
             let refused = try Self.verdict(script, Self.cascading, output: output) { $0.rows.tables = [TablePattern("shop.a")] }
@@ -219,7 +220,7 @@ import Testing
             }
             #expect(accepted.outcome == .reversible && accepted.warnings == [risk])
         }
-        #expect(try warnings(nil).map { $0.hasPrefix("rows that are deleted again may delete kept rows") } == [true])
+        #expect(try warnings(nil).map { $0.hasPrefix("undoing INSERTs may also delete unselected child rows") } == [true])
     }
 
     @Test("a foreign key that was dropped since makes the cascades of earlier changes unknown")
@@ -265,7 +266,7 @@ import Testing
         let parent = "CREATE TABLE shop.a (id tinyint, v tinyint, PRIMARY KEY (id))"
         let verdict = try Self.verdict(delete, nil, output: .binlog) { $0.schema = try Self.store(parent, isLive: false) }
         #expect(verdict.outcome == .reversible)
-        #expect(verdict.warnings.map { $0.contains("the file of --schema may not hold all tables") } == [true])
+        #expect(verdict.warnings.map { $0.contains("the --schema file may not contain all tables") } == [true])
         let whole = try Self.verdict(delete, nil) { $0.schema = try Self.store(Self.cascading, isLive: false) }
         #expect(whole.outcome == .irreversible)
     }
@@ -286,7 +287,8 @@ import Testing
             for isLive in [true, false] {
                 let verdict = try Self.verdict(script, nil, output: .binlog) { $0.schema = try Self.store(parent + child, isLive: isLive) }
                 #expect(verdict.outcome == outcome, "\(child) \(isLive)")
-                #expect(verdict.blockers.allSatisfy { $0.reason.hasPrefix("the statement maps `shop`.`c` and shows no rows") })
+                let reason = "the statement has a TABLE_MAP but no row events for `shop`.`c`"
+                #expect(verdict.blockers.allSatisfy { $0.reason.hasPrefix(reason) })
             }
         }
     }
@@ -300,14 +302,14 @@ import Testing
         #expect(verdict.outcome == .undecidable)
         #expect(
             verdict.blockers.map { $0.reason.prefix { $0 != ":" } } == [
-                "an UPDATE of `shop`.`a`, to whose key `shop`.`c` (`fk`) refers ON UPDATE CASCADE",
-                "it is not known what became of `shop`.`a`",
+                "an UPDATE of `shop`.`a`, which `shop`.`c` (`fk`) references with ON UPDATE CASCADE",
+                "cannot determine what happened to `shop`.`a`",
             ])
         let some = try Self.verdict(update, schema, output: .binlog) { $0.rows.conditions = [try RowCondition(parsing: "@1=1")] }
         #expect(some.outcome == .undecidable)
         let restricted = schema.replacing(" ON UPDATE CASCADE", with: "")
         let others = try Self.verdict(update, restricted, output: .binlog)
-        #expect(others.blockers.map { $0.reason.prefix { $0 != ":" } } == ["it is not known what became of `shop`.`a`"])
+        #expect(others.blockers.map { $0.reason.prefix { $0 != ":" } } == ["cannot determine what happened to `shop`.`a`"])
     }
 
     @Test("newer servers log the changes of foreign keys, unless they leave it to InnoDB")
@@ -319,7 +321,7 @@ import Testing
         let native = Self.parents("9.7.4", images: [[1, 2]], type: .deleteRows)
         #expect(try Self.verdict(native, Self.cascading).outcome == .irreversible)
         let insert = Self.parents("9.7.4", images: [[1, 2]], type: .writeRows)
-        #expect(try Self.verdict(insert, Self.cascading).warnings.map { $0.prefix(44) } == ["rows that are deleted from `shop`.`a` again "])
+        #expect(try Self.verdict(insert, Self.cascading).warnings.map { $0.prefix(32) } == ["undoing INSERTs into `shop`.`a` "])
     }
 
     @Test("a system-versioned table is refused for sql, because of the schema or of its rows")

@@ -25,7 +25,7 @@ import Testing
             undo.transactions.serverID = server
             #expect(try ReadEvent.shape(folder.undo(script, undo)) == ["begin", "map \(server)", "delete \(server) end", "commit"])
             let warnings = try undo.examine([folder.write(script.bytes)]).verdict.warnings
-            #expect(warnings.count { $0.hasPrefix("changes of `shop`.`t` are kept") } == warningCount)
+            #expect(warnings.count { $0.hasPrefix("later changes to `shop`.`t` are not undone") } == warningCount)
         }
         #expect((try? Flashback.parse(["--server-id", "7", "--not-in", "http://n1:8707", "binlog.000012"])) == nil)
     }

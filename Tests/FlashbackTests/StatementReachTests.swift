@@ -29,7 +29,7 @@ import Testing
     }
 
     private static func refused(_ verdict: Verdict) -> [String] {
-        verdict.blockers.map { String($0.reason.trimmingPrefix("a statement without row images: ").split(separator: " (it names")[0]) }
+        verdict.blockers.map { String($0.reason.trimmingPrefix("a statement without row images: ").split(separator: " (it targets")[0]) }
     }
 
     @Test("--table leaves out a statement only if it cannot have changed the table through a trigger, a view or a function")
@@ -43,7 +43,7 @@ import Testing
             for filter in [table, ["--table", "n"]] {
                 let verdict = try Self.verdict(Corpus.path(name), filter, hasSchema: true)
                 #expect(Self.refused(verdict) == Self.indirect)
-                #expect(verdict.warnings.contains { $0.contains("it is assumed that these tables had no triggers then") })
+                #expect(verdict.warnings.contains { $0.contains("assuming that these tables had no triggers at that time") })
             }
         }
     }
@@ -56,7 +56,7 @@ import Testing
         }
         let verdict = try Self.verdict(Corpus.path(name), arguments)
         #expect(verdict.outcome == .reversible)
-        #expect(verdict.warnings.contains { $0.contains("it is assumed that no trigger, view, stored function or foreign key") })
+        #expect(verdict.warnings.contains { $0.contains("assuming that no trigger, view, stored function or foreign key") })
     }
 
     @Test(

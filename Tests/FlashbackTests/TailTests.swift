@@ -16,7 +16,7 @@ import Testing
 
     /// Nothing shows that the tests' file is the last one, not even its name.
     private static func others(_ verdict: Verdict) -> [String] {
-        verdict.warnings.filter { !$0.contains("is taken for the binlog's last file") }
+        verdict.warnings.filter { !$0.contains("is the last binlog file") }
     }
 
     private static func undo(held: String, schema: String? = nil) throws -> UndoEngine {
@@ -56,7 +56,7 @@ import Testing
         let verdict = try Self.verdict(Self.inserts("a", "a", "b", "a"), held: "1:3-4")
         #expect(verdict.outcome == .irreversible)
         #expect(verdict.blockers.map(\.gtid) == [Self.source + "4"])
-        #expect(verdict.blockers.map { $0.reason.contains("it changes `shop`.`a` after a transaction that the cluster lacks") } == [true])
+        #expect(verdict.blockers.map { $0.reason.contains("it changes `shop`.`a` after one that the cluster does not have") } == [true])
         #expect(try Self.verdict(Self.inserts("a", "a", "a"), held: "2-3").blockers.map(\.gtid) == [Self.source + "2", Self.source + "3"])
         // In another table, it is not known without a schema whether foreign keys connect them.
         let other = try Self.verdict(Self.inserts("a", "b"), held: "2")
@@ -70,7 +70,7 @@ import Testing
         let script = Self.inserts(first, first == "a" ? "b" : "a")
         let tied = try Self.verdict(script, held: "2", schema: tables + ", FOREIGN KEY (id) REFERENCES shop.a (id))")
         #expect(tied.blockers.map(\.gtid) == [Self.source + "2"])
-        #expect(tied.blockers.map { $0.reason.contains("which a foreign key connects with") } == [true])
+        #expect(tied.blockers.map { $0.reason.contains("by a foreign key) after one") } == [true])
         let free = try Self.verdict(script, held: "2", schema: tables + ")")
         #expect(free.outcome == .reversible && Self.others(free).isEmpty)
     }
@@ -86,7 +86,7 @@ import Testing
         script.table(1, "a", names: ["id"])
         script.rows(.writeRows, 1, [[1]])
         script.commit()
-        #expect(try Self.verdict(script, held: "1").blockers.map { $0.reason.prefix(26) } == ["the transaction does not h"])
+        #expect(try Self.verdict(script, held: "1").blockers.map { $0.reason.prefix(26) } == ["the transaction has no MyS"])
         script = Self.inserts("a")
         script.add(.rotate, [4, 0, 0, 0, 0, 0, 0, 0] + Array("binlog.000002".utf8))
         #expect(
@@ -107,7 +107,9 @@ import Testing
             let last = try undo.examine([path]).verdict
             #expect(last.outcome == .reversible)
             #expect(
-                last.warnings == ["\(path) is taken for the binlog's last file: it does not name a next one, and \(next) does not exist"])
+                last.warnings == [
+                    "assuming that \(path) is the last binlog file: it does not point to a next file, and \(next) does not exist"
+                ])
             var later = BinlogScript()
             later.number = 1
             later.begin()
@@ -117,7 +119,7 @@ import Testing
             #expect(
                 verdict.blockers == [
                     Verdict.Blocker(
-                        file: path, position: UInt64(script.bytes.count), reason: "the binlog continues in \(next): name it too")
+                        file: path, position: UInt64(script.bytes.count), reason: "the binlog continues in \(next): add that file")
                 ])
             #expect(try undo.examine([path, next]).verdict.outcome == .reversible)
             // Without --not-in, the end of the inputs does not matter.

@@ -141,7 +141,7 @@ import Testing
         let folder = try TemporaryFolder()
         let path = try folder.write(script.bytes)
         let open = try Self.undo("v=10").examine([path]).verdict
-        #expect(open.outcome == .undecidable && open.blockers.map { $0.reason.contains("which --where needs") } == [true])
+        #expect(open.outcome == .undecidable && open.blockers.map { $0.reason.contains("--where requires the column names") } == [true])
         var described = try Self.undo("v=10")
         let tables = try TableSchema.tables(parsing: Array("CREATE TABLE shop.a (id tinyint, v tinyint)".utf8))
         described.schema = SchemaStore(
@@ -165,11 +165,11 @@ import Testing
         let path = try folder.write(script.bytes)
         let found = try Self.undo("id=2").examine([path]).verdict
         #expect(
-            found.blockers.map(\.reason) == ["a DELETE from `shop`.`a` does not hold `v`: binlog_row_image was not FULL"])
+            found.blockers.map(\.reason) == ["the row image of a DELETE from `shop`.`a` is missing `v`: binlog_row_image was not FULL"])
         #expect(found.blockers.map(\.gtid) == ["00000000-0000-0001-0000-000000000002:1"])
         #expect(try Self.undo("id=3").examine([path]).verdict.outcome == .reversible)
         let untold = try Self.undo("v=2").examine([path]).verdict
         #expect(
-            untold.blockers.count == 2 && untold.blockers.allSatisfy { $0.reason.contains("does not hold `v`, which --where needs") })
+            untold.blockers.count == 2 && untold.blockers.allSatisfy { $0.reason.contains("does not contain `v`, which --where requires") })
     }
 }

@@ -135,7 +135,7 @@ import Testing
         script.insert(2)
         script.end("XA COMMIT", "61")
         let warnings = try Self.verdict([script], Self.only("2")).warnings
-        #expect(warnings.contains { $0.hasPrefix("changes of `shop`.`a` are kept") && $0.contains("\(Self.source)1") })
+        #expect(warnings.contains { $0.hasPrefix("later changes to `shop`.`a` are not undone") && $0.contains("\(Self.source)1") })
     }
 
     @Test("a transaction whose end is in none of the inputs is refused by its XID, if it has selected changes")
@@ -147,7 +147,7 @@ import Testing
         let blocker = try #require(try Self.verdict([script]).blockers.first)
         #expect(blocker.gtid == Self.source + "2" && blocker.position == position)
         #expect(
-            blocker.reason.hasPrefix("the XA transaction X'61',X'',1 was prepared, and none of the inputs shows whether it was committed: ")
+            blocker.reason.hasPrefix("the XA transaction X'61',X'',1 was prepared, and no input shows whether it was committed: ")
         )
         #expect(try Self.verdict([script], Self.only("1")).outcome == .reversible)
         var undo = UndoEngine(output: .binlog)
@@ -167,7 +167,7 @@ import Testing
         script.end("XA COMMIT", "62")
         let blockers = try Self.verdict([script]).blockers
         #expect(blockers.map(\.gtid) == [Self.source + "2"])
-        #expect(blockers.map { $0.reason.hasPrefix("the XA transaction X'62',X'',1 ends here, but its changes") } == [true])
+        #expect(blockers.map { $0.reason.hasPrefix("the XA transaction X'62',X'',1 ends here, but its XA PREPARE") } == [true])
     }
 
     @Test(
@@ -180,7 +180,7 @@ import Testing
         var undo = UndoEngine(output: .binlog)
         undo.mustBeTail = true
         undo.transactions.excluded = try GTIDSet(parsing: Self.source + "1")
-        #expect(try Self.verdict([script], undo).blockers.map { $0.reason.contains("it cannot be made prepared again") } == [true])
+        #expect(try Self.verdict([script], undo).blockers.map { $0.reason.contains("it cannot be prepared again") } == [true])
     }
 
     @Test("XA transactions of MariaDB are undone in the same way")

@@ -89,7 +89,7 @@ import Testing
         let archive = try folder.write(CompressedBytes.gzip(try folder.bytes("binlog.000009")), "binlog.000009.gz")
         let (shown, told) = try Self.inspect([path, folder.path("./binlog.000009"), link, archive], schema: Self.today)
         let rows = [#"{"id":1,"v":2}"#, #"{"id":1,"w":2}"#]
-        #expect(Self.rows(shown) == rows + rows + rows + rows && told.allSatisfy { $0.hasSuffix("may be there twice") }, "\(told)")
+        #expect(Self.rows(shown) == rows + rows + rows + rows && told.allSatisfy { $0.hasSuffix("may appear twice") }, "\(told)")
     }
 
     @Test("a compressed file of the same name is another file if the server was reset in between")
@@ -126,11 +126,11 @@ import Testing
         Self.insert(into: &first, table: 7)
         let input = try folder.write(first.bytes, "binlog.000009")
         let later = try folder.write(Array("not a binlog".utf8), "binlog.000010")
-        for (maxLaterBytes, reason) in [(UInt64.max, ""), (11, " and the files after it are not searched for changes of tables: ")] {
+        for (maxLaterBytes, reason) in [(UInt64.max, ""), (11, " and later files are not searched for table changes: ")] {
             var told: [String] = []
             let schema = SchemaStore(DatabaseSchema(tables: [], knowsForeignKeys: false), of: "today", isLive: false) { _ in }
             schema.follow([.file(input)], maxLaterBytes: maxLaterBytes, meter: nil) { told.append($0) }
-            #expect(told.count == 1 && told[0].contains(later + reason) && told[0].contains("altered in it"), "\(told)")
+            #expect(told.count == 1 && told[0].contains(later + reason) && told[0].contains("altered there"), "\(told)")
         }
     }
 
@@ -202,7 +202,7 @@ import Testing
         #expect(try Self.names(schema, at: 100) == ["id", "w"])
         #expect(
             try Self.take(Self.renaming, schema, at: 200, time: 1) == [
-                "`d`.`t` was printed with the columns of the schema today, but had others then: \(Self.renaming) (binlog.000001 at byte 200)"
+                "`d`.`t` was printed using the schema today, but had different columns then: \(Self.renaming) (binlog.000001 at byte 200)"
             ])
         #expect(try Self.names(schema, at: 100) == ["id", "v"])
         #expect(try Self.names(schema, at: 300) == ["id", "w"])
@@ -231,7 +231,7 @@ import Testing
         let schema = try Self.watching("\(Self.today); CREATE TABLE d.u (id tinyint)", maxBytes: 0)
         #expect(try Self.names(schema, at: 100) == ["id", "w"])
         let told = try Self.take(Self.renaming, schema, at: 200, time: 1)
-        #expect(told.count == 1 && told[0].hasPrefix("`d`.`t` may have been printed with wrong columns"), "\(told)")
+        #expect(told.count == 1 && told[0].hasPrefix("`d`.`t` may have been printed with the wrong columns"), "\(told)")
         // A table that is not in the schema takes no memory.
         #expect(try Self.take("CREATE TABLE x (id tinyint)", schema, at: 300, time: 9) == [])
         #expect(try Self.names(schema, at: 400) == ["id", "w"])

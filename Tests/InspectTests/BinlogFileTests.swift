@@ -89,9 +89,9 @@ import Testing
         let folder = Corpus.path
         let gap = try Inspected([folder("mysql-5.7-form-gtid.000001"), folder(Self.gtidFile)], InspectOptions(verify: true))
         #expect(gap.error?.code == .damaged)
-        #expect(gap.comments.contains { $0.contains("executed before this file, and in none of the files before it: 09af2ee4-") })
+        #expect(gap.comments.contains { $0.contains("executed before this file, but not found in any earlier file: 09af2ee4-") })
         let twice = try Inspected([folder(Self.gtidFile), folder(Self.gtidFile)], InspectOptions(verify: true))
-        #expect(twice.comments.contains { $0.hasSuffix("is there twice") } && twice.error?.code == .damaged)
+        #expect(twice.comments.contains { $0.hasSuffix("appears twice") } && twice.error?.code == .damaged)
         let row = ["mysql-5.7-form-gtid.000001", "mysql-5.7-form-gtid.000002", Self.gtidFile].map(folder)
         let whole = try Inspected(row, InspectOptions(verify: true))
         #expect(whole.comments.allSatisfy { !$0.hasPrefix("# note") } && whole.error == nil)
@@ -352,7 +352,7 @@ import Testing
         let shown = try Inspected([Corpus.path("mariadb-10.11.19-encrypted.000001")])
         #expect(shown.events.count == 1)
         #expect(shown.error?.code == .failure && shown.error?.offset == 256)
-        #expect(shown.error?.reason.contains("encrypted from here on") == true)
+        #expect(shown.error?.reason.contains("the rest of the file is encrypted") == true)
     }
 
     @Test("a file from before MySQL 5.0 is reported as such")

@@ -88,7 +88,7 @@ extension ConditionTests {
             ("r.times", "d=2026-02-30", 3, "not a date"),
             ("r.times", "d=2026-11", 3, "not a date"), ("r.times", "dt0>2026-11", 5, "not a date"),
             ("r.times", "t0=999999-12-31", 4, "not a time"),
-            ("r.times", "dt0=2026-11-21T12:34:56Z", 5, "no time zone"), ("r.strings", "c10 IS TRUE", 1, "numbers"),
+            ("r.times", "dt0=2026-11-21T12:34:56Z", 5, "no time zone"), ("r.strings", "c10 IS TRUE", 1, "require a number"),
         ])
     func refusedValues(table: String, condition: String, character: Int, reason: String) throws {
         var options = PrintOptions(format: .json, rows: RowFilter(tables: [TablePattern(table)]))
@@ -126,7 +126,7 @@ extension ConditionTests {
             #expect {
                 try RowCondition(parsing: text)
             } throws: { error in
-                "\(error)".contains("nests deeper than 64 levels")
+                "\(error)".contains("is nested more than 64 levels deep")
             }
         }
         #expect(try ids("r.numbers", [nested(32, ") IS TRUE")]) == [1])

@@ -37,9 +37,10 @@ import Testing
         func lines(_ format: PrintOptions.Format) throws -> [String] {
             try Inspected([directory.path], InspectOptions(print: PrintOptions(format: format), showsUncommitted: true)).lines
         }
-        #expect(try lines(.summary).contains { $0.hasSuffix("transactions that are not committed: 1") })
+        #expect(try lines(.summary).contains { $0.hasSuffix("uncommitted transactions: 1") })
         let sql = try lines(.sql)
-        #expect(sql.count { $0 == "# [uncommitted]" } == 1 && sql.last { $0.hasPrefix("# ") }.map { $0.contains("not committed") } == true)
+        #expect(sql.count { $0 == "# [uncommitted]" } == 1)
+        #expect(sql.last { $0.hasPrefix("# ") }.map { $0.contains("uncommitted transactions") } == true)
     }
 
     @Test("a warning names transactions that are left out because they are not marked as committed")
@@ -50,7 +51,7 @@ import Testing
             var (options, lines) = (options, [String]())
             options.logLine = { lines.append($0) }
             #expect(try Inspected([directory.path], options).error == nil)
-            return lines.filter { $0.contains("the events after entry 7 are left out") }
+            return lines.filter { $0.contains("the events after entry 7 are skipped") }
         }
         #expect(try warnings(commit: 7).count == 1)
         #expect(try warnings(commit: 8).count == 1)
@@ -156,6 +157,6 @@ import Testing
         try FileManager.default.removeItem(atPath: "\(directory.path)/hardstate")
         let shown = try Inspected([directory.path], InspectOptions(showsUncommitted: true))
         #expect(shown.error == nil)
-        #expect(shown.comments.contains { $0.hasPrefix("# note: the log ends in an entry that is being written, or was never finished") })
+        #expect(shown.comments.contains { $0.hasPrefix("# note: the last log entry is still being written, or was never finished") })
     }
 }

@@ -89,10 +89,10 @@ import Testing
     func namedInText(statement: String) throws {
         let folder = try TemporaryFolder()
         let path = try Self.write(statement, folder)
-        #expect(try Self.inspect(path, ["d->copy"], .sql).shown.error?.reason.contains("names the database `d`") == true)
+        #expect(try Self.inspect(path, ["d->copy"], .sql).shown.error?.reason.contains("refers to the database `d`") == true)
         for format in [PrintOptions.Format.text, .json] {
             let (shown, notes) = try Self.inspect(path, ["d->copy"], format)
-            #expect(shown.error == nil && notes.count == 1 && notes[0].contains("statements name the database `d`"))
+            #expect(shown.error == nil && notes.count == 1 && notes[0].contains("statements refer to the database `d`"))
         }
     }
 
@@ -108,8 +108,8 @@ import Testing
     func unmet() throws {
         let folder = try TemporaryFolder()
         let path = try Self.write("CREATE TABLE t (a INT)", folder)
-        #expect(try Self.inspect(path, ["x->copy"]).notes == ["--rewrite-db: no change that was read is in a database `x`"])
-        let note = "--rewrite-db: no change that was read is in a database `D`, but there are changes in `d`: names are case-sensitive"
+        #expect(try Self.inspect(path, ["x->copy"]).notes == ["--rewrite-db: no changes were found in the database `x`"])
+        let note = "--rewrite-db: no changes were found in the database `D`, but there are changes in `d`: names are case-sensitive"
         #expect(try Self.inspect(path, ["D->copy"]).notes == [note])
         #expect(try Self.inspect(path, ["d->copy"]).notes.isEmpty)
     }

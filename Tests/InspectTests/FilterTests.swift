@@ -62,7 +62,7 @@ import Testing
             options.print.notices = WarnOnce { line in told.withLock { $0.append(line) } }
             #expect(try Inspected([path], options).rows.count == (toldCount == 0 ? 3 : 0))
             let lines = told.withLock { $0 }
-            #expect(lines.count == toldCount && lines.allSatisfy { $0.contains("name them with --schema") })
+            #expect(lines.count == toldCount && lines.allSatisfy { $0.contains("add --schema") })
         }
     }
 
@@ -105,7 +105,7 @@ import Testing
         arguments: [
             ("NUMBERS", "did you mean r.numbers?"), ("r.number", "did you mean r.numbers?"),
             ("num%", "the wildcards are * and ?; did you mean r.numbers?"),
-            ("something.else", "; there are r.numbers, "),
+            ("something.else", "; available: r.numbers, "),
         ])
     func unknownTables(table: String, advice: String) throws {
         let told = try told { $0.tables = TablePattern.list("\(table),r.strings") }
@@ -122,7 +122,7 @@ import Testing
             $0.conditions = [try RowCondition(parsing: "id=1 AND nonsense=2")]
         }
         #expect(missing.error?.code == .usage)
-        #expect(missing.error.map { "\($0)".contains("no table has a column `nonsense`; there are id, i8, ") } == true)
+        #expect(missing.error.map { "\($0)".contains("no table has a column `nonsense`; available columns: id, i8, ") } == true)
         #expect(try told { $0.conditions = [try RowCondition(parsing: "i8=127")] }.error == nil)
         let apart = try told { $0.conditions = [try RowCondition(parsing: "i8=1 OR c10=ten")] }
         #expect(apart.error.map { "\($0)".contains("no table has all of the columns `i8`, `c10`") } == true)
@@ -133,9 +133,9 @@ import Testing
         arguments: [
             ("t=TINY", ["no row matches --where", "a row with 'tiny' differs only by letter case"]),
             ("t LIKE 'TIN_' OR id=1", ["a row with 'tiny' differs only by letter case"]),
-            ("v10>a", ["ordered by its characters"]), ("bin2>a", []), ("id=1", []), ("id=99", ["no row matches --where"]),
-            ("t=NULL", ["no row matches --where", "write IS NULL"]), ("v300='a\\tb'", ["no row matches --where", "stand for a tab"]),
-            ("v10=t", ["no row matches --where", "a column of r.strings has this name"]),
+            ("v10>a", ["ordered by character code"]), ("bin2>a", []), ("id=1", []), ("id=99", ["no row matches --where"]),
+            ("t=NULL", ["no row matches --where", "use IS NULL"]), ("v300='a\\tb'", ["no row matches --where", "stand for a tab"]),
+            ("v10=t", ["no row matches --where", "r.strings has a column of this name"]),
         ])
     func notes(condition: String, expected: [String]) throws {
         let told = try told {

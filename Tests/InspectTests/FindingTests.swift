@@ -74,7 +74,7 @@ import Testing
         var minimal = ScriptedFile(serverVersion: "11.8.2-MariaDB")
         Self.update(&minimal, 1, thread: 8, before: 1, [[0, 1, 0, 1, 2]])
         #expect(try Self.inspect(minimal, ["--changed", "@2"]).error?.reason.contains("old value") == true)
-        #expect(try Self.inspect(minimal, ["--changed", "net"]).error?.reason.contains("does not name its columns") == true)
+        #expect(try Self.inspect(minimal, ["--changed", "net"]).error?.reason.contains("has no column names") == true)
     }
 
     @Test("--table shows the DDL of the table, but does not write it as SQL")

@@ -26,10 +26,10 @@ import Testing
             (["--exclude-table", ""], "--exclude-table '' matches no table with row changes"),
             (["--exclude-database", "Shop"], "--exclude-database Shop matches no database with row changes; did you mean shop?"),
             (["--gtid", ""], "--gtid is empty"),
-            (["--gtid", "0-21641-4,0-7-4"], "0-7-4 of --gtid is in none of the inputs"),
+            (["--gtid", "0-21641-4,0-7-4"], "--gtid 0-7-4 was not found in any input"),
             (["--exclude-gtid", ""], "--exclude-gtid is empty"),
-            (["--exclude-gtid", "0-21641-1:4,0-21641-90"], "0-21641-90 of --exclude-gtid matches no transaction"),
-            (["--server-id", "7"], "--server-id 7 matches no transaction; there are transactions of 21641"),
+            (["--exclude-gtid", "0-21641-1:4,0-21641-90"], "--exclude-gtid 0-21641-90 matches no transaction"),
+            (["--server-id", "7"], "--server-id 7 matches no transaction; server ids found: 21641"),
             (
                 ["--until", "2020-02-03T04:05:06Z"],
                 "no transaction was committed before 2020-02-03T04:05:06Z; there are transactions from 20"
@@ -45,7 +45,7 @@ import Testing
     @Test("filters that match are not reported, also if they only match a statement")
     func matching() throws {
         let arguments = ["--exclude-gtid", "0-21641-1:4", "--server-id", "21641", "--since", "2020-01-01T00:00:00Z", "--type", "delete"]
-        #expect(try Self.notes(arguments).map { $0.prefix(14) } == ["the log begins"])
+        #expect(try Self.notes(arguments).map { $0.prefix(14) } == ["the log starts"])
         #expect(try Self.notes(["--exclude-table", "shop.ord*"]) == [])
         #expect(try Self.notes(["--exclude-table", "log", "--exclude-database", "mysql"], of: "indirect-mariadb-10.11.000005") == [])
     }

@@ -130,7 +130,7 @@ import Testing
         #expect(follower.end().split(separator: "\n").map(String.init) == whole.lines)
     }
 
-    @Test("entries that were purged before they were read are reported")
+    @Test("entries that were purged before they could be read are reported")
     func purged() throws {
         let directory = try makeLog { log in
             try log.appendSegment()
@@ -146,7 +146,7 @@ import Testing
         try follower.waits(for: "9562:1")
         try FileManager.default.removeItem(atPath: files[0])
         try FileManager.default.moveItem(atPath: "\(files[2]).away", toPath: files[2])
-        try follower.waits(for: "were purged before they were read")
-        #expect(follower.end().contains("the entries from 4 to 5 "))
+        try follower.waits(for: "were purged before they could be read")
+        #expect(follower.end().contains("entries 4 to 5 "))
     }
 }

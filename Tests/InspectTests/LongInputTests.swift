@@ -75,7 +75,7 @@ import Testing
         _ = try RowCondition(parsing: condition(SQLLimits.maxNesting))
         for depth in [SQLLimits.maxNesting + 1, 50_000] {
             let error = #expect(throws: RowCondition.ParseError.self) { try RowCondition(parsing: condition(depth)) }
-            #expect(error?.description.contains("nests deeper than \(SQLLimits.maxNesting) levels") == true)
+            #expect(error?.description.contains("is nested more than \(SQLLimits.maxNesting) levels deep") == true)
         }
     }
 
@@ -120,7 +120,7 @@ import Testing
         try #require(truncate(path, (256 << 20) + 1) == 0)
         let seconds = try Self.seconds(runs: 1) {
             let error = try #require(throws: ToolError.self) { try SchemaStore(path, passwordFile: nil, tool: "test") { _ in } }
-            #expect(error.reason == "a schema must not be larger than 256 MiB")
+            #expect(error.reason == "the schema file exceeds 256 MiB")
         }
         #expect(seconds < 1)
     }

@@ -36,7 +36,7 @@ import Testing
         let included = try inspect(path, InspectOptions(filter: TransactionFilter(included: selection, excluded: nil)))
         #expect(Set(transactions(included.shown)) == Set(expected) && included.shown.error == nil)
         let isInFile = !expected.isEmpty && selection.mysql.isEmpty
-        #expect(included.told.map { $0.hasSuffix("of --gtid is in none of the inputs") } == (isInFile ? [] : [true]))
+        #expect(included.told.map { $0.contains("--gtid ") && $0.hasSuffix("was not found in any input") } == (isInFile ? [] : [true]))
         let excluded = try inspect(path, InspectOptions(filter: TransactionFilter(included: nil, excluded: selection)))
         #expect(transactions(excluded.shown) == all.filter { !expected.contains($0) } && all.count > 20)
     }
@@ -51,14 +51,14 @@ import Testing
         let both = [Corpus.path(Self.shapes), Corpus.path(Self.shapes)]
         let included = try inspect(both, InspectOptions(filter: TransactionFilter(included: mysql, excluded: nil)))
         #expect(included.shown.events.isEmpty && included.told.count == 1)
-        #expect(included.told.first?.hasSuffix("--gtid names only MySQL's, so nothing in it can match") == true)
+        #expect(included.told.first?.hasSuffix("--gtid specifies only MySQL GTIDs, so nothing in this input can match") == true)
         let excluded = try inspect(both, InspectOptions(filter: TransactionFilter(included: nil, excluded: mysql)))
         #expect(!excluded.shown.events.isEmpty && excluded.told.count == 1)
-        #expect(excluded.told.first?.hasSuffix("so it leaves nothing out") == true)
+        #expect(excluded.told.first?.hasSuffix("so it excludes nothing") == true)
         let other = try inspect(
             [Corpus.path("mysql-9.7.4-shapes.000001")], InspectOptions(filter: TransactionFilter(included: mariaDB, excluded: nil)))
         #expect(other.shown.events.isEmpty && other.told.count == 1)
-        #expect(other.told.first?.contains("--gtid names only MariaDB's") == true)
+        #expect(other.told.first?.contains("--gtid specifies only MariaDB GTIDs") == true)
     }
 
     /// A file that begins at a position and has groups of domain 0, given by their servers and numbers.
@@ -97,10 +97,10 @@ import Testing
         let gap = try folder.write(file(behind: [(0, 2, 9), (5, 1, 2)], [(1, 10), (1, 13), (1, 14)]), "a.000003")
         #expect(
             try notes(whole + [gap]) == [
-                "executed before this file, and in none of the files before it: domain 0: 5 to 9; domain 5: 1 to 2",
-                "sequence numbers of GTIDs that are in no file: domain 0: 11 to 12",
+                "executed before this file, but not found in any earlier file: domain 0: 5 to 9; domain 5: 1 to 2",
+                "GTID sequence numbers not found in any file: domain 0: 11 to 12",
             ])
-        #expect(try notes([whole[1], whole[1]]) == ["0-2-4 is there twice"])
+        #expect(try notes([whole[1], whole[1]]) == ["0-2-4 appears twice"])
     }
 
     @Test("a real server's file has no gaps")

@@ -80,10 +80,10 @@ import Testing
     func sql() throws {
         let folder = try TemporaryFolder()
         let error = try #require(try inspect([try folder.write(losses())], .sql).shown.error)
-        #expect(error.code == .failure && error.offset != nil && error.reason.contains("a row event in pieces"))
+        #expect(error.code == .failure && error.offset != nil && error.reason.contains("a fragmented row event"))
         var file = ScriptedFile()
         file.add(.incident, [1, 0, 0])
-        #expect(try inspect([try folder.write(file.bytes)], .sql).shown.error?.reason.contains("an incident") == true)
+        #expect(try inspect([try folder.write(file.bytes)], .sql).shown.error?.reason.contains("incident event") == true)
     }
 
     @Test("the history of a row has notes about changes that may be missing")
@@ -141,8 +141,8 @@ import Testing
         #expect(Set(kinds) == ["verified", "gtid_gap", "gtid_twice"])
         #expect(told.count == kinds.count { $0 != "verified" })
         let summary = try inspect(files, .summary, verify: true).shown.lines
-        #expect(summary.contains { $0.hasPrefix("  executed before this file, and in none of the files before it: 09af2ee4-") })
-        #expect(summary.contains { $0.hasPrefix("  and ") && $0.hasSuffix(" more") } || summary.contains { $0.hasSuffix("is there twice") })
+        #expect(summary.contains { $0.hasPrefix("  executed before this file, but not found in any earlier file: 09af2ee4-") })
+        #expect(summary.contains { $0.hasPrefix("  and ") && $0.hasSuffix(" more") } || summary.contains { $0.hasSuffix("appears twice") })
         #expect(summary.count { $0.hasPrefix("  verified: ") } <= 3)
     }
 

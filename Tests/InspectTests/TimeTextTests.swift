@@ -52,7 +52,7 @@ import Testing
         "a text that may mean two times, or none, is refused with the reason",
         arguments: [
             ("05.01.2026", "year first"), ("01/05/2026 10:00", "year first"), ("-15", "no unit"), ("15m", "write -15m"),
-            ("2601051305", "more than a year from now"), ("260105130507", "is not a time"), ("201201051305", "is not a time"),
+            ("2601051305", "more than a year in the future"), ("260105130507", "is not a time"), ("201201051305", "is not a time"),
             ("20260105-0900", "is not a time"),
             ("2026-02-30", "does not exist"), ("2026-01-05 13:05 PM", "is not a time"), ("-1h30", "as -15m"),
         ])

@@ -32,9 +32,9 @@ import Testing
 
     @Test(arguments: [
         ("14.05", "write 14:05"), ("yesterday 14.05", "write yesterday 14:05"), ("2026-11-21 8.05 CET", "write 2026-11-21 8:05 CET"),
-        ("1.50 hours", "is a span"), ("14:05 BST", "exactly one time zone"), ("14:05 IST", "exactly one time zone"),
-        ("2026-07-01 14:05 CET", "write CEST or +01:00"), ("14:05 Europe/Nowhere", "is not known"), ("13pm", "is not a time"),
-        ("2026-10-25 02:30 Europe/Berlin", "exists twice in Europe/Berlin"), ("Fri Nov 21 14:05:00 CET 2026", "day of the week"),
+        ("1.50 hours", "is a duration"), ("14:05 BST", "is unknown or ambiguous"), ("14:05 IST", "is unknown or ambiguous"),
+        ("2026-07-01 14:05 CET", "write CEST or +01:00"), ("14:05 Europe/Nowhere", "unknown time zone in"), ("13pm", "is not a time"),
+        ("2026-10-25 02:30 Europe/Berlin", "occurs twice in Europe/Berlin"), ("Fri Nov 21 14:05:00 CET 2026", "weekday does not match"),
         ("2026-11-21 14", "is not a time"), ("Mon Feb 30 14:05:00 UTC 2026", "'Mon Feb 30"), ("today", "is not a time"),
     ])
     func `a text without exactly one meaning is refused with advice`(text: String, advice: String) {

@@ -40,6 +40,6 @@ import Testing
                 }
             }
         }
-        #expect(warning?.contains("retention may purge the log") == true)
+        #expect(warning?.contains("retention may purge transactions") == true)
     }
 }

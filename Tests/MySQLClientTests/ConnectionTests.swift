@@ -130,7 +130,7 @@ import Testing
             }
             let error = try #require(Self.failure { _ = try Self.connect(to: server) })
             #expect(error.code == .closed)
-            #expect(error.reason.contains("greeting"))
+            #expect(error.reason.contains("no MySQL handshake was received"))
         }
     }
 

@@ -116,10 +116,10 @@ import Testing
     @Test(
         "there is a warning if the password of the file is not used",
         arguments: [
-            ("[client]\npassword=secret", 0o666, "everyone may write it"), ("password=secret", 0o600, "write [client] before the options"),
-            ("\n[client\npassword=secret", 0o600, "the group at line 2 of"), ("[mysql]\npassword=secret", 0o600, "below [mysql]"),
-            ("[ client ]\npassword=secret", 0o600, "below [ client]"), ("[client]\nuser=al\npassword=secret", 0o600, "for the user al"),
-            ("!include ~/gone.cnf", 0o600, "gone.cnf is not read: No such file"), ("!include ~/.my.cnf", 0o600, "files include each other"),
+            ("[client]\npassword=secret", 0o666, "it is world-writable"), ("password=secret", 0o600, "write [client] before the options"),
+            ("\n[client\npassword=secret", 0o600, "the group at line 2 of"), ("[mysql]\npassword=secret", 0o600, "under [mysql]"),
+            ("[ client ]\npassword=secret", 0o600, "under [ client]"), ("[client]\nuser=al\npassword=secret", 0o600, "for the user al"),
+            ("!include ~/gone.cnf", 0o600, "gone.cnf is ignored: No such file"), ("!include ~/.my.cnf", 0o600, "files include each other"),
         ] as [(String, mode_t, String)])
     func unused(text: String, mode: mode_t, warning: String) throws {
         let folder = try TemporaryFolder()

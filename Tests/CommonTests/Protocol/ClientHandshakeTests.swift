@@ -93,7 +93,7 @@ import Testing
     func unsupportedPlugin() {
         var client = client(after: [Self.greeting.encoded()])
         let request = AuthSwitchRequest(plugin: "mysql_clear_password", nonce: Fixture.nonce)
-        let reason = "the server asks for the authentication plugin 'mysql_clear_password', which is not supported"
+        let reason = "the server requests the unsupported authentication plugin 'mysql_clear_password'"
         #expect(client.receive(request.encoded()) == .fail(HandshakeFailure(.unsupported, reason)))
     }
 

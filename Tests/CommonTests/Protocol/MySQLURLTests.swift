@@ -24,7 +24,7 @@ import Testing
         #expect(try MySQLURL(parsing: url.withoutPassword) == url)
         for option in ["ssl-cert=/cert.pem", "ssl-key=/key.pem"] {
             let error = #expect(throws: CodecError.self) { try MySQLURL(parsing: "mysql://repl@db1?\(option)") }
-            #expect(error?.reason == "ssl-cert and ssl-key belong together in a MySQL URL")
+            #expect(error?.reason == "ssl-cert and ssl-key must be specified together in a MySQL URL")
         }
     }
 

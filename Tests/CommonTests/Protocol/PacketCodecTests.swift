@@ -93,7 +93,7 @@ import Testing
         #expect(try HandshakeV10(decoding: payload.span.bytes) == greeting)
         expectTruncationThrows(payload) { (span) throws(CodecError) in _ = try HandshakeV10(decoding: span) }
         let version9: [UInt8] = [9] + payload.dropFirst()
-        #expect(throws: CodecError(.unsupported, at: 0, "the server speaks protocol version 9, not 10")) {
+        #expect(throws: CodecError(.unsupported, at: 0, "the server uses protocol version 9 instead of 10")) {
             try HandshakeV10(decoding: version9.span.bytes)
         }
     }

@@ -127,7 +127,7 @@ import Testing
             -----END PUBLIC KEY-----
 
             """
-        #expect(throws: CryptoError(operation: "read the server's public key", reason: "it is no RSA key")) {
+        #expect(throws: CryptoError(operation: "read the server's public key", reason: "not an RSA key")) {
             try RSAPublicKey(pem: Array(pem.utf8))
         }
     }

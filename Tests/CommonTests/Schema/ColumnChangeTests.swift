@@ -55,10 +55,10 @@ import Testing
         var column = TableMapEvent.Column(type: .enumeration, metadata: 1, isNullable: true)
         var today = ColumnSchema(name: "a", type: "enum")
         today.labels = ["x"]
-        #expect(ColumnChange(from: column, to: today).obstacleToText == "its list of values is not known")
+        #expect(ColumnChange(from: column, to: today).obstacleToText == "its former list of values is unknown")
         column = TableMapEvent.Column(type: .long, metadata: 0, isNullable: true)
         #expect(
-            ColumnChange(from: column, to: ColumnSchema(name: "a", type: "int")).obstacleToRow == "whether it was unsigned is not known")
+            ColumnChange(from: column, to: ColumnSchema(name: "a", type: "int")).obstacleToRow == "its former signedness is unknown")
     }
 
     @Test func `A value whose bytes are not text is the one that MySQL shows up to there`() {
@@ -75,7 +75,7 @@ import Testing
         let column = TableMapEvent.Column(ColumnSchema(name: "a", type: "float"))
         var today = ColumnSchema(name: "a", type: "float")
         today.numbers = [8, 2]
-        #expect(ColumnChange(from: column, to: today).obstacleToText == "not every float fits into float(8,2)")
+        #expect(ColumnChange(from: column, to: today).obstacleToText == "not every float value fits in float(8,2)")
         #expect(ColumnChange(from: column, definition: today, to: today).obstacleToText == nil)
     }
 }

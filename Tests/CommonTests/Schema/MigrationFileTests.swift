@@ -43,14 +43,14 @@ import Testing
     @Test(
         "a statement with an unknown effect is refused with its line",
         arguments: [
-            ("ALTER TABLE t FROBNICATE e;", "`FROBNICATE` is not understood: ALTER TABLE t FROBNICATE e"),
-            ("ALTER TABLE t DROP x;", "it names a column `x` that is not known: ALTER TABLE t DROP x"),
-            ("CREATE PROCEDURE p() ALTER TABLE t DROP e; CALL p;", "it calls a procedure that alters tables: CALL p"),
-            ("PREPARE s FROM 'ALTER TABLE t DROP e'; EXECUTE s;", "it runs a statement that a string contains: EXECUTE s"),
+            ("ALTER TABLE t FROBNICATE e;", "(`FROBNICATE` cannot be parsed): ALTER TABLE t FROBNICATE e"),
+            ("ALTER TABLE t DROP x;", "(the statement refers to an unknown column `x`): ALTER TABLE t DROP x"),
+            ("CREATE PROCEDURE p() ALTER TABLE t DROP e; CALL p;", "(it calls a procedure that alters tables): CALL p"),
+            ("PREPARE s FROM 'ALTER TABLE t DROP e'; EXECUTE s;", "(it executes dynamic SQL): EXECUTE s"),
         ])
     func refused(statements: String, reason: String) throws {
         let error = try #require(throws: CodecError.self) { try Self.tables(Self.table + "\n" + statements) }
-        #expect(error.reason == "the statement in line 3 cannot be applied, because \(reason)")
+        #expect(error.reason == "cannot apply the statement at line 3 \(reason)")
     }
 
     @Test func `A delimiter ends the statement before a CALL`() {

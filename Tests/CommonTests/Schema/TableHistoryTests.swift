@@ -40,10 +40,10 @@ import Testing
     @Test(
         "If positions of then are not known, the statement is named that is the reason",
         arguments: [
-            ("DROP c", "where the column `c` was is not known: ALTER TABLE t DROP c (#1)"),
-            ("MODIFY a INT AFTER b", "where the column `a` was before is not known: ALTER TABLE t MODIFY a INT AFTER b (#1)"),
-            ("FROBNICATE", "`FROBNICATE` is not understood: ALTER TABLE t FROBNICATE (#1)"),
-            ("RENAME COLUMN x TO y", "it names a column `y` that is not known: ALTER TABLE t RENAME COLUMN x TO y (#1)"),
+            ("DROP c", "the position of column `c` before it was dropped is unknown: ALTER TABLE t DROP c (#1)"),
+            ("MODIFY a INT AFTER b", "the position of column `a` before it was moved is unknown: ALTER TABLE t MODIFY a INT AFTER b (#1)"),
+            ("FROBNICATE", "`FROBNICATE` cannot be parsed: ALTER TABLE t FROBNICATE (#1)"),
+            ("RENAME COLUMN x TO y", "the statement refers to an unknown column `y`: ALTER TABLE t RENAME COLUMN x TO y (#1)"),
         ])
     func gaps(change: String, expected: String) throws {
         var log = try SchemaLog(today: "CREATE TABLE t (\(Self.two))")
@@ -54,13 +54,13 @@ import Testing
     @Test func `An event that has other columns than the statements tell is not given their names`() throws {
         var log = try SchemaLog()
         let order = log.add("CREATE TABLE t (\(Self.two))")
-        #expect(log.columns(of: try .mapping("t", "a INT"), at: order) == "the binlog has 1 columns of the table and not 2")
+        #expect(log.columns(of: try .mapping("t", "a INT"), at: order) == "the table has 1 columns in the binlog instead of 2")
         #expect(
             log.columns(of: try .mapping("t", "a INT, b TEXT"), at: order)
-                == "column 2 has another type in the binlog than `b` int")
+                == "the type of column 2 in the binlog does not match `b` int")
         #expect(
             log.columns(of: try .mapping("t", "a INT, b INT UNSIGNED"), at: order)
-                == "column 2 has another type in the binlog than `b` int")
+                == "the type of column 2 in the binlog does not match `b` int")
     }
 
     @Test func `A log and a schema that contradict each other leave the columns unknown`() throws {
@@ -69,7 +69,7 @@ import Testing
         let order = log.add("CREATE TABLE u (a INT, s ENUM('x','y'))")
         #expect(
             log.columns(of: try .mapping("t", Self.two), at: order)
-                == "the statements of the log lead to other columns than the schema of today has")
+                == "the columns derived from the DDL in the binlog do not match the current schema")
         #expect(log.columns(of: try .mapping("u", "a INT, s ENUM('x','y')"), at: order) == "a, s")
     }
 
@@ -82,15 +82,15 @@ import Testing
     @Test func `Without a schema and a CREATE TABLE nothing is known`() throws {
         var log = try SchemaLog()
         log.add("ALTER TABLE t ADD b INT")
-        #expect(log.columns(of: try .mapping("t", Self.two), at: 1) == "the log does not have the statement that created the table")
-        #expect(log.columns(of: try .mapping("other", Self.two), at: 1) == "the log does not have the statement that created the table")
+        #expect(log.columns(of: try .mapping("t", Self.two), at: 1) == "the table's CREATE TABLE is not in the binlog")
+        #expect(log.columns(of: try .mapping("other", Self.two), at: 1) == "the table's CREATE TABLE is not in the binlog")
     }
 
     @Test func `CREATE TABLE IF NOT EXISTS makes only a table that is known to be missing`() throws {
         var log = try SchemaLog()
         log.add("CREATE TABLE IF NOT EXISTS t (\(Self.two))")
         let map = try TableMapEvent.mapping("t", Self.two)
-        #expect(log.columns(of: map, at: 1) == "the log does not have the statement that created the table")
+        #expect(log.columns(of: map, at: 1) == "the table's CREATE TABLE is not in the binlog")
         log.add("DROP TABLE IF EXISTS t")
         log.add("CREATE TABLE IF NOT EXISTS t (\(Self.two))")
         log.add("CREATE TABLE IF NOT EXISTS t (x INT, y INT)")
@@ -115,7 +115,7 @@ import Testing
         #expect(!log.history.hasChanged(database: "d", table: "t", since: log.order))
         for number in 0..<10 { log.add("ALTER TABLE t\(number) DROP c0") }
         #expect(log.history.hasChanged(database: "d", table: "t", since: log.order))
-        #expect(log.fate(of: map, at: log.order).hasPrefix("unknown: the log has more definitions of tables than are kept: ALTER TABLE t"))
+        #expect(log.fate(of: map, at: log.order).hasPrefix("unknown: the binlog has too many table definitions to track: ALTER TABLE t"))
     }
 
     @Test func `Statements of a connection with a temporary table may be about that table`() throws {
@@ -125,7 +125,8 @@ import Testing
         log.add("ALTER TABLE t RENAME COLUMN a TO c", threadID: 6)
         #expect(log.columns(of: try .mapping("t", Self.two), at: 3) == "c, b")
         log.add("ALTER TABLE t ADD y INT", threadID: 5)
-        #expect(log.columns(of: try .mapping("t", Self.two), at: 4).hasPrefix("it may be about a temporary table of the same name"))
+        let reason = log.columns(of: try .mapping("t", Self.two), at: 4)
+        #expect(reason.hasPrefix("the statement may refer to a temporary table of the same name"))
     }
 
     @Test func `Names of tables have letter case, unless the server folds them`() throws {
@@ -151,7 +152,7 @@ import Testing
             Issue.record("the table is there")
             return
         }
-        #expect(e.index == 2 && e.obstacleToText == "not every int fits into tinyint")
+        #expect(e.index == 2 && e.obstacleToText == "not every int value fits in tinyint")
         #expect(today.columns.map(\.name) == ["new", "b", "e", "d"] && today.columns.map(\.origin) == [nil, 1, 2, 3])
     }
 

@@ -24,7 +24,7 @@ import Testing
         }
         #expect(try fate(true) == ignoring)
         #expect(try fate(false) == "t: a; b")
-        #expect(try fate(nil).hasPrefix("unknown: statements name it in another letter case"))
+        #expect(try fate(nil).hasPrefix("unknown: statements use a different letter case for its name"))
         #expect(try fate(nil).hasSuffix("--lower-case-table-names: \(statement) (#1)"))
     }
 
@@ -51,7 +51,7 @@ import Testing
         log.add("TRUNCATE T")
         #expect(log.columns(of: map, at: 0) == "a, b")
         log.add("ALTER TABLE T CHANGE a b INT, CHANGE b a INT")
-        #expect(log.columns(of: map, at: 0).hasPrefix("statements name it in another letter case"))
+        #expect(log.columns(of: map, at: 0).hasPrefix("statements use a different letter case for its name"))
     }
 
     // MARK: - Copies
@@ -133,7 +133,7 @@ import Testing
             return log.fate(of: try .mapping("t", Self.two, isFull: true), at: 0)
         }
         #expect(try fate("b INT, a BIGINT") == "t: a position #3 type #3; b position #3")
-        #expect(try fate("a INT, c INT").hasPrefix("unknown: the table that got its name has no column `b`"))
+        #expect(try fate("a INT, c INT").hasPrefix("unknown: the table that replaced it has no column `b`"))
     }
 
     @Test func `A table that is altered while it is copied is not followed`() throws {
@@ -141,7 +141,7 @@ import Testing
         log.add(all: ["CREATE TABLE _t_gho LIKE t", "rows _t_gho", "ALTER TABLE t CHANGE a b INT, CHANGE b a INT"])
         log.add("RENAME TABLE t TO _t_del, _t_gho TO t")
         let fate = log.fate(of: try .mapping("t", Self.two, isFull: true), at: 0)
-        #expect(fate.hasPrefix("unknown: it was altered while its rows were copied: ALTER TABLE t"))
+        #expect(fate.hasPrefix("unknown: the table was altered while its rows were being copied: ALTER TABLE t"))
     }
 
     @Test func `The answer that rows were copied does not lead into the empty table of a later rotation`() throws {

@@ -44,7 +44,7 @@ import Testing
             #expect(throws: CodecError.self) { try LogState(decoding: bytes.span.bytes) },
         ] {
             #expect(error?.code == .unsupported)
-            #expect(error?.reason.contains("needs release 1.4.0 or newer of Kingbus; this is \(kingbusVersion)") == true)
+            #expect(error?.reason.contains("requires release 1.4.0 or newer of Kingbus; this is \(kingbusVersion)") == true)
         }
     }
 
@@ -52,7 +52,7 @@ import Testing
     func `a release that cannot be shown is not shown`(release: String) {
         let bytes = level(9, release)
         let error = #expect(throws: CodecError.self) { try ClusterSettings(decoding: bytes.span.bytes) }
-        #expect(error?.reason.contains("needs a newer release of Kingbus") == true)
+        #expect(error?.reason.contains("requires a newer release of Kingbus") == true)
     }
 
     @Test func `there is no level 0`() {
@@ -93,7 +93,7 @@ import Testing
         for level in [FeatureLevel.one, .two] {
             settings.featureLevel = level
             let error = #expect(throws: ClusterSettings.LevelError.self) { try settings.checkLevel() }
-            #expect(error?.description == "an old password that still works needs all members to run 0.3.0 or newer")
+            #expect(error?.description == "retaining an old password requires all members to run 0.3.0 or newer")
         }
         settings.featureLevel = .three
         try settings.checkLevel()
@@ -106,7 +106,7 @@ import Testing
         settings.users = [.init(name: "a", sealedVerifier: [1])]
         settings.users[0].getsDefinitions = true
         let error = #expect(throws: ClusterSettings.LevelError.self) { try settings.checkLevel() }
-        #expect(error?.description == "a user that gets table definitions needs all members to run 0.5.0 or newer")
+        #expect(error?.description == "a user with access to table definitions requires all members to run 0.5.0 or newer")
         settings.featureLevel = .five
         try settings.checkLevel()
         #expect(try ClusterSettings(decoding: settings.encoded().span.bytes).users[0].getsDefinitions)
@@ -118,7 +118,7 @@ import Testing
         try settings.checkLevel(additions)
         settings.retainAge = 5
         let error = #expect(throws: ClusterSettings.LevelError.self) { try settings.checkLevel(additions) }
-        #expect(error?.description == "an age of the log needs all members to run 0.2.0 or newer")
+        #expect(error?.description == "an age of the log requires all members to run 0.2.0 or newer")
         settings.featureLevel = .two
         try settings.checkLevel(additions)
     }

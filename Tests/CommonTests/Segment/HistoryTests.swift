@@ -118,8 +118,8 @@ struct HistoryTests {
         }
         #expect(
             settings.history.events.map(\.message) == [
-                "the member n3 is added as a learner at n3:1", "the member n2 is removed", "the member n2 is added as a voter at n2:1",
-                "the member n3 is a voter",
+                "member n3 was added as a learner at n3:1", "member n2 was removed", "member n2 was added as a voter at n2:1",
+                "member n3 is now a voter",
             ])
     }
 
@@ -136,8 +136,9 @@ struct HistoryTests {
         Self.change(&settings) { $0.failover.endMaintenance { _ in true } }
         #expect(
             settings.history.events.map(\.message) == [
-                "the upstream is mysql://k@db0", "the upstream is stopped", "db1 is registered: mysql://k@db1 priority 100",
-                "the cluster is in maintenance for 1h30m: work", "the maintenance of the cluster has ended",
+                "the upstream was set to mysql://k@db0", "replication from the upstream was stopped",
+                "db1 was registered: mysql://k@db1 priority 100",
+                "the cluster is in maintenance for 1h30m: work", "maintenance of the cluster ended",
             ])
     }
 }

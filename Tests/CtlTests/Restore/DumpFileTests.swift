@@ -79,12 +79,13 @@ import Testing
     @Test(
         "a file that is not a whole dump is refused before anything is loaded",
         arguments: [
-            ("", "is empty"), ("CREATE TABLE t (a INT);\n", "does not begin as"), (dump(end: "INSERT INTO `t` VALUES ('a"), "is cut off"),
-            (dump(end: "DO 1;"), "is cut off"),
-            (dump(head: position) + dump(head: position.replacing("157", with: "900")), "another place"),
-            ("XBSTCK01", "stream of XtraBackup"),
+            ("", "is empty"), ("CREATE TABLE t (a INT);\n", "does not start with a mysqldump header"),
+            (dump(end: "INSERT INTO `t` VALUES ('a"), "is truncated"),
+            (dump(end: "DO 1;"), "is truncated"),
+            (dump(head: position) + dump(head: position.replacing("157", with: "900")), "a different GTID set or binlog position"),
+            ("XBSTCK01", "XtraBackup stream"),
             (dump(end: "mysqldump: Error 2013: Lost connection"), "Error 2013"),
-            (dump(head: "SET @@GLOBAL.GTID_PURGED='x';"), "cannot be read"),
+            (dump(head: "SET @@GLOBAL.GTID_PURGED='x';"), "invalid GTID set"),
         ])
     func refusals(text: String, reason: String) {
         #expect(#expect(throws: ToolError.self) { try survey(text) }?.message.contains(reason) == true)
@@ -101,7 +102,7 @@ import Testing
             return try dump.survey(keeping: nil, in: try ScratchFolder(in: folder.path)).tables.keys.map(\.plain)
         }
         #expect(try tables("whole") == ["shop.t"])
-        #expect(#expect(throws: ToolError.self) { try tables("part") }?.message.contains("is cut off or damaged") == true)
+        #expect(#expect(throws: ToolError.self) { try tables("part") }?.message.contains("is truncated or corrupt") == true)
     }
 
     @Test func `a survey finds the parents, the zone and the tables that lack rows`() throws {
@@ -135,7 +136,7 @@ import Testing
             "/*!40101 SET @OLD_CHARACTER_SET_CLIENT=@@CHARACTER_SET_CLIENT */;\nCREATE TABLE `t` (`a` text);\nLOCK TABLES `t` WRITE;\n"
         let end = "/*!40111 SET SQL_NOTES=@OLD_SQL_NOTES */;\n"
         #expect(try survey(text + end, database: "shop").tables.mapValues(\.hasAllRows) == [TableName(database: "shop", table: "t"): true])
-        #expect(#expect(throws: ToolError.self) { try survey(text, database: "shop") }?.message.contains("is cut off") == true)
+        #expect(#expect(throws: ToolError.self) { try survey(text, database: "shop") }?.message.contains("is truncated") == true)
         #expect(#expect(throws: ToolError.self) { try survey(text + end) }?.hint?.contains("--backup-database") == true)
     }
 
@@ -165,7 +166,7 @@ import Testing
             tables.map(\.quoted) == ["`my.shop`.`a.b`", "`my.shop`.`empty`"] && contents.omitted.contains(.trigger) && contents.hasZone)
         try dump.check(BackupPart(tables: [tables[1]], wholeDatabases: []))
         let error = #expect(throws: ToolError.self) { try dump.check(BackupPart(tables: [tables[0]], wholeDatabases: [])) }
-        #expect(error?.message.contains("is cut off") == true)
+        #expect(error?.message.contains("is truncated") == true)
     }
 
     @Test(arguments: ["[`my.shop`.`mydumper_1`]", "[`mydumper_0`.`mydumper_1`]", #"["my.shop"."mydumper_1"]"#])
@@ -198,7 +199,7 @@ import Testing
         #expect(#expect(throws: ToolError.self) { try plan(trusting: []) }?.message.hasSuffix("cannot read: later") == true)
         #expect(#expect(throws: ToolError.self) { try plan(trusting: [.format]) }?.message.hasSuffix("views: shop.sql") == true)
         let accepted = try plan(trusting: [.format, .objects]).acceptedFaults
-        #expect(accepted.count == 2 && accepted.last?.hasSuffix("lacks shop.sql.") == true)
+        #expect(accepted.count == 2 && accepted.last?.hasSuffix("is missing shop.sql.") == true)
     }
 
     @Test func `the option for all doubts about a backup does not trust a primary`() throws {
@@ -225,7 +226,8 @@ import Testing
         let body = "CREATE PROCEDURE p() BEGIN\n-- it's a comment;\n\nDO 1;\nEND "
         let long = "INSERT INTO t VALUES ('\(String(repeating: ";", count: 3 << 20))')"
         #expect(try statements("DELIMITER ;;\n\(body);;\nDELIMITER ;\n\(long);\nDO 2;") == [body, long, "DO 2"])
-        #expect(#expect(throws: ToolError.self) { try statements("DO 1;\nDO ';'") }?.reason == "it ends inside the statement of line 2")
+        let error = #expect(throws: ToolError.self) { try statements("DO 1;\nDO ';'") }
+        #expect(error?.reason == "unexpected end of file in the statement on line 2")
     }
 
     @Test(.enabled(if: runsAllTests))
@@ -240,7 +242,7 @@ import Testing
         let isWhole = passed + Array(reader.rest) == long
         #expect(isWhole && reader.statement.count + reader.skippedCount == long.count)
         reader.takePart = nil
-        #expect(#expect(throws: ToolError.self) { try reader.next() }?.reason == "the statement of line 3 is longer than 1 GiB")
+        #expect(#expect(throws: ToolError.self) { try reader.next() }?.reason == "the statement on line 3 exceeds 1 GiB")
         #expect(reader.statement.count < 20 << 20)
     }
 
