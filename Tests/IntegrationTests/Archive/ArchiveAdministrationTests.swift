@@ -14,7 +14,8 @@ extension IntegrationTests {
             #expect(try await archived.archiveStatus().state == "off")
             try await archived.expectRefusal(["archive", "set", "--interval", "1s"], naming: "has no archive")
             try await archived.expectRefusal(["archive", "set", archived.place.url + "/none"], naming: "does not exist")
-            try await archived.expectRefusal(["archive", "set", archived.place.url, "--key-file", cluster.secretFile], naming: "not a key")
+            try await archived.expectRefusal(
+                ["archive", "set", archived.place.url, "--key-file", cluster.secretFile], naming: "not an age-keygen key")
             try await archived.setArchive()
             try await archived.waitUntilHealthy()
 
@@ -99,7 +100,7 @@ extension IntegrationTests {
 
             let (old, new) = (try String(contentsOfFile: cluster.secretFile, encoding: .utf8), String(repeating: "5a", count: 32) + "\n")
             try (new + old).write(toFile: cluster.secretFile, atomically: false, encoding: .utf8)
-            try await eventually("the new secret to be used") { !node.errorLines(with: "are encrypted again").isEmpty }
+            try await eventually("the new secret to be used") { !node.errorLines(with: "re-encrypted the passwords").isEmpty }
             try await node.stop()
             try new.write(toFile: cluster.secretFile, atomically: false, encoding: .utf8)
             try await node.start()

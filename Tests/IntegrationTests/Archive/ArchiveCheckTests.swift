@@ -30,12 +30,12 @@ extension IntegrationTests {
             let wait = ["wait", "--gtid", try await archived.primary.executedGTIDSet(), "--for", "archive", "--timeout", "200ms"]
             #expect(try await cluster.tryControl(wait).status == .code(75))
 
-            try await archived.expectRefusal(["archive", "accept", "0", "--yes"], naming: "no hole")
+            try await archived.expectRefusal(["archive", "accept", "0", "--yes"], naming: "no recorded archive gap")
             for hole in listed {
                 try await cluster.control("archive", "accept", String(try #require(hole.firstMatch(of: /\d+/)).0), "--yes")
             }
-            #expect(try await cluster.control("archive", "status").contains("given up"))
-            #expect(try await cluster.control("archive", "verify").contains("accepted hole"))
+            #expect(try await cluster.control("archive", "status").contains("accepted gap"))
+            #expect(try await cluster.control("archive", "verify").contains("accepted gap"))
             try await archived.waitUntilArchived()
         }
     }

@@ -81,7 +81,7 @@ extension IntegrationTests {
                 if isMissing { try FileManager.default.removeItem(at: object) }
                 let result = try await read()
                 let found = numbers(result)
-                #expect(result.errors.contains("The archive cannot give the next events"), "\(result.errors)")
+                #expect(result.errors.contains("Cannot read the next events from the archive"), "\(result.errors)")
                 #expect(found.count > 2 && found.count < 19 && found == Array(1...max(1, found.count)))
             }
         }
@@ -109,7 +109,7 @@ extension IntegrationTests {
                 #expect(numbers(try await read(as: since)) == [5, 6, 7, 8])
                 #expect(numbers(try await read(as: since + "+before=\(uuid):8", byGTID(excluding: "\(uuid):6"))) == [5, 7])
                 let late = try await read(as: until, byGTID(excluding: "\(uuid):1-7"))
-                #expect(numbers(late).isEmpty && late.errors.contains("ends this dump before the transaction \(uuid):5"), "\(late.errors)")
+                #expect(numbers(late).isEmpty && late.errors.contains("stops this binlog dump before \(uuid):5"), "\(late.errors)")
             }
             #expect(try await read(as: "repl+until=14:05").errors.contains("'14:05' is not a time"))
 
@@ -178,7 +178,7 @@ extension IntegrationTests {
             #expect(.now - began < .seconds(10))
             for task in hanging {
                 let error = await #expect(throws: CommandFailed.self) { try await task.value }
-                #expect(error?.description.contains("connect to another one, or try again") == true, "\(String(describing: error))")
+                #expect(error?.description.contains("connect to another node, or try again") == true, "\(String(describing: error))")
             }
             try await waitForDumps(0)
             store.proxy?.heal()

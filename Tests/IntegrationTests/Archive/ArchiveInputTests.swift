@@ -132,7 +132,7 @@ extension IntegrationTests {
             #expect(try await fetch("first", "--until", times[0]).files == Array(files[...1]))
             #expect(try await fetch("last", "--since", "\(WrittenArchive.time(of: 11))").files == [files[3]])
             let all = try await fetch("all")
-            #expect(all.files == files && all.result.text.contains("already there"))
+            #expect(all.files == files && all.result.text.contains("up to date"))
 
             let foreign = try written.directory.folder.write([1, 2, 3], "all/00000000000000000001.binlog")
             #expect(try await fetch("all").result.status == .code(1) && Data(contentsOf: URL(filePath: foreign)).count == 3)

@@ -150,7 +150,7 @@ extension IntegrationTests {
             let node = try NodeProcess(
                 "n1", upstreamPort: primary.port, as: account, flags: ["--secret-file", archived.cluster.secretFile])
             let dryRun = ["recover", "--from-archive", archived.place.url, node.dataDirectory, "--name", "n1", "--dry-run"]
-            #expect(try await control(dryRun).contains("something answers at the addresses of n1"))
+            #expect(try await control(dryRun).contains("something is listening at the addresses of n1"))
             let restored = try await restore(archived.place, for: node, "--detached")
             try await archived.cluster["n1"].stop()
             let objects = archived.place.files()

@@ -59,7 +59,7 @@ extension IntegrationTests {
             #expect(wrong.status == .code(65) && wrong.errors.contains("key"), "\(wrong.errors)")
             try FileManager.default.copyItem(atPath: program, toPath: folder.path("kingbus-ctl"))
             let alone = try await Command.run(folder.path("kingbus-ctl"), arguments, environment: ["PATH": folder.url.path])
-            #expect(alone.status == .code(1) && alone.errors.contains("needs the program kingbus-node"), "\(alone.errors)")
+            #expect(alone.status == .code(1) && alone.errors.contains("requires kingbus-node"), "\(alone.errors)")
         }
 
         @Test("a lost or damaged piece is not the end of the log, and the log before it can be read", arguments: [false, true])
@@ -68,7 +68,7 @@ extension IntegrationTests {
             let piece = try #require(archive.place.files(containing: "/tail/").dropLast().last)
             try isDamaged ? FileManager.default.damage(piece) : FileManager.default.removeItem(atPath: piece)
             let early = try await Self.locate(archive, "--gtid", Self.gtid(7))
-            #expect(early.status == .code(0) && early.errors.contains("only the log before a hole"), "\(early.errors)")
+            #expect(early.status == .code(0) && early.errors.contains("can be read only up to a gap"), "\(early.errors)")
             for (option, value) in [("--time", "\(WrittenArchive.time(of: 9))"), ("--gtid", Self.gtid(9)), ("--table", "shop.t")] {
                 let late = try await Self.locate(archive, option, value)
                 #expect(late.status == .code(65) && !late.text.contains("end of the log"), "\(option): \(late.errors)")

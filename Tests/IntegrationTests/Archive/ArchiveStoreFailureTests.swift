@@ -29,7 +29,7 @@ extension IntegrationTests {
             try await set(store.url, secret: "othersecret", naming: "SignatureDoesNotMatch")
             try await set(store.url, id: "nobody", naming: "InvalidAccessKeyId")
             try await set("s3://tests/a?endpoint=http://127.0.0.1:\(FreePort.next())", naming: "refused")
-            try await set("s3://tests/a?region=a.b", naming: "wrong region")
+            try await set("s3://tests/a?region=a.b", naming: "invalid region")
             #expect(try await archived.archiveStatus().state == "off")
 
             try await archived.setArchive()

@@ -49,7 +49,7 @@ extension IntegrationTests {
             try FileManager.default.removeItem(atPath: written.place.files(containing: "/segments/")[0])
             for (options, code) in [(["--verify"], 65), ([], 0)] as [([String], Int32)] {
                 let result = try await written.run("binlog-inspect", options + [written.place.url])
-                #expect(result.status == .code(code) && result.errors.contains("lacks \(source):1-3"), "\(result.errors)")
+                #expect(result.status == .code(code) && result.errors.contains("are missing: \(source):1-3"), "\(result.errors)")
             }
             for (number, warns) in [(2, true), (5, false)] as [(UInt64, Bool)] {
                 let since = "\(WrittenArchive.time(of: number))"
@@ -83,8 +83,9 @@ extension IntegrationTests {
             try written.store.write(
                 Timeline(
                     id: TimelineID(beganAt: 1_700_000_001, random: 2), clusterID: old.clusterID, firstIndex: index, ancestors: old.lineage))
-            for result in [try await written.run("binlog-inspect", written.place.url), try await restore(written).result] {
-                #expect(result.errors.contains("lacks \(source):10-15 in the timeline \(old.id)"), "\(result.errors)")
+            let inspected = try await written.run("binlog-inspect", written.place.url)
+            for (result, words) in [(inspected, "does not include"), (try await restore(written).result, "is missing")] {
+                #expect(result.errors.contains("\(words) \(source):10-15 in the timeline \(old.id)"), "\(result.errors)")
             }
         }
 

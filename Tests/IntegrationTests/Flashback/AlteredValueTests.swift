@@ -35,14 +35,14 @@ extension IntegrationTests {
             Case("VARCHAR(9)", "'a😀'", "CONVERT TO CHARSET utf8", "CONVERT TO CHARSET utf8mb4", refusal: "does not fit"),
             Case("BINARY(3)", "'a'", "MODIFY v VARBINARY(9)"),
             Case("VARBINARY(3)", "'a'", "MODIFY v BINARY(5)", "MODIFY v BLOB"),
-            Case("CHAR(3) CHARSET latin1", "'a'", "MODIFY v BINARY(3)", refusal: "it is not known what the server made of it"),
+            Case("CHAR(3) CHARSET latin1", "'a'", "MODIFY v BINARY(3)", refusal: "the result on the server is unknown"),
             Case("INT", "-128", "MODIFY v TINYINT", "MODIFY v BIGINT"),
             Case(
                 "INT", "128", "MODIFY v TINYINT", "MODIFY v INT", refusal: "the value 128 in the row with `k`=1 does not fit into tinyint"),
             Case("INT", "-1", "MODIFY v BIGINT UNSIGNED", refusal: "does not fit into bigint unsigned"),
             Case("INT UNSIGNED", "4294967295", "MODIFY v DECIMAL(12,2)", "MODIFY v BIGINT"),
             Case("INT", "-17", "MODIFY v VARCHAR(9)", "MODIFY v SMALLINT"),
-            Case("INT", "NULL", "MODIFY v INT NOT NULL", "MODIFY v INT", refusal: "does not fit into a NOT NULL column"),
+            Case("INT", "NULL", "MODIFY v INT NOT NULL", "MODIFY v INT", refusal: "is not allowed in a NOT NULL column"),
             Case("DECIMAL(30,12)", "-12345678901.0123456789", "MODIFY v DECIMAL(21,10)"),
             Case("DECIMAL(5,2)", "1.25", "MODIFY v DECIMAL(5,1)", "MODIFY v DECIMAL(5,2)", refusal: "does not fit into decimal(5,1)"),
             Case("FLOAT", "1.1", "MODIFY v DOUBLE"),
@@ -53,7 +53,7 @@ extension IntegrationTests {
             Case("DATETIME(3)", "'2026-03-01 01:02:03.5'", "MODIFY v DATETIME", refusal: "does not fit into datetime"),
             Case("TIME(1)", "'-100:02:03.5'", "MODIFY v TIME(5)"),
             Case("ENUM('a','b','c')", "'b'", "MODIFY v ENUM('b','d')", "MODIFY v VARCHAR(9)", "MODIFY v ENUM('x','y','b')"),
-            Case("ENUM('a','b')", "'b'", "MODIFY v ENUM('a')", "MODIFY v ENUM('a','b')", refusal: "is not in the new list of values"),
+            Case("ENUM('a','b')", "'b'", "MODIFY v ENUM('a')", "MODIFY v ENUM('a','b')", refusal: "is not in the new ENUM or SET"),
             Case("SET('a','b','c')", "'a,c'", "MODIFY v SET('c','1','2','3','4','5','6','7','a')"),
             Case("ENUM('a','b') CHARSET latin1", "'b'", "CONVERT TO CHARSET utf8mb4"),
             Case("INT", "1", "ADD w INT DEFAULT 2 FIRST, DROP v", "ADD v INT"),
@@ -137,7 +137,7 @@ extension IntegrationTests {
                 """)
             let selection = ["--type", "delete", try server.newestBinlog()]
             let refused = try await Command.flashback(["--check", "--output", "binlog", "--schema", server.url] + selection)
-            #expect(refused.status == .code(3) && refused.text.contains("use sql output or --repair"), "\(refused.text)")
+            #expect(refused.status == .code(3) && refused.text.contains("use SQL output or --repair"), "\(refused.text)")
             let result = try await Command.flashback(["--apply", server.url] + selection)
             #expect(result.status == .code(0), "\(result.errors)")
             #expect(try await TwinTable.compare([TwinTable(name: "t")], in: "local", zone: "+00:00", on: server) == [.same])

@@ -50,7 +50,7 @@ extension IntegrationTests {
             #expect(try await server.query("SELECT undone=transactions FROM kingbus_flashback.progress") == [["1"]])
 
             let again = try await Self.apply(to: server.flashbackURL, [file] + Self.tableOptions)
-            #expect(again.errors.contains("have been undone before"))
+            #expect(again.errors.contains("already undone"))
             #expect(try await server.flashbackSums(of: Self.tables) == before)
         }
 
@@ -62,7 +62,7 @@ extension IntegrationTests {
             let executed = try await server.executedGTIDSet()
             try await Self.apply(to: server.flashbackURL, ["--disable-log-bin", file])
             let again = try await Self.apply(to: server.flashbackURL, ["--disable-log-bin", file])
-            #expect(again.errors.contains("kingbus_flashback_local.progress has the run"), "\(again.errors)")
+            #expect(again.errors.contains("delete that run from kingbus_flashback_local.progress"), "\(again.errors)")
             #expect(try await server.query("SELECT * FROM fb.t") == [["1"]])
             #expect(try await server.executedGTIDSet() == executed)
         }
@@ -116,14 +116,14 @@ extension IntegrationTests {
                 let result = try await Self.apply(to: server.flashbackURL, options + [file], expecting: 5)
                 #expect(result.errors.contains(#/at byte \d+: /#))
                 #expect(
-                    result.errors.contains("\(source):\(last - 1): `fb`.`t`: there is no row with the values that the change left: `id`=2"))
+                    result.errors.contains("\(source):\(last - 1): `fb`.`t`: no row matches the after image of the change: `id`=2"))
                 #expect(try await server.query("SELECT * FROM fb.t") == rows + (options.isEmpty ? [] : [["9", "b"]]))
             }
 
             // A row that has the key of a deleted row.
             try await server.execute("UPDATE fb.t SET v='b' WHERE id=2; INSERT INTO fb.t VALUES (3, 'other')")
             let taken = try await Self.apply(to: server.flashbackURL, [file], expecting: 5)
-            #expect(taken.errors.contains("`fb`.`t`: the row `id`=3 cannot be restored: another row has its key"))
+            #expect(taken.errors.contains("`fb`.`t`: the row `id`=3 cannot be restored: another row has the same key"))
             try await server.execute("DELETE FROM fb.t WHERE id=3")
             try await Self.apply(to: server.flashbackURL, [file])
             #expect(try await server.flashbackSums(of: ["t"]) == before)
@@ -143,7 +143,7 @@ extension IntegrationTests {
             let file = try await server.binlog(of: "UPDATE fb.j SET n=2")
             try await server.execute("UPDATE fb.j SET n=3 WHERE id=1")
             let changed = try await Self.apply(to: server.flashbackURL, ["--dry-run", file], expecting: 5)
-            #expect(changed.errors.contains("there is no row with the values that the change left: `id`=1"))
+            #expect(changed.errors.contains("no row matches the after image of the change: `id`=1"))
             try await server.execute("UPDATE fb.j SET n=2 WHERE id=1")
             try await Self.apply(to: server.flashbackURL, ["--dry-run", file])
             try await Self.apply(to: server.flashbackURL, [file])
@@ -189,7 +189,7 @@ extension IntegrationTests {
             for _ in 0..<2 {
                 let file = try await server.binlog(of: "DELETE FROM fb.t")
                 let undone = try await Self.apply(to: server.flashbackURL, [file])
-                #expect(!undone.errors.contains("have been undone before"))
+                #expect(!undone.errors.contains("already undone"))
                 #expect(try await server.flashbackSums(of: ["t"]) == before)
             }
         }
@@ -202,10 +202,10 @@ extension IntegrationTests {
             let after = try await server.flashbackSums(of: FlashbackWorkload.mysqlTables)
             try await server.execute("ALTER TABLE fb.pt RENAME COLUMN z TO renamed; DROP TABLE fb.uq")
             let myISAM = try await Self.apply(to: server.flashbackURL, [file, "--table", "fb.my-isam"], expecting: 3)
-            #expect(myISAM.errors.contains("`fb`.`my-isam` is a table of MyISAM"))
+            #expect(myISAM.errors.contains("`fb`.`my-isam` uses the non-transactional storage engine MyISAM"))
             #expect(try await server.query("SHOW DATABASES LIKE 'kingbus%'").isEmpty)
             let dropped = try await Self.apply(to: server.flashbackURL, [file, "--table", "fb.uq"], expecting: 3)
-            #expect(dropped.errors.contains("`fb`.`uq` is gone: DROP TABLE"))
+            #expect(dropped.errors.contains("`fb`.`uq` no longer exists: DROP TABLE"))
             let sums = try await server.flashbackSums(of: FlashbackWorkload.mysqlTables.filter { $0 != "uq" })
             #expect(sums == after.filter { $0[0] != "fb.uq" })
         }
@@ -241,7 +241,7 @@ extension IntegrationTests {
             let file = try await server.binlog(of: "DELETE FROM fb.t; DELETE FROM fb.big")
             try await server.execute("SET GLOBAL max_allowed_packet=16<<20")
             let long = try await Self.apply(to: server.flashbackURL, [file, "--table", "big"], expecting: 1)
-            #expect(long.errors.contains("raise max_allowed_packet"))
+            #expect(long.errors.contains("increase max_allowed_packet"))
             try await server.execute("SET GLOBAL max_allowed_packet=1<<30")
             try await Self.apply(to: server.flashbackURL, [file, "--table", "big"])
             #expect(try await server.flashbackSums(of: ["big"]) == before)
@@ -267,7 +267,7 @@ extension IntegrationTests {
             let denied = try await Self.apply(to: reader, login + [file], expecting: 77)
             #expect(denied.errors.contains("(error 1044)"))
             #expect(try await Self.apply(to: reader, login + ["--dry-run", file], expecting: 77).errors.contains("(error 1142)"))
-            #expect(try await Self.apply(to: reader, [file], expecting: 77).errors.contains("refuses the login of 'reader'"))
+            #expect(try await Self.apply(to: reader, [file], expecting: 77).errors.contains("rejected the login of 'reader'"))
             try await server.execute("SET GLOBAL super_read_only=ON")
             #expect(try await Self.apply(to: server.flashbackURL, [file], expecting: 1).errors.contains("read-only"))
             #expect(try await server.query("SELECT * FROM fb.t") == [["1"]])
@@ -345,7 +345,7 @@ extension IntegrationTests {
             #expect(statuses.filter { $0 == .signal(SIGKILL) }.count >= 3)
             #expect(statuses.last == .code(0))
             let again = try await Self.apply(to: server.flashbackURL, [file])
-            #expect(again.errors.contains("all 1500 transactions have been undone before"), "\(again.errors)")
+            #expect(again.errors.contains("all 1500 transactions were already undone"), "\(again.errors)")
             #expect(try await server.flashbackSums(of: ["log", "t"]) == before)
             #expect(try await server.query("SELECT undone, transactions FROM kingbus_flashback.progress") == [["1500", "1500"]])
         }

@@ -58,7 +58,7 @@ extension IntegrationTests.Flashback {
             let lines = result.text.split(separator: "\n").filter { $0.contains(" at byte ") }
             #expect(lines.count == 2)
             #expect(
-                lines.allSatisfy { $0.contains("maps `fb`.`child` and shows no rows of it: a foreign key may have changed it as well") })
+                lines.allSatisfy { $0.contains("a TABLE_MAP but no row events for `fb`.`child`: a foreign key may have cascaded to that") })
         }
         // The parents can be selected without their children.
         #expect(

@@ -67,7 +67,7 @@ private struct GuardBench {
     func refusesWhatIsNotFound() async throws {
         let copy = try await mistake()
         let (last, next) = try await gtids()
-        #expect(try await apply(["--gtid", "\(last),\(next)", copy], 64).contains("\(next) is in none of the inputs"))
+        #expect(try await apply(["--gtid", "\(last),\(next)", copy], 64).contains("\(next) was not found in any input"))
         try await apply(["--since", "2099-01-01T00:00:00Z", copy], 64)
     }
 
@@ -93,7 +93,7 @@ private struct GuardBench {
         try await server.run("CHANGE \(source)_HOST='127.0.0.1'; SET GLOBAL read_only=ON;")
         #expect(try await apply([copy], 1).contains("replica of 127.0.0.1:"))
         let preview = try await Command.flashback(["--apply", server.url, "--dry-run", copy])
-        #expect(preview.errors.contains("without --dry-run, this is refused"), "\(preview.errors)")
+        #expect(preview.errors.contains("without --dry-run, the command would be refused"), "\(preview.errors)")
         try await server.run("SET GLOBAL read_only=OFF;")
         try await apply([copy])
         try await server.run("RESET \(replica) ALL;")
@@ -107,6 +107,6 @@ private struct GuardBench {
             try await server.run("PURGE BINARY LOGS TO '\(try server.newestBinlog().split(separator: "/").last ?? "")';")
             return try await server.query("SHOW BINARY LOGS").count == 1
         }
-        #expect(try await apply([copy], 1).contains("name a node or the archive"))
+        #expect(try await apply([copy], 1).contains("specify a node or the archive"))
     }
 }

@@ -119,7 +119,7 @@ private struct LaterBench {
 
         file = try await log(
             given: Self.table(), "\(mistake); RENAME TABLE t TO old; CREATE TABLE t LIKE old; INSERT INTO t SELECT * FROM old")
-        #expect(try await flashback(apply + ["--dry-run", "--rows-copied", "c.t", file], 3).contains("may be copies"))
+        #expect(try await flashback(apply + ["--dry-run", "--rows-copied", "c.t", file], 3).contains("may have been copied"))
         try await flashback(["--apply", server.url, "--type", "update", "--rows-copied", "c.t", file])
         try await expectRestored()
     }
@@ -170,7 +170,7 @@ private struct LaterBench {
         var file = try await log(given: creation, "DELETE FROM t WHERE k = 1")
         try await run(alteration)
         let refusal = try await flashback(["--check", "--output", "binlog", file], 4)
-        #expect(refusal.contains("it is not known what became of `c`.`t`") && refusal.contains("with --schema"), "\(refusal)")
+        #expect(refusal.contains("cannot determine what happened to `c`.`t`") && refusal.contains("with --schema"), "\(refusal)")
 
         for hasLastFile in [false, true] {
             file = try await log(given: "DO 0", "\(creation); DELETE FROM t WHERE k = 1")
@@ -215,7 +215,7 @@ private struct LaterBench {
             let file = try await log(given: given, "DELETE FROM t WHERE k = 1; ALTER TABLE t MODIFY \(change)")
             // No expression reads `d`, so the comparison also shows that a zone which the user has named is wrong.
             if change.hasPrefix("d") { try await flashback(apply + ["--writer-time-zone=+00:00", "--dry-run", file], 5) }
-            #expect(try await flashback(apply + [file], 5).contains("name it with --writer-time-zone"))
+            #expect(try await flashback(apply + [file], 5).contains("specify that zone with --writer-time-zone"))
             try await flashback(apply + ["--writer-time-zone=-05:00", file])
             try await expectRestored()
         }
@@ -230,8 +230,8 @@ private struct LaterBench {
     func usesDefaults() async throws {
         let file = try await log(given: Self.table(), "DELETE FROM t WHERE k = 1; ALTER TABLE t ADD n INT AUTO_INCREMENT UNIQUE")
         #expect(try await flashback(apply + [file], 3).contains("--use-defaults"))
-        #expect(
-            try await flashback(apply + ["--use-defaults", file]).contains("`n` of `c`.`t` was added, and restored rows get its default"))
+        let warning = "`n` of `c`.`t` was added later; with --use-defaults, restored rows get its current default"
+        #expect(try await flashback(apply + ["--use-defaults", file]).contains(warning))
         #expect(try await server.query("SELECT k, v, n FROM c.t ORDER BY k") == [["1", "5", "2"], ["1001", "5", "1"]])
     }
 
@@ -239,7 +239,7 @@ private struct LaterBench {
         let file = try await log(given: "\(Self.table()); \(Self.table("u"))", "DELETE FROM t WHERE k = 1; DELETE FROM u WHERE k = 1")
         try await run("INSERT INTO u VALUES (1, 0)")
         try await flashback(apply + [file], 5)
-        #expect(try await !flashback(apply + ["--table", "c.t", file]).contains("has not ended"))
+        #expect(try await !flashback(apply + ["--table", "c.t", file]).contains("is unfinished"))
     }
 
     // MARK: - Tables without an index

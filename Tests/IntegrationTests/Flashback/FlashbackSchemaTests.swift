@@ -67,12 +67,12 @@ extension IntegrationTests {
             let file = try await server.binlog(of: "INSERT INTO fb.t VALUES (1)")
             let free = try await server.binlog(of: "INSERT INTO fb.free VALUES (1)")
             let blind = try await Self.flashback([file])
-            #expect(blind.status == .code(0) && blind.text.contains("# It is not known whether tables have triggers"))
+            #expect(blind.status == .code(0) && blind.text.contains("# Unknown whether tables have triggers"))
             for user in ["root", "seer"] {
                 let refused = try await Self.flashback(["--schema", Self.url(server.port, user: user), file])
                 #expect(refused.status == .code(3) && refused.errors.contains("has triggers (`watch`)"), "\(refused.errors)")
                 let allowed = try await Self.flashback(["--schema", Self.url(server.port, user: user), free])
-                #expect(allowed.status == .code(0) && !allowed.text.contains("is not known"), "\(allowed.errors)")
+                #expect(allowed.status == .code(0) && !allowed.text.contains(/[Uu]nknown whether/), "\(allowed.errors)")
             }
             let hidden = try await Self.flashback(["--schema", Self.url(server.port, user: "reader"), free])
             #expect(hidden.status == .code(4) && hidden.errors.contains("grant TRIGGER"), "\(hidden.errors)")
@@ -104,13 +104,17 @@ extension IntegrationTests {
             for output in ["sql", "binlog"] {
                 let check = ["--check", "--output", output] + schema
                 let delete = try await Self.flashback(check + [files[0]])
-                #expect(delete.status == .code(3) && delete.text.contains("refers ON DELETE CASCADE"), "\(delete.text)\(delete.errors)")
+                #expect(
+                    delete.status == .code(3) && delete.text.contains("references with ON DELETE CASCADE"),
+                    "\(delete.text)\(delete.errors)")
                 let update = try await Self.flashback(check + [files[1]])
-                #expect(update.status == .code(3) && update.text.contains("refers ON UPDATE SET NULL"), "\(update.text)\(update.errors)")
+                #expect(
+                    update.status == .code(3) && update.text.contains("references with ON UPDATE SET NULL"),
+                    "\(update.text)\(update.errors)")
                 for harmless in files[2...] { #expect(try await Self.flashback(check + [harmless]).status == .code(0)) }
             }
             let unknown = try await Self.flashback(["--check", "--output", "binlog", files[0]])
-            #expect(unknown.status == .code(4) && unknown.text.contains("maps `fb`.`c` and shows no rows of it"), "\(unknown.text)")
+            #expect(unknown.status == .code(4) && unknown.text.contains("a TABLE_MAP but no row events for `fb`.`c`"), "\(unknown.text)")
         }
 
         @Test("MariaDB's foreign key changes in a table that the statement changes are refused with a schema, else there is a warning")
@@ -131,10 +135,10 @@ extension IntegrationTests {
                 #expect(try await server.query("SELECT * FROM fb.\(child)").isEmpty)
                 let check = ["--check", "--output", "binlog", server.binlog(2 * number + 2)]
                 let known = try await Self.flashback(check + ["--schema", Self.url(server.port)])
-                let reason = "`fb`.`\(child)` (`\(child)_ibfk_1`) refers ON DELETE CASCADE"
+                let reason = "`fb`.`\(child)` (`\(child)_ibfk_1`) references with ON DELETE CASCADE"
                 #expect(known.status == .code(3) && known.text.contains(reason), "\(known.text)")
                 let unknown = try await Self.flashback(check)
-                let warning = "warning: changes by foreign keys"
+                let warning = "warning: foreign key cascades"
                 #expect(unknown.status == .code(0) && unknown.text.contains(warning), "\(unknown.text)")
             }
         }
@@ -183,7 +187,7 @@ extension IntegrationTests {
                 let file = try await server.binlog(of: "DELETE FROM fb.j WHERE id=\(id)")
                 let refused = try await Self.flashback([file])
                 #expect(
-                    refused.status == .code(3) && refused.errors.contains("`j` of `fb`.`j` holds JSON with a value"), "\(refused.errors)")
+                    refused.status == .code(3) && refused.errors.contains("`j` of `fb`.`j` contains a JSON value"), "\(refused.errors)")
                 #expect(try await Self.flashback(["--check", "--output", "binlog", file]).status == .code(0))
             }
         }

@@ -22,7 +22,7 @@ extension IntegrationTests.Flashback {
         let undone = try await Command.run(
             Repository.program("flashback"), ["--output", "binlog", "-o", folder.path("undo"), url], environment: ["MYSQL_PWD": ""],
             within: .seconds(300))
-        #expect(undone.status == .code(0) && undone.errors.contains("were copied into"), "\(undone.errors)")
+        #expect(undone.status == .code(0) && undone.errors.contains("input to temporary files"), "\(undone.errors)")
         try await Self.flashback(["--output", "binlog", "-o", folder.path("same"), server.binlog(2), server.binlog(3)])
         let outputs = try ["undo", "same"].map { try Data(contentsOf: URL(filePath: folder.path($0))).withoutEventTimes }
         #expect(outputs[0] == outputs[1])

@@ -32,8 +32,8 @@ extension IntegrationTests {
             let undone = try await Self.flashback(
                 ["--not-in", admin[1], "--schema", input, "-o", folder.path("undo.sql"), input])
             #expect(undone.status == .code(0), "\(undone.errors)")
-            #expect(undone.errors.contains("the leader of term") && undone.errors.contains("were copied into"), "\(undone.errors)")
-            #expect(!undone.errors.contains("the cluster replicates from"))
+            #expect(undone.errors.contains("the leader of term") && undone.errors.contains("input to temporary files"), "\(undone.errors)")
+            #expect(!undone.errors.contains("the cluster still replicates from"))
             try await primary.query(contentsOf: folder.path("undo.sql"))
             #expect(try await primary.flashbackSums(of: ["t"]) == replica.flashbackSums(of: ["t"]))
 
@@ -72,8 +72,9 @@ extension IntegrationTests {
             let file = try #require(try old.binlogFiles.last)
             let refused = try await Self.flashback(["--check", "--output", "binlog", "--not-in", node.adminURL, file])
             #expect(refused.status == .code(3), "\(refused.errors)")
-            #expect(refused.text.contains("the cluster replicates from 127.0.0.1:\(upstream.port)"), "\(refused.text)")
-            #expect(refused.text.contains("\(uuid):2: the cluster has it, and it changes `fb`.`t` after a transaction"), "\(refused.text)")
+            #expect(refused.text.contains("the cluster still replicates from 127.0.0.1:\(upstream.port)"), "\(refused.text)")
+            let reason = "\(uuid):2: the cluster has this transaction, but it changes `fb`.`t` after one"
+            #expect(refused.text.contains(reason), "\(refused.text)")
         }
 
         @Test("a signal while the output is written leaves no unfinished file", arguments: [SIGINT, SIGTERM, SIGHUP])

@@ -83,12 +83,12 @@ extension IntegrationTests {
                     """)
             let result = try await Command.run(Repository.program("flashback"), ["--check", "--output", "binlog", refused])
             #expect(result.status == .code(3))
-            let reasons = result.text.matches(of: /: (an? [A-Z].*):/).map { String($0.1) }
+            let reasons = result.text.matches(of: /: ((?:the row image of )?an? [A-Z].*):/).map { String($0.1) }
             #expect(
                 reasons == [
-                    "an UPDATE of `fb`.`t` does not hold the old value of column 3",
-                    "an UPDATE of `fb`.`t` does not hold the old value of column 2",
-                    "a DELETE from `fb`.`t` does not hold column 2",
+                    "an UPDATE of `fb`.`t` was logged without the old value of column 3",
+                    "an UPDATE of `fb`.`t` was logged without the old value of column 2",
+                    "the row image of a DELETE from `fb`.`t` is missing column 2",
                 ])
         }
 
@@ -186,7 +186,7 @@ extension IntegrationTests {
             let file = try await server.binlog(of: "INSERT INTO fb.t VALUES (1)")
             let sql = try await Command.run(Repository.program("flashback"), [file])
             #expect(sql.status == .code(4))
-            #expect(sql.errors.contains("does not name the columns of `fb`.`t`"))
+            #expect(sql.errors.contains("requires the column names of `fb`.`t`"))
             #expect(try await Command.run(Repository.program("flashback"), ["--check", "--output", "binlog", file]).status == .code(0))
         }
 

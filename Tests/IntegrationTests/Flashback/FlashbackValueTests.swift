@@ -179,14 +179,14 @@ private struct ValueBench {
         let inspect = try Repository.program("binlog-inspect")
         let redone = try await Command.succeed(
             inspect, ["--format", "sql", "--schema", url, "-r", folder.path("redo.sql"), file], environment: ["MYSQL_PWD": ""])
-        #expect(redone.errors.contains("v.days: a generated column, an index or a CHECK depends on the time zone"))
+        #expect(redone.errors.contains("v.days: a generated column, index or CHECK constraint depends on the time zone"))
         try await server.run(path: folder.path("redo.sql"), options: [])
         #expect(try await contents() == after)
 
         let shown = try await Command.succeed(
             inspect, ["--schema", url, "--table", "v.moods", file], environment: ["MYSQL_PWD": ""])
         #expect(shown.text.contains("k=1, e=2, s=5") && shown.text.contains("e='flat'"), "\(shown.text)")
-        #expect(shown.errors.contains("the values of `e` of `v`.`moods` with a ? are printed by their numbers"))
+        #expect(shown.errors.contains("the values of `e` of `v`.`moods` that contain a ? are shown by number"))
     }
 
     // MARK: - Checks
@@ -199,7 +199,7 @@ private struct ValueBench {
         let file = try await mistake("\(writer) DELETE FROM t")
         let applied = try await flashback(["--apply", url, file], expecting: 5)
         #expect(applied.errors.contains("`v`.`t`: the row `id`=1 has '2026-03-02' in `day`, but had '2026-03-01' before the change"))
-        #expect(applied.errors.contains("name it with --writer-time-zone"))
+        #expect(applied.errors.contains("specify that zone with --writer-time-zone"))
         let stopped = try await undoBySQL(file)
         #expect(stopped.status == .code(1) && stopped.errors.contains("ERROR 1231"), "\(stopped.errors)")
         #expect(try await server.query("SELECT * FROM v.t").isEmpty)
@@ -267,9 +267,9 @@ private struct ValueBench {
         #expect(try await undoBySQL(file).status == .code(0))
         try await flashback(verify)
         try await run("INSERT INTO loose VALUES (7, 2)")
-        #expect(try await flashback(verify, expecting: 4).text.contains("it is not known whether it did before"))
+        #expect(try await flashback(verify, expecting: 4).text.contains("it is unknown whether it existed before"))
         try await run("DELETE FROM loose WHERE n=1 LIMIT 1")
-        #expect(try await flashback(verify, expecting: 5).text.contains("exists 1 times, but did at least 2 times"))
+        #expect(try await flashback(verify, expecting: 5).text.contains("exists 1 times, but existed at least 2 times"))
     }
 
     func stopsOnMissingRow() async throws {

@@ -49,7 +49,7 @@ extension IntegrationTests {
             try await server.query("UPDATE fb.types SET u=UUID() WHERE id=9 OR id=6 LIMIT 1; UPDATE fb.types SET f1=1.5 WHERE id=-7")
             let lines = try await Self.verify(at: url, login + [server.binlog(2)], expecting: 5)
             #expect(lines.count == 2)
-            #expect(lines.allSatisfy { $0.contains("`fb`.`types`: the row does not have the values that the change left") })
+            #expect(lines.allSatisfy { $0.contains("`fb`.`types`: the row does not match the after image of the change") })
         }
 
         /// A later change, the line that reports it, and the statement that undoes it.
@@ -62,43 +62,44 @@ extension IntegrationTests {
         private static let planted = [
             Planted(
                 change: "UPDATE fb.t SET d=d+0.5 WHERE id=1",
-                told: ["`fb`.`t`: the row does not have the values that the change left: `id`=1"],
+                told: ["`fb`.`t`: the row does not match the after image of the change: `id`=1"],
                 back: "UPDATE fb.t SET d=d-0.5 WHERE id=1"),
             Planted(
                 change: "UPDATE fb.t SET j='{\"a\":2}' WHERE id=1",
-                told: ["`fb`.`t`: the row does not have the values that the change left: `id`=1"],
+                told: ["`fb`.`t`: the row does not match the after image of the change: `id`=1"],
                 back: "UPDATE fb.t SET j='{\"a\":1}' WHERE id=1"),
             Planted(
                 change: "UPDATE fb.t SET s='B' WHERE id=1",
-                told: ["`fb`.`t`: the row does not have the values that the change left: `id`=1"],
+                told: ["`fb`.`t`: the row does not match the after image of the change: `id`=1"],
                 back: "UPDATE fb.t SET s='b' WHERE id=1"),
             Planted(
                 change: "UPDATE fb.t SET id=77 WHERE id=1", told: ["`fb`.`t`: the row does not exist: `id`=1"],
                 back: "UPDATE fb.t SET id=1 WHERE id=77"),
             Planted(
                 change: "INSERT INTO fb.t VALUES (3, 0, NULL, '')",
-                told: ["`fb`.`t`: there is a row, but the change left none: `id`=3"], back: "DELETE FROM fb.t WHERE id=3"),
+                told: ["`fb`.`t`: a row exists, but none is expected after the change: `id`=3"], back: "DELETE FROM fb.t WHERE id=3"),
             Planted(
                 change: "INSERT INTO fb.t VALUES (2, 0, NULL, '')",
-                told: ["`fb`.`t`: there is a row, but the change left none: `id`=2"], back: "DELETE FROM fb.t WHERE id=2"),
+                told: ["`fb`.`t`: a row exists, but none is expected after the change: `id`=2"], back: "DELETE FROM fb.t WHERE id=2"),
             Planted(
                 change: "DELETE FROM fb.same WHERE a=1 LIMIT 1",
-                told: ["`fb`.`same`: there are 2 rows like it, but the changes left 3: `a`=1, `b`='x'"],
+                told: ["`fb`.`same`: found 2 identical rows, but expected 3 after the changes: `a`=1, `b`='x'"],
                 back: "INSERT INTO fb.same VALUES (1, 'x')"),
             Planted(
                 change: "UPDATE fb.same SET b='X' WHERE a=1 LIMIT 2",
-                told: ["`fb`.`same`: there are 1 rows like it, but the changes left 3: `a`=1, `b`='x'"],
+                told: ["`fb`.`same`: found 1 identical rows, but expected 3 after the changes: `a`=1, `b`='x'"],
                 back: "UPDATE fb.same SET b='x' WHERE a=1"),
             Planted(
                 change: "UPDATE fb.words SET w='ONE' WHERE w='one'",
                 told: [
-                    "`fb`.`words`: the row does not have the values that the change left: `w`='One'",
-                    "`fb`.`words`: there is a row, but the change left none: `w`='one'",
+                    "`fb`.`words`: the row does not match the after image of the change: `w`='One'",
+                    "`fb`.`words`: a row exists, but none is expected after the change: `w`='one'",
                 ],
                 back: "UPDATE fb.words SET w='One' WHERE w='one'"),
             Planted(
                 change: "INSERT INTO fb.words VALUES ('TWO', 1)",
-                told: ["`fb`.`words`: there is a row, but the change left none: `w`='two'"], back: "DELETE FROM fb.words WHERE w='two'"),
+                told: ["`fb`.`words`: a row exists, but none is expected after the change: `w`='two'"],
+                back: "DELETE FROM fb.words WHERE w='two'"),
             Planted(
                 change: "INSERT INTO fb.other VALUES (1, 1)", told: [], back: "DELETE FROM fb.other"),
         ]

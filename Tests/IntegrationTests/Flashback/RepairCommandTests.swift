@@ -71,7 +71,7 @@ extension IntegrationTests {
             let shop = try await Shop()
             let refusals: [(options: String, answers: [String]?, code: Int32, text: String)] = [
                 ("", nil, 64, " --gtid "), (" --dry-run", nil, 0, "1,987 rows"), (" --yes", nil, 64, "--gtid or --thread"),
-                (" --type delete", nil, 64, "no row change is selected"), ("", ["9\n", "1\n", "n\n"], 1, "Type numbers"),
+                (" --type delete", nil, 64, "no row changes match the filters"), ("", ["9\n", "1\n", "n\n"], 1, "Enter line numbers"),
                 ("", ["\u{04}"], 1, "nothing was changed"),
             ]
             for refusal in refusals {

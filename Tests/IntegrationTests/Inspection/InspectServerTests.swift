@@ -185,7 +185,7 @@ struct InspectServerTests {
         try await Self.note(server, "last")
         try await follower.waits(for: "last")
         let output = try await follower.end()
-        #expect(follower.errors.contains("connecting again") && follower.errors.contains("going on"))
+        #expect(follower.errors.contains("reconnecting") && follower.errors.contains("reconnected, continuing"))
         let whole = try await Self.inspect(["--format", "json"] + (try server.binlogs()))
         #expect(output == whole.text)
     }
@@ -243,7 +243,7 @@ struct InspectServerTests {
         for text in ["first", "second", "third"] {
             #expect(output.components(separatedBy: "\"\(text)\"").count == 2, "\(text)")
         }
-        #expect(follower.errors.contains("connecting again"))
+        #expect(follower.errors.contains("reconnecting"))
         let again = try await Self.inspect(["--password-file", password, "--format", "json", url], environment: ["MYSQL_PWD": nil])
         #expect(again.text == output)
     }

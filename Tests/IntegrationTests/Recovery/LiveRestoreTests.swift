@@ -114,7 +114,8 @@ extension IntegrationTests {
             try remove("\(shell)/shop@orders@1.tsv.zst")
             try remove("\(shell)/shop@visits.sql")
             try await shop.expectRefusal(
-                fromShell, naming: "shop.orders lacks a file that begins with shop@orders@, shop.visits lacks the file")
+                fromShell,
+                naming: "shop.orders is missing a data file whose name starts with shop@orders@, shop.visits is missing its table")
 
             try remove("\(copy)/other")
             try await shop.expectRefusal(["--drill", "--backup", copy], naming: "other.notes cannot be opened")

@@ -52,7 +52,7 @@ extension IntegrationTests {
             let before = try await site.state(of: site.spare)
             let plan = try await site.pitr(["--until", accident.dropTime])
             try #require(plan.status == .code(0), "\(plan.errors)")
-            let next = plan.text.split(separator: "\n").first { $0.hasPrefix("first after the cut") } ?? ""
+            let next = plan.text.split(separator: "\n").first { $0.hasPrefix("first after recovery point") } ?? ""
             #expect(next.contains(accident.drop) && next.contains("DROP TABLE"), "\(plan.text)")
             #expect(plan.text.contains("needs 62 transactions") && plan.text.contains("SOURCE_USER='repl+before=\(accident.drop)'"))
             #expect(!plan.text.contains(MySQLServer.Account().password))
@@ -61,21 +61,21 @@ extension IntegrationTests {
 
         private func refusals(_ site: Site, _ accident: Accident) async throws {
             let cut = ["--before", accident.update]
-            try await site.expectPitrRefusal("server_uuid of the upstream", cut, on: site.primary)
-            try await site.expectPitrRefusal("from after the cut", ["--before", site.gtid(afterBackup: 0)])
-            try await site.expectPitrRefusal("from after the cut", ["--until", "2020-01-01"])
+            try await site.expectPitrRefusal("same server_uuid as the upstream", cut, on: site.primary)
+            try await site.expectPitrRefusal("from after the recovery point", ["--before", site.gtid(afterBackup: 0)])
+            try await site.expectPitrRefusal("from after the recovery point", ["--until", "2020-01-01"])
             let state = try await site.state(of: site.spare)
             let idle = try await site.pitr(["--before", site.gtid(afterBackup: 1), "--run"])
-            #expect(idle.status == .code(0) && idle.text.contains("is at the cut already"), "\(idle.errors)")
+            #expect(idle.status == .code(0) && idle.text.contains("is already at the recovery point"), "\(idle.errors)")
             #expect(try await site.state(of: site.spare) == state)
             try await site.expectPitrRefusal("no transaction at or after that time", ["--until", "2099-01-01"])
-            try await site.expectPitrRefusal("--skip already", cut + ["--skip", site.gtid(afterBackup: -1)])
-            try await site.expectPitrRefusal("not before the cut", cut + ["--skip", accident.drop])
-            try await site.expectPitrRefusal("a later cut at each run", ["--until", "-1s"], code: 64)
-            try await site.expectPitrRefusal("refuses", cut + ["--replica-user", "nobody"], code: 77)
+            try await site.expectPitrRefusal("already executed GTIDs listed in --skip", cut + ["--skip", site.gtid(afterBackup: -1)])
+            try await site.expectPitrRefusal("not before the recovery point", cut + ["--skip", accident.drop])
+            try await site.expectPitrRefusal("a relative time moves with each run", ["--until", "-1s"], code: 64)
+            try await site.expectPitrRefusal("rejected the login", cut + ["--replica-user", "nobody"], code: 77)
 
             try await site.onSpare("CREATE USER weak@'127.0.0.1'; GRANT SELECT, REPLICATION CLIENT ON *.* TO weak@'127.0.0.1'")
-            try await site.expectPitrRefusal("its user lacks RELOAD", cut, as: "weak", code: 77)
+            try await site.expectPitrRefusal("is missing privileges: RELOAD", cut, as: "weak", code: 77)
             for (reason, change, undo) in [
                 (
                     "replicate_ignore_db is", "CHANGE REPLICATION FILTER REPLICATE_IGNORE_DB = (shop)",
@@ -84,7 +84,7 @@ extension IntegrationTests {
                 ("replica_exec_mode is", "SET GLOBAL replica_exec_mode = IDEMPOTENT", "SET GLOBAL replica_exec_mode = STRICT"),
                 ("gtid_mode is", "SET GLOBAL gtid_mode = ON_PERMISSIVE", "SET GLOBAL gtid_mode = ON"),
                 (
-                    "its commits would wait",
+                    "commits would block waiting for an ACK",
                     "INSTALL PLUGIN rpl_semi_sync_source SONAME 'semisync_source.so'; SET GLOBAL rpl_semi_sync_source_enabled = ON",
                     "UNINSTALL PLUGIN rpl_semi_sync_source"
                 ),
@@ -139,12 +139,12 @@ extension IntegrationTests {
             try await site.waitAtGate()
             await first.kill()
             let other = try await site.pitr(["--before", accident.update, "--run"])
-            #expect(other.errors.contains("a recovery with --before \(accident.drop) is running"), "\(other.errors)")
+            #expect(other.errors.contains("a recovery with --before \(accident.drop) is already running"), "\(other.errors)")
 
             // The channel starts by itself, and goes on up to the cut.
             await site.spare.kill()
             try await site.spare.start()
-            #expect(try await site.recover(options, to: accident.beforeDrop).contains("goes on with"))
+            #expect(try await site.recover(options, to: accident.beforeDrop).contains("resumes with"))
             #expect(try await site.settings().symmetricDifference(settings) == [])
         }
 
@@ -223,7 +223,7 @@ extension IntegrationTests {
             // More than the relay log and the sockets can hold.
             try await site.primary.execute(String(repeating: "INSERT INTO shop.orders (item) VALUES (REPEAT('x', 100000));", count: 300))
             try await replica.waitToApply(try await site.primary.executedGTIDSet())
-            try await site.expectPitrRefusal("server_uuid of the replica", ["--to-end"], on: replica)
+            try await site.expectPitrRefusal("same server_uuid as the replica", ["--to-end"], on: replica)
 
             await site.primary.kill()
             try await replica.execute("STOP REPLICA; RESET REPLICA ALL")
@@ -237,7 +237,7 @@ extension IntegrationTests {
             try await site.store(from: replica)
 
             try await site.restoreCopy(keepsUUID: true)
-            try await site.expectPitrRefusal("a primary whose transactions are in the log", options)
+            try await site.expectPitrRefusal("a primary whose transactions are in the cluster log", options)
 
             let slow = ["--relay-log-space-limit=2M", "--max-relay-log-size=256K", "--replica-pending-jobs-size-max=1M"]
             try await site.restoreCopy(options: slow)
@@ -247,13 +247,13 @@ extension IntegrationTests {
             async let second = site.pitr(options + ["--run"])
             async let dryRun = site.pitr(options + ["--run", "--dry-run"])
             for result in try await [second, dryRun] {
-                #expect(result.errors.contains("another kingbus-ctl pitr works on it"), "\(result.errors)")
+                #expect(result.errors.contains("another kingbus-ctl pitr is already running against it"), "\(result.errors)")
             }
             let port = try await site.spare.sourcePort()
             await site.cluster.nodes.first { $0.mysqlPort == port }?.kill()
             try await site.openGate()
             #expect(try await first.exit(within: .seconds(300)) == .code(0), "\(site.pitrErrors)")
-            #expect(site.pitrErrors.contains("the server now reads from"))
+            #expect(site.pitrErrors.contains("the server now replicates from"))
             try await site.expectSpare(at: moment)
 
             try await site.restoreCopy(options: slow)
@@ -290,13 +290,13 @@ extension IntegrationTests {
             try await site.restoreCopy()
             try await site.cluster.control(
                 "users", "add", "repl+before=\(accident.drop)", "--password-file", site.cluster.nodes[0].folder.path("password"))
-            try await site.expectPitrRefusal("does not end a dump at the cut", cut)
+            try await site.expectPitrRefusal("does not stop the binlog dump at the recovery point", cut)
 
             let reader = try await MySQLServer.start("reader")
             try await reader.execute("SET GLOBAL gtid_purged = '\(site.backup)'")
             try await reader.replicate(fromPort: site.spare.port)
             try await eventually("a replica of the spare server") { try await !site.spare.query("SHOW REPLICAS").isEmpty }
-            try await site.expectPitrRefusal("replicas read from it", ["--to-end"])
+            try await site.expectPitrRefusal("replicas are connected to it", ["--to-end"])
         }
     }
 }

@@ -60,7 +60,7 @@ struct RestoreCase {
         }
         let wanted = accident.names == ["shop.*"] ? before : before.filter { accident.names.contains("shop.\($0.key)") }
         try #require(try await differences(rows(in: "shop_restored"), wanted) == [])
-        try #require(result.text.contains("It was tried on the private server"))
+        try #require(result.text.contains("It was tested on the temporary MySQL server"))
         try await shop.run(scriptIn: result.text)
         try #require(try await differences(rows(in: "shop"), rows(in: "model")) == [])
         try #require(try await definitions(in: "shop").symmetricDifference(definitions(in: "model")) == [])

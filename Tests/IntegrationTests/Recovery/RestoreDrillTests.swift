@@ -11,7 +11,7 @@ extension IntegrationTests {
             let compare = ["--drill", "--compare", site.url(of: shop.primary.name, user: "reader")]
             func expectFailure(_ options: [String], naming cause: String) async throws {
                 let result = try await shop.tryRestore(options)
-                #expect(result.status != .code(0) && result.errors.contains("the drill has failed"), "\(result.errors)")
+                #expect(result.status != .code(0) && result.errors.contains("the restore drill failed"), "\(result.errors)")
                 #expect(result.errors.contains(cause), "\(result.errors)")
             }
             func waitForStatus(_ text: String, isAlerting: Bool) async throws {
@@ -40,19 +40,19 @@ extension IntegrationTests {
                 var bytes = try Data(contentsOf: URL(filePath: dump))
                 bytes.replaceSubrange(try #require(bytes.firstRange(of: Data("(1),(2),(11)".utf8))), with: Data("(1),(2),(19)".utf8))
                 try await expectFailure(
-                    compare + ["--backup", try site.folder.write(Array(bytes), "changed.sql")], naming: "shop.visits has other values")
+                    compare + ["--backup", try site.folder.write(Array(bytes), "changed.sql")], naming: "shop.visits has different values")
                 try await waitForStatus("the last drill failed", isAlerting: true)
 
                 let passed = try await shop.restore(compare + ["--backup", dump]).text
-                #expect(passed.contains("The drill has passed") && !passed.contains("Not compared, because they"), "\(passed)")
-                #expect(passed.contains("lacks the privileges TRIGGER or EVENT: triggers and events"), "\(passed)")
+                #expect(passed.contains("The restore drill passed") && !passed.contains("Not compared, because they"), "\(passed)")
+                #expect(passed.contains("has no TRIGGER or EVENT privilege: triggers and events"), "\(passed)")
                 try await waitForStatus("recoverable from", isAlerting: false)
             }
 
             try await site.purgeLocalLog()
             try FileManager.default.removeItem(atPath: try #require(site.place.files(containing: "/segments/").dropFirst().first))
-            try await expectFailure(["--drill", "--backup", dump, "--from", site.place.url], naming: "has a hole")
-            try await expectFailure(["--drill", "--backup", dump], naming: "does not have the segment")
+            try await expectFailure(["--drill", "--backup", dump, "--from", site.place.url], naming: "has a gap")
+            try await expectFailure(["--drill", "--backup", dump], naming: "is missing from the archive")
             try await waitForStatus("the last drill failed", isAlerting: true)
         }
     }

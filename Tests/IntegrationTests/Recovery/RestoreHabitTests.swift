@@ -33,9 +33,9 @@ extension IntegrationTests {
             try await shop.expectRefusal(["shop.uses", "--backup", dump] + shop.into, naming: "--backup-time-zone")
             let file = shop.site.folder.path("uses.sql")
             let one = try await shop.restore(["shop.uses", "--dump", file] + zone).text
-            #expect(one.contains("The restore needs shop.uses.") && one.contains("is the primary's position"), "\(one)")
+            #expect(one.contains("The restore needs shop.uses.") && one.contains("starts from the primary's binlog position"), "\(one)")
             let all = try await shop.restore(["shop.*"] + zone + shop.into).text
-            #expect(all.contains("were left out") && all.contains("other") && !all.contains("`counted`"), "\(all)")
+            #expect(all.contains("were skipped") && all.contains("other") && !all.contains("`counted`"), "\(all)")
 
             #expect(try await primary.query("SELECT * FROM shop_restored.doubled") == [["4", "8"]])
 
@@ -67,9 +67,8 @@ extension IntegrationTests {
             try await shop.waitUntilStored()
             let narrow = try await shop.restore(["shop.gifts", "--backup", dump] + shop.into).text
             let last = narrow.split(separator: "\n").suffix(8).joined(separator: "\n")
-            #expect(
-                ["DROP TABLE `gift_tags`", "orders DROP gift", "shop.steps", "copies of shop.gifts lack the rows"].allSatisfy(
-                    last.contains), "\(narrow)")
+            let notes = ["DROP TABLE `gift_tags`", "orders DROP gift", "shop.steps", "copies of shop.gifts do not include later row"]
+            #expect(notes.allSatisfy(last.contains), "\(narrow)")
 
             let words = try #require(narrow.split(separator: "\n").last).split(separator: " ").map { String($0.filter { $0 != "'" }) }
             let start = try #require(words.firstIndex(of: "restore"))
@@ -125,11 +124,11 @@ extension IntegrationTests {
                 """)
             try await shop.waitUntilStored()
             let command = ["shop.counts", "shop.banks", "shop.moods"] + backup
-            try await shop.expectRefusal(command, naming: "label of shop.moods.mood has a ?")
+            try await shop.expectRefusal(command, naming: "member of shop.moods.mood contains a ?")
             let text = try await shop.restore(command + ["--trust", "characters"]).text
             let wanted = [
-                "shop.counts no longer has old,", "has the key (id) of 1 restored row.", "1 row of shop.banks has changed since.",
-                "Accepted with --trust characters",
+                "shop.counts no longer has old,", "matches the key (id) of 1 restored row.",
+                "1 row of shop.banks has changed since the recovery point.", "Accepted with --trust characters",
             ]
             #expect(wanted.allSatisfy(text.contains), "\(text)")
         }
@@ -192,7 +191,8 @@ extension IntegrationTests {
                 """)
             try await shop.waitUntilStored()
             let text = try await shop.restore(["shop.people", "shop.zones", "shop.orders", "--backup", dump] + shop.into).text
-            #expect(["another type now", "lacks the triggers kept", "and then run: ALTER"].allSatisfy(text.contains), "\(text)")
+            let notes = ["now has a different type", "does not have the triggers kept", "and then run: ALTER"]
+            #expect(notes.allSatisfy(text.contains), "\(text)")
             try await shop.run(scriptIn: text)
             let found = try await shop.primary.query(
                 """
@@ -280,7 +280,7 @@ extension IntegrationTests {
             try await shop.expectRefusal(drill + ["--exclude", "shop.visits"], naming: "the trigger shop.counted")
             try await shop.restore(drill + ["--exclude", "shop.visits", "--trust", "objects"])
             let status = try await shop.site.cluster.tryControl(["status"]).text
-            #expect(status.contains("other.*: the last drill failed") && status.contains("left out: shop.visits"), "\(status)")
+            #expect(status.contains("other.*: the last drill failed") && status.contains("excluded: shop.visits"), "\(status)")
             try await shop.restore(["--drill", "--forget", "other.*"])
             let later = try await shop.site.cluster.tryControl(["status"]).text
             #expect(later.contains("shop.*: recoverable") && !later.contains("drill_failed"), "\(later)")

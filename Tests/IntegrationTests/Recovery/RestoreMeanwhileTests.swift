@@ -27,7 +27,7 @@ extension IntegrationTests {
             let holder = try await spare.value("\(sessions) 'User sleep'")
             try await spare.execute("KILL \(holder)")
             let result = try await running
-            #expect(result.status != .code(0) && result.errors.contains("primary: no node that answers has a leader"), "\(result)")
+            #expect(result.status != .code(0) && result.errors.contains("primary: no reachable node has a leader"), "\(result)")
             #expect(try await site["db1"].query("SHOW DATABASES LIKE '%restored%'") == [])
         }
 
@@ -111,7 +111,7 @@ extension IntegrationTests {
                     ["restore", "shop.t", "--into", site.url(of: "db1", user: "root"), "--yes"] + origin)
                 let refused = try await Command.run(
                     ctl, words, environment: ["KINGBUS_REPLICA_PASSWORD": site.account.password, "MYSQL_PWD": nil])
-                #expect(refused.status == .code(1) && refused.errors.contains("db1, which is not the primary now"), "\(refused)")
+                #expect(refused.status == .code(1) && refused.errors.contains("db1, not the current primary"), "\(refused)")
             }
 
             // A node without a leader may have missed a failover.
@@ -125,7 +125,7 @@ extension IntegrationTests {
             #expect(unsure.status == .code(69) && unsure.errors.contains("add --trust primary"), "\(unsure)")
             try await site["db1"].execute("SET GLOBAL read_only = ON")
             let trusted = try await Command.run(ctl, words + ["--trust", "primary"], environment: ["MYSQL_PWD": nil])
-            #expect(trusted.status == .code(0) && trusted.errors.contains("the cluster cannot be asked"), "\(trusted)")
+            #expect(trusted.status == .code(0) && trusted.errors.contains("cannot confirm with the cluster"), "\(trusted)")
         }
 
         @Test("a drill waits for a late replica for longer than its wait_timeout")

@@ -176,24 +176,24 @@ extension IntegrationTests {
                 $0 == 1
             }
 
-            try await expect("is cut off", try cutOff(dump))
-            try await expect("is cut off", try cutOff(try await shop.compress(dump, with: "gzip")))
-            try await shop.expectRefusal(["--drill", "--dry-run", "--backup", try cutOff(dump)], naming: "is cut off")
+            try await expect("is truncated", try cutOff(dump))
+            try await expect("is truncated", try cutOff(try await shop.compress(dump, with: "gzip")))
+            try await shop.expectRefusal(["--drill", "--dry-run", "--backup", try cutOff(dump)], naming: "is truncated")
             try await shop.restore(["--drill", "--dry-run", "--backup", dump])
-            try await expect("has no GTIDs", withoutGTIDs)
+            try await expect("has no GTID set", withoutGTIDs)
             try await expect("without --source-data", withoutPosition)
             try await expect("is too old", old)
             try await expect("is too new", new)
             try await expect("is too new", new, ["--before", accident.gtid])
-            try await expect("there is no program \(folder.path("mysqld"))", dump, ["--mysqld", folder.path("mysqld")])
+            try await expect("\(folder.path("mysqld")) was not found", dump, ["--mysqld", folder.path("mysqld")])
             // A clone ends the server's locks on most of its files.
             let copy = try await shop.copyDataDirectory()
-            try await expect("a server that runs", primary.folder.path("data"))
+            try await expect("a running server", primary.folder.path("data"))
             if await SmallDisk.isPermitted() {
                 let place = try TemporaryFolder("small")
                 let disk = try await SmallDisk(on: place.path, bytes: 48 << 20)
                 try await expect("is full", dump, ["--temp-dir", disk.path])
-                try await expect("for its copy", copy, ["--temp-dir", disk.path])
+                try await expect("for a working copy", copy, ["--temp-dir", disk.path])
                 #expect(try place.names == [])
                 withExtendedLifetime(disk) {}
             }

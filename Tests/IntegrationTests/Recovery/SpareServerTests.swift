@@ -56,7 +56,7 @@ extension IntegrationTests {
             try await site.openGate()
             #expect(try await site.spare.value("SELECT service_state FROM performance_schema.replication_applier_status") == "OFF")
             #expect(try await site.settings().symmetricDifference(settings).allSatisfy { $0.joined().contains("init_") })
-            #expect(try await site.pitr(["--abort"]).text.contains("is aborted"))
+            #expect(try await site.pitr(["--abort"]).text.contains("was aborted"))
             #expect(try await site.settings().symmetricDifference(settings) == [])
             #expect(try await site.pitr(["--abort"]).text.contains("no unfinished recovery"))
         }
@@ -71,7 +71,7 @@ extension IntegrationTests {
             #expect(result.status == .code(0) && result.text.contains("EVENT `shop`.`nightly` ENABLE;"), "\(result.text)\(result.errors)")
             #expect(try await site.spare.tableChecksums("shop") == moment.tables)
             #expect(try await site.spare.query("SHOW DATABASES LIKE 'crm'").isEmpty)
-            #expect(try await site.pitr(options).text.contains("is at the cut already"))
+            #expect(try await site.pitr(options).text.contains("is already at the recovery point"))
             try await site.expectPitrRefusal("recovered with --database shop", ["--to-end", "--accept-errant", errant])
         }
 

@@ -56,7 +56,7 @@ struct LiveBatch {
         try await write(queue.count, beside: process)
         try await process.exit(within: .seconds(300))
         // A single transaction cannot give way in a deadlock.
-        if partRows == "all", errors.contains("stays locked") { process = try await start() }
+        if partRows == "all", errors.contains("lock wait timeout: ") { process = try await start() }
         let models = try await check(process)
         tally.cases += models.count
         tally.repaired += models.map(\.repaired.count).reduce(0, +)

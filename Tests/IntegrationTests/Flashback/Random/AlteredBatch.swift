@@ -149,7 +149,7 @@ struct AlteredBatch {
             }
         }
         // A copy of the table has changed a row without a row event.
-        guard ["ERROR 1231", "ERROR 1032", "there is no row with the values"].contains(where: { stop.message.contains($0) }) else {
+        guard ["ERROR 1231", "ERROR 1032", "no row matches the after image"].contains(where: { stop.message.contains($0) }) else {
             return false
         }
         return try await stop.table.twins.hasMovedTime(in: database, on: server)

@@ -139,7 +139,7 @@ extension AlteredCase {
 
     /// The fault in a refusal; nil if the refusal may be right.
     func fault(ofRefusal reason: String, in database: String) -> String? {
-        if reason.hasPrefix("the binlog does not name the columns of ") {
+        if reason.hasPrefix("SQL output requires the column names of ") {
             return setting.way == .sql && !isFull ? nil : "refused for a wrong reason"
         }
         guard traits.isDisjoint(with: Trait.opaque) else { return nil }
@@ -163,7 +163,7 @@ extension AlteredCase {
         // Without names and a schema, a refusal has only the column's number. A column also moves if another one is added, moved or dropped.
         if column.hasPrefix("@") || reason.contains(" has another position today") { return !named.isEmpty }
         // A generated column may depend on any column that was altered.
-        if reason.contains(" is generated, ") { return !named.isEmpty }
+        if reason.contains(" is a generated column, ") { return !named.isEmpty }
         return named.contains { !$0.edit.columns.isDisjoint(with: numbers) }
     }
 }

@@ -22,7 +22,7 @@ extension IntegrationTests.FlashbackAfterWrites {
         let repair = ["--repair", promoted.url, "--table", "fb.t", "--yes"]
         let file = try #require(try replica.binlogFiles.last)
         let unnamed = try await Command.flashback(repair + ["--since", "-1h", "--changed", "stock"])
-        #expect(unnamed.status == .code(64) && unnamed.errors.contains("name the accident with --gtid;"), "\(unnamed.errors)")
+        #expect(unnamed.status == .code(64) && unnamed.errors.contains("select the bad transactions with --gtid;"), "\(unnamed.errors)")
         for number in [thread, other] {
             let refused = try await Command.flashback(repair + ["--thread", number])
             #expect(refused.status != .code(0) && (refused.text + refused.errors).contains("as a replica"), "\(refused.errors)")
@@ -51,7 +51,7 @@ extension IntegrationTests.FlashbackAfterWrites {
         }
         let repair = ["--repair", server.url, "--table", "fb.t", "--type", "update", "--since", "-1h", "--yes"]
         let unnamed = try await Command.flashback(repair)
-        #expect(unnamed.status == .code(64) && unnamed.errors.contains("right writes"), "\(unnamed.errors)")
+        #expect(unnamed.status == .code(64) && unnamed.errors.contains("legitimate application writes"), "\(unnamed.errors)")
         let refused = try await Command.flashback(repair + ["--thread", "4000"])
         #expect(refused.status == .code(3) && refused.errors.contains("71 and 72; add --server-id"), "\(refused.errors)")
         let unconfirmed = try await Command.flashback(repair.dropLast() + ["--thread", "4000"])
@@ -92,7 +92,7 @@ extension IntegrationTests.FlashbackAfterWrites {
         try await write("UPDATE t SET price=0")
         for inputs in [[], try mysql.binlogFiles, [node.dataDirectory]] {
             let unnamed = try await Command.flashback(repair + inputs)
-            #expect(unnamed.status == .code(64) && unnamed.errors.contains("right writes"), "\(inputs): \(unnamed.errors)")
+            #expect(unnamed.status == .code(64) && unnamed.errors.contains("legitimate application writes"), "\(inputs): \(unnamed.errors)")
             let refused = try await Command.flashback(repair + ["--thread", "4000"] + inputs)
             #expect(refused.status == .code(3) && refused.errors.contains("after a restart"), "\(inputs): \(refused.errors)")
         }

@@ -55,7 +55,7 @@ extension RepairedServer {
         let insertion = try await commit("INSERT INTO t VALUES (3,30,5)")
         try await run("INSERT INTO hidden.child VALUES (8,3)")
         let update = try await commit("UPDATE t SET id=4 WHERE id=2")
-        let cases = [(insertion, "whether it refers to the rows"), (deletion, "have passed the DELETE"), (update, "UPDATE of a key")]
+        let cases = [(insertion, "whether it references the rows"), (deletion, "whether the DELETE from"), (update, "UPDATE of a key")]
         for mode in Mode.allCases {
             for (accident, reason) in cases {
                 let errors = try await narrow.undo(accident, mode, expecting: 3).errors
@@ -109,8 +109,8 @@ extension RepairedServer {
         let reset = mysql.release.spelling(of: "RESET BINARY LOGS AND GTIDS")
         try await run("INSERT INTO k VALUES (1); DROP DATABASE IF EXISTS kingbus_flashback; \(reset)")
         let unknown = try await undo(accident, from: copy, expecting: 3).errors
-        #expect(unknown.contains("does not show that it has executed \(accident)"), "\(unknown)")
-        #expect(try await undo(accident, .apply, ["--dry-run"], from: copy).errors.contains("taken for a copy"))
+        #expect(unknown.contains("does not show that the server executed \(accident)"), "\(unknown)")
+        #expect(try await undo(accident, .apply, ["--dry-run"], from: copy).errors.contains("assumed to be a copy"))
         try await run(Self.foreign(1, "BEGIN; COMMIT"))
         for mode in Mode.allCases { try await undo(accident, mode, from: copy, expecting: 3) }
         try await expect("SELECT v FROM k; DELETE FROM k", ["1"])
@@ -145,7 +145,7 @@ extension RepairedServer {
         try await run("FLUSH BINARY LOGS")
         let missed = try await commit("UPDATE t SET price=0 WHERE id=2")
         let errors = try await flashback(["--apply", url, "--until", "2099-01-01T00:00:00Z", file], expecting: 64)
-        #expect(errors.contains("after the inputs (the first: \(missed))"), "\(errors)")
+        #expect(errors.contains("after the end of the inputs (first: \(missed))"), "\(errors)")
         try await expect("SELECT price FROM t", ["0", "0"])
         #expect(try await flashback(["--apply", url, "--since", "2001-01-01T00:00:00Z", file]).contains("they are not undone"))
         try await expect("SELECT price FROM t", ["10", "0"])
@@ -154,7 +154,7 @@ extension RepairedServer {
     /// The GTIDs in the command that takes a run back.
     private static func ownGTIDs(in outcome: Outcome) throws -> String {
         let output = outcome.text + outcome.errors
-        let match = output.firstMatch(of: #/To take this run back:\n +flashback --repair \S+ --gtid (\S+)\n/#)
+        let match = output.firstMatch(of: #/To revert this repair:\n +flashback --repair \S+ --gtid (\S+)\n/#)
         return try #require(match.map { String($0.1) }, "\(output)")
     }
 
@@ -164,7 +164,7 @@ extension RepairedServer {
             let accident = try await commit("UPDATE t SET price=0")
             let repaired = try await undo(accident, .repair, ["--part-rows", rows])
             let again = try await undo(accident)
-            #expect(!(again.text + again.errors).contains("To take"))
+            #expect(!(again.text + again.errors).contains("To revert"))
             try await undo(try Self.ownGTIDs(in: repaired))
             try await expect("SELECT price FROM t", ["0", "0", "0"])
         }

@@ -48,7 +48,7 @@ extension RepairedServer {
             try await run(Self.removal)
             let text = try await repair(since + ["--table", "fb.t"] + filter, answers: ["1", answer, "y"])
             try await expect(Self.pages, [right])
-            #expect(text.contains("[Y/n]") && text.contains("Left out") == (answer == "n"), "\(text)")
+            #expect(text.contains("[Y/n]") && text.contains("Not selected") == (answer == "n"), "\(text)")
         }
     }
 
@@ -65,11 +65,11 @@ extension RepairedServer {
         try await begin(with: Self.wiki)
         let options = try await sinceNow() + ["--table", "fb.t", "--yes"]
         try await run(Self.removal)
-        #expect(try await !repair(options + ["--exclude-rest", "--dry-run"]).contains("Left out"))
+        #expect(try await !repair(options + ["--exclude-rest", "--dry-run"]).contains("Not selected"))
         let text = try await repair(options)
         try await expect(Self.pages, ["1 0"])
-        #expect(text.contains("Left out of the same transactions: DELETE fb.revision (2 rows)."), "\(text)")
-        #expect(try await !repair(Self.widerOptions(in: text)).contains("Left out"))
+        #expect(text.contains("Not selected, in the same transactions: DELETE fb.revision (2 rows)."), "\(text)")
+        #expect(try await !repair(Self.widerOptions(in: text)).contains("Not selected"))
         try await expect(Self.pages, ["1 2"])
     }
 
@@ -109,13 +109,13 @@ extension RepairedServer {
         let since = try await sinceNow()
         try await run("UPDATE t SET price=0 WHERE id=1; FLUSH BINARY LOGS; UPDATE t SET price=0")
         let file = try #require(try mysql.binlogFiles.last)
-        #expect(try await repair(options + since + [file], expecting: 64).contains("use --start-position 4 in the place of --since"))
+        #expect(try await repair(options + since + [file], expecting: 64).contains("use --start-position 4 instead of --since"))
         let remote = "\(url)/\(try #require(file.split(separator: "/").last))"
-        #expect(try await repair(options + since + [remote], expecting: 64).contains("before the beginning of the log"))
+        #expect(try await repair(options + since + [remote], expecting: 64).contains("before the start of the input"))
         for way in [[], ["--whole-rows"]] {
             let piped = try await Command.run(
                 Repository.program("flashback"), ["--repair", url, "-"] + options + since + way, environment: Self.environment, input: file)
-            #expect(piped.status == .code(64) && piped.errors.contains("before the beginning of the log"), "\(piped.errors)")
+            #expect(piped.status == .code(64) && piped.errors.contains("before the start of the input"), "\(piped.errors)")
         }
         try await expect("SELECT price FROM t", ["0", "0"])
         try await repair(options + ["--start-position", "4", file])
@@ -177,7 +177,7 @@ extension RepairedServer {
         try await expect("SELECT n, JSON_TYPE(j->'$[0]') FROM u ORDER BY id", ["8 TIMESTAMP", "7 TIMESTAMP", "7 NULL"])
         try await run("CREATE TRIGGER quiet AFTER INSERT ON u FOR EACH ROW SET @fired=1")
         let refusal = try await undo(try await commit("DELETE FROM u"), .repair, ["--triggers", "fire"], expecting: 3).errors
-        #expect(refusal.contains("leave out --triggers fire"), "\(refusal)")
+        #expect(refusal.contains("omit --triggers fire"), "\(refusal)")
     }
 
     fileprivate func refusesUnfilledTime() async throws {

@@ -81,7 +81,7 @@ extension RepairedServer {
             #expect(refusal.contains("DELETE fb.child (3 rows)") && refusal.contains("--table fb.child,fb.t"), "\(refusal)")
             let text = try await repair(options + rest, answers: answers)
             try await expect(Self.counts, [right])
-            #expect(text.contains("left as it is") == (answers?[1] == "n"), "\(text)")
+            #expect(text.contains("and not undone:") == (answers?[1] == "n"), "\(text)")
             try await repair(Self.printedOptions(in: text))
             try await expect(Self.counts, [right])
         }
@@ -94,7 +94,7 @@ extension RepairedServer {
         #expect(try await repair(options + ["--where", "price=0"], expecting: 64).contains("--became"))
         try await repair(options + ["--became", "price=0"], expecting: 5)
         try await expect("SELECT * FROM t", ["1 10 5", "2 20 4", "3 33 5"])
-        #expect(try await repair(options.dropLast() + ["--dry-run"]).contains("price → 0 [repaired before]"))
+        #expect(try await repair(options.dropLast() + ["--dry-run"]).contains("price → 0 [already repaired]"))
     }
 
     fileprivate func keepsRightColumns() async throws {
@@ -105,7 +105,7 @@ extension RepairedServer {
         #expect(try await undo(saves, .repair, ["--changed", "price"], expecting: 64).errors.contains("add --column price"))
         #expect(try await undo(saves, .repair, ["--column", "prize"], expecting: 64).errors.contains("no selected table has a column"))
         let text = try await repair(since, answers: ["1", "y", "y"])
-        #expect(text.contains("Put back only fb.t.price?") && text.contains(/t id=12 +price +120 +NULL +NULL/), "\(text)")
+        #expect(text.contains("Revert only fb.t.price?") && text.contains(/t id=12 +price +120 +NULL +NULL/), "\(text)")
         try await expect(sums, ["780 12"])
         // A later run puts back what the first one has left, and nothing twice.
         try await run("UPDATE t SET price=0 WHERE id=1")
@@ -119,7 +119,7 @@ extension RepairedServer {
         for filter in [["--became", "price=0"], ["--where", "id=1"], ["--became", "price=0", "--column", "price"]] {
             try await begin(with: Self.items(2))
             let accident = try await commit(Self.transfer)
-            #expect(try await undo(accident, .repair, filter, expecting: 64).errors.contains("a part of a small transaction"))
+            #expect(try await undo(accident, .repair, filter, expecting: 64).errors.contains("exclude part of a small transaction"))
             let text = try await repair(["--gtid", accident] + filter, answers: ["y", "y"])
             try await expect("SELECT price FROM t", ["10", "20"])
             #expect(try await repair(Self.printedOptions(in: text)).contains("Undone by an earlier run: 2"))
@@ -132,7 +132,7 @@ extension RepairedServer {
         try await begin(with: Self.family(3))
         let options = ["--gtid", try await commit(Self.deletion), "--table", "fb.t", "--where", "id=1"]
         let plan = try await repair(options + ["--dry-run"])
-        #expect(try plan.contains("A foreign key ties") && !Self.printedOptions(in: plan).contains("--exclude-rest"), "\(plan)")
+        #expect(try plan.contains("are related by a foreign key:") && !Self.printedOptions(in: plan).contains("--exclude-rest"), "\(plan)")
         try await repair(options, answers: ["n", "y"])
         try await expect(Self.counts, ["1 0"])
     }
@@ -144,7 +144,7 @@ extension RepairedServer {
             try await undo(accident, .repair, ["--column", "price"] + options, expecting: 5)
             try await expect("SELECT id, price FROM t", ["1 0", "9 0"])
         }
-        #expect(try await undo(accident, .repair, ["--column", "stock"], expecting: 64).errors.contains("has changed stock"))
+        #expect(try await undo(accident, .repair, ["--column", "stock"], expecting: 64).errors.contains("UPDATE changed stock"))
     }
 
     fileprivate func remembersOldColumn() async throws {
@@ -168,7 +168,7 @@ extension RepairedServer {
         let accident = try await commit("UPDATE t SET price=0, version=version+1")
         try await run("UPDATE t SET stock=4, version=version+1 WHERE id<=2; UPDATE t SET price=33, version=version+1 WHERE id=3")
         let text = try await repair(["--gtid", accident], answers: ["y", "y"], expecting: 5)
-        #expect(text.contains("Only fb.t.version is in conflict in 2 rows") && text.contains("--exclude-column fb.t.version"), "\(text)")
+        #expect(text.contains("In 2 rows, only fb.t.version conflicts") && text.contains("--exclude-column fb.t.version"), "\(text)")
         try await expect("SELECT * FROM t", ["1 10 4 4", "2 20 4 4", "3 33 5 4", "4 40 5 3"])
     }
 
@@ -240,7 +240,7 @@ extension RepairedServer {
         try await run("FLUSH BINARY LOGS; UPDATE t SET price=0")
         let last = try #require(try await run("SHOW BINARY LOGS").last?.split(separator: " ").first)
         try await eventually("the purge") { try await run("PURGE BINARY LOGS TO '\(last)'; SHOW BINARY LOGS").count == 1 }
-        let beginning = try Regex("the log begins with \\S+\(last)")
+        let beginning = try Regex("the log starts with \\S+\(last)")
         #expect(try await repair(options + ["--yes"], expecting: 64).contains(beginning))
         #expect(try await repair(options + ["--dry-run"]).contains(beginning))
         #expect(try await repair(options + ["--whole-rows", "--yes"], expecting: 64).contains(beginning))
@@ -360,7 +360,7 @@ extension RepairedServer {
         try await expect("SELECT updated_at FROM t", sold)
         let wrongTime = try await commit("UPDATE t SET updated_at='2001-01-01'")
         try await run("UPDATE t SET updated_at='2002-01-01' WHERE id=1")
-        #expect(try await repair(["--gtid", wrongTime, "--yes"], expecting: 5).contains("your decision: 1 row"))
+        #expect(try await repair(["--gtid", wrongTime, "--yes"], expecting: 5).contains("because of conflicts: 1 row"))
     }
 
     fileprivate func ignoresIdleTrigger() async throws {
@@ -380,7 +380,7 @@ extension RepairedServer {
     fileprivate func takesTransferBackWhole() async throws {
         try await begin(with: Self.items(2))
         let text = try await undo(try await commit(Self.transfer)).text
-        let options = try Self.printedOptions(in: String(text.trimmingPrefix(/(?s).*back:/))) + ["--yes"]
+        let options = try Self.printedOptions(in: String(text.trimmingPrefix(/(?s).*revert this repair:/))) + ["--yes"]
         try await run("UPDATE t SET price=price+1 WHERE id=2")
         try await repair(options, expecting: 5)
         try await expect("SELECT price FROM t", ["10", "21"])
@@ -423,8 +423,8 @@ extension RepairedServer {
             #expect(try await process.exit(within: .seconds(60)) == .code(1))
         }
         let text = folder.text("output")
-        #expect(text.contains("Repaired up to here: 3 rows"), "\(text)")
-        try await undo(String(try #require(text.firstMatch(of: /back:\n.* --gtid (\S+)/), "\(text)").1))
+        #expect(text.contains("Repaired so far: 3 rows"), "\(text)")
+        try await undo(String(try #require(text.firstMatch(of: /revert this repair:\n.* --gtid (\S+)/), "\(text)").1))
         try await expect("SELECT SUM(price) FROM t", ["0"])
     }
 
@@ -436,7 +436,7 @@ extension RepairedServer {
             process = try ChildProcess(
                 Repository.program("flashback"), ["--repair", url, "--gtid", accident, "--yes"], environment: Self.environment,
                 standardError: folder.path("errors"))
-            try await eventually("the blocker's name") { folder.text("errors").contains("locks the table `fb`.`b`") }
+            try await eventually("the blocker's name") { folder.text("errors").contains("holds a lock on `fb`.`b`") }
             try await run("SET innodb_lock_wait_timeout=30; UPDATE t SET stock=4 WHERE id=1")
         }
         #expect(try await process?.exit(within: .seconds(120)) == .code(0), "\(folder.text("errors"))")

@@ -62,9 +62,9 @@ extension RepairedServer {
                 key: ["id": id], reason: reason, gtid: accident, changedBy: gtid, old: row(id * 10), wrong: row(0), present: price.map(row))
         }
         var conflicts = [
-            conflict(3, "the row was changed since, in `price`", by: corrected, price: 33),
-            conflict(4, "the row was changed since, in `price`", by: changedBack, price: 0),
-            conflict(5, "the row is gone, or has another key", by: deleted, price: nil),
+            conflict(3, "the row was changed later, in `price`", by: corrected, price: 33),
+            conflict(4, "the row was changed later, in `price`", by: changedBack, price: 0),
+            conflict(5, "the row was deleted, or its key was changed", by: deleted, price: nil),
         ]
         for _ in 0..<2 {
             let repaired = try await undo(accident, expecting: 5)

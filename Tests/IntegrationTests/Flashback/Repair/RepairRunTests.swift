@@ -126,7 +126,7 @@ extension RepairedServer {
         try await run("UPDATE t SET stock=4 WHERE id=2")
         try await expect("SELECT * FROM t", ["1 10 5", "2 20 4", "3 30 5"])
         let refused = try await undo(repair, .repair, ["--where", "id=1"], expecting: 64)
-        #expect(refused.errors.contains("taken back whole"), "\(refused.errors)")
+        #expect(refused.errors.contains("reverted without filters"), "\(refused.errors)")
         try await undo(repair)
         try await expect("SELECT * FROM t", ["1 7 5", "2 7 4"])
     }
@@ -185,7 +185,7 @@ private struct Pair {
         try await first.begin(with: RepairedServer.items(1))
         for mode in RepairedServer.Mode.allCases {
             let undone = try await first.undo(try await first.commit("UPDATE t SET price=0"), mode)
-            #expect(undone.errors.contains("filters leave out kingbus_flashback"), "\(undone.errors)")
+            #expect(undone.errors.contains("filters exclude kingbus_flashback"), "\(undone.errors)")
             try await catchUp()
             try await second.expect("SELECT * FROM t", ["1 10 5"])
             try await first.run("SET sql_log_bin=0; DROP DATABASE kingbus_flashback")
@@ -201,7 +201,7 @@ private struct Pair {
         let local = ["--disable-log-bin"]
         for mode in RepairedServer.Mode.allCases {
             let refused = try await second.undo(accident, mode, local, expecting: 3)
-            #expect(refused.errors.contains("has already reversed"), "\(refused.errors)")
+            #expect(refused.errors.contains("already reverted"), "\(refused.errors)")
         }
         try await second.undo("\(accident),\(repair)", .repair, local)
         try await second.expect("SELECT v FROM k ORDER BY v", ["1", "2", "3", "4"])

@@ -100,7 +100,7 @@ struct ShopBatch {
         guard result.status == .code(listed.isEmpty ? 0 : 5) else {
             throw WrongResult(description: "\(accident): \(options) ended with \(result.status): \(result.text)\(result.errors)")
         }
-        tally.repaired += result.text.firstMatch(of: /Repaired and checked: (\d+)/).flatMap { Int($0.1) } ?? 0
+        tally.repaired += result.text.firstMatch(of: /Repaired and verified: (\d+)/).flatMap { Int($0.1) } ?? 0
         tally.listed += listed.count
         return listed
     }

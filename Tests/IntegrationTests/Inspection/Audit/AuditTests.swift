@@ -28,7 +28,7 @@ extension IntegrationTests {
                 "UPDATE t SET price=1; FLUSH BINARY LOGS; UPDATE t SET price=2; FLUSH BINARY LOGS; DELETE FROM t")
             try await audit.inspect(["--verify"] + files)
             #expect(try await audit.inspect(["--verify", files[0], files[2]], expecting: 65).text.contains("a file is missing"))
-            #expect(try await audit.inspect(files + [audit.server.url]).errors.contains("may be there twice"))
+            #expect(try await audit.inspect(files + [audit.server.url]).errors.contains("may appear twice"))
             let folder = try TemporaryFolder("cut")
             let events = try await audit.inspect([files[0]]).text
             let end = try #require(events.firstMatch(of: /(\d+) +\S+ +\d+ +Rotate/).flatMap { Int($0.1) })
@@ -83,7 +83,7 @@ private struct Audit: Sendable {
         let child = "CREATE TABLE child (id INT PRIMARY KEY, t INT, FOREIGN KEY (t) REFERENCES t (id) ON DELETE CASCADE ON UPDATE CASCADE)"
         for (sql, isNamed) in [("UPDATE t SET price=0", false), ("UPDATE t SET id=9 WHERE id=1", true), ("DELETE FROM t", true)] {
             let errors = try await inspect(["--history", "fb.child"] + write(sql, after: child)).errors
-            #expect(errors.contains("does not log such cascades") == isNamed, "\(sql): \(errors)")
+            #expect(errors.contains("does not log cascades") == isNamed, "\(sql): \(errors)")
         }
     }
 
@@ -91,9 +91,9 @@ private struct Audit: Sendable {
         let files = try await write(
             "UPDATE t SET stock=1; ALTER TABLE t RENAME COLUMN price TO former, RENAME COLUMN stock TO price; ALTER TABLE child DROP FOREIGN KEY f",
             after: "CREATE TABLE child (id INT PRIMARY KEY, t INT, CONSTRAINT f FOREIGN KEY (t) REFERENCES t (id) ON DELETE CASCADE)")
-        expect(try await inspect(["--changed", "price"] + files).errors, has: ["today's was called `stock`"])
+        expect(try await inspect(["--changed", "price"] + files).errors, has: ["the current one was called `stock`"])
         expect(try await inspect(["--history", "fb.child"] + files).text, has: ["DROP FOREIGN KEY f"])
-        expect(try await inspect(["--history", "fb.child"] + files).errors, has: ["a foreign key that was dropped"])
+        expect(try await inspect(["--history", "fb.child"] + files).errors, has: ["a foreign key that has since been dropped"])
     }
 
     func marksRollback() async throws {
@@ -102,7 +102,7 @@ private struct Audit: Sendable {
             expect(try await inspect(["--history", "fb.t", "--format", format] + files).text, has: ["were rolled back"])
         }
         expect(try await inspect(["--table", "fb.t"] + files).text, has: ["xid=X'78'", "XA ROLLBACK X'78'"])
-        expect(try await inspect(["--format", "summary"] + files).errors, has: ["rolled back are counted"])
+        expect(try await inspect(["--format", "summary"] + files).errors, has: ["the counts include rows of XA"])
         let last = try #require(try await mysql.executedGTIDSet().firstMatch(of: /^([^:]+):\d+-(\d+)/))
         expect(
             try await inspect(["--history", "fb.t", "--exclude-gtid", "\(last.1):\(last.2)"] + files).errors,
@@ -122,7 +122,7 @@ private struct Audit: Sendable {
             expect(try await inspect(["--history", table, "--changed", "cost"] + files).text, has: ["10 → 1", "1 → 2"])
         }
         let renamed = try await write("UPDATE t SET price=1; ALTER TABLE t CHANGE price cost INT; UPDATE t SET cost=2")
-        expect(try await inspect(["--changed", "price"] + renamed).errors, has: ["has not always had the columns", "id, cost, stock"])
+        expect(try await inspect(["--changed", "price"] + renamed).errors, has: ["did not always have the columns", "id, cost, stock"])
         let undone = try await Command.flashback(["--schema", server.url, "--changed", "cost"] + renamed)
         expect(undone.text, has: ["`cost`=1 ", "`cost`=10 "])
     }
@@ -149,7 +149,7 @@ private struct Audit: Sendable {
         let table = try await inspect(["--type", "ddl", "--table", "fb.t", "--full-statements"] + files)
         expect(
             table.text, has: ["invoker=root@", "f%", "BEFORE UPDATE", "DROP TRIGGER"], not: ["`other`", "VIEW", "PROCEDURE", "CREATE USER"])
-        expect(table.errors, has: ["of roles name no table"])
+        expect(table.errors, has: ["of roles refer to no table"])
         expect(try await inspect(["--type", "ddl", "--table", "fb.t"] + files).text, has: ["TO 'a_user_with_a_rather_long_name'"])
         let database = ["--type", "ddl", "--database", "fb", "--format"]
         expect(
@@ -162,18 +162,19 @@ private struct Audit: Sendable {
         let since = ["--since", "2020-01-01"]
         let files = try await write(
             "UPDATE t SET price=1; FLUSH BINARY LOGS; UPDATE t SET price=2; FLUSH BINARY LOGS; UPDATE t SET price=3")
-        expect(try await inspect(["--verify", server.url] + since, expecting: 65).errors, has: ["not whole: the log begins"])
+        expect(try await inspect(["--verify", server.url] + since, expecting: 65).errors, has: ["requested time range: the log starts"])
         expect(try await inspect([files[0], files[2]]).errors, has: ["a file is missing between"])
         let folder = try TemporaryFolder("copies")
         let copies = try files.enumerated().map { try folder.write(Array(Data(contentsOf: URL(filePath: $1))), "copy\($0)") }
         expect(try await inspect([copies[0], copies[2]]).errors, has: ["there is a gap"])
         let twice = try await inspect(["--format", "transactions", files[0], files[1], copies[1], copies[2]])
-        #expect(twice.text.ranges(of: "update fb.t").count == 3 && twice.errors.contains("1 that an earlier input has"), "\(twice.errors)")
-        expect(try await inspect(["--verify", "--until", "2100-01-01"] + files, expecting: 65).errors, has: ["not whole: the inputs end"])
+        #expect(twice.text.ranges(of: "update fb.t").count == 3, "\(twice.errors)")
+        expect(twice.errors, has: ["1 also found in an earlier input"])
+        let earlyEnd = "requested time range: the inputs end"
+        expect(try await inspect(["--verify", "--until", "2100-01-01"] + files, expecting: 65).errors, has: [earlyEnd])
         try await inspect(["--verify"] + files)
-        expect(try await inspect(["--verify"] + since + files, expecting: 65).errors, has: ["not whole: the log begins"])
-        expect(
-            try await inspect(["--verify", "--until", "2100-01-01", files[0]], expecting: 65).errors, has: ["not whole: the inputs end"])
+        expect(try await inspect(["--verify"] + since + files, expecting: 65).errors, has: ["requested time range: the log starts"])
+        expect(try await inspect(["--verify", "--until", "2100-01-01", files[0]], expecting: 65).errors, has: [earlyEnd])
     }
 
     func writesCSV() async throws {

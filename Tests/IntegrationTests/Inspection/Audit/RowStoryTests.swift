@@ -45,7 +45,7 @@ extension IntegrationTests {
             var lacking = files
             let lost = lacking.remove(at: files.count / 2)
             #expect(try await ask(lacking).errors.contains("a file is missing between"))
-            #expect(try await ask(Array(files.drop { $0 != lost })).errors.contains("the log begins with \(lost)"))
+            #expect(try await ask(Array(files.drop { $0 != lost })).errors.contains("the log starts with \(lost)"))
             print("RowStories on \(release.rawValue): \(lives.count) tables, \(right.count) entries")
         }
     }

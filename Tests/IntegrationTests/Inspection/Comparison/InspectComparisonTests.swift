@@ -6,8 +6,8 @@ import Testing
 struct InspectComparisonTests {
     /// The errors of the stock tool and of binlog-inspect for files that they do not read to the end.
     private static let refusals: [String: (stock: String, here: String?)] = [
-        "mariadb-10.11.19-encrypted.000001": ("Could not read entry at offset 296", "the file is encrypted from here on"),
-        "rows-mariadb-10.11.000002": ("code(1)", "rows of `r`.`hires` cannot be read by what the binlog tells"),
+        "mariadb-10.11.19-encrypted.000001": ("Could not read entry at offset 296", "the rest of the file is encrypted"),
+        "rows-mariadb-10.11.000002": ("code(1)", "rows of `r`.`hires` cannot be decoded from the binlog alone"),
     ]
 
     /// The files `relay-…` begin or end inside transactions, so they only make sense together: see `RelayLogTests`.

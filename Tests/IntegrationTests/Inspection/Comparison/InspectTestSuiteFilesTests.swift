@@ -10,48 +10,52 @@ struct InspectTestSuiteFilesTests {
         var here: String?
     }
 
-    private static let tooOld = Refusal(here: "a binlog of MySQL 4.1 or older (Start_v3) is not read")
-    private static let otherChecksum = "the event's CRC32 is"
-    private static let unordered = "stands outside any transaction"
+    private static let tooOld = Refusal(here: "binlogs of MySQL 4.1 or older (Start_v3) are not supported")
+    private static let otherChecksum = "event checksum mismatch (stored CRC32"
+    private static let unordered = "outside any transaction"
     private static let cutStatement = "with a row event or a table map event that does not have the STMT_END_F flag set"
 
     /// By package and file name. If a package has a file twice, both copies are equal.
     private static let refusals: [String: Refusal] = [
-        "mariadb binlog_before_20574.bin": Refusal(here: "the file is encrypted from here on"),
+        "mariadb binlog_before_20574.bin": Refusal(here: "the rest of the file is encrypted"),
         "mariadb binlog_old_version_4_1.000001": tooOld,
-        "mariadb bug11747416_32228_binlog.000001": Refusal(here: "at byte 316: the file ends inside an event of 65567 bytes"),
-        "mariadb bug32407.001": Refusal(stock: "signal(11)", here: "at byte 203: a Table_map event \(unordered)"),
+        "mariadb bug11747416_32228_binlog.000001": Refusal(here: "at byte 316: the file ends in the middle of an event of 65567 bytes"),
+        "mariadb bug32407.001": Refusal(stock: "signal(11)", here: "at byte 203: unexpected Table_map event \(unordered)"),
         "mariadb bug40482-bin.000001": Refusal(stock: "Could not read entry at offset 106"),
         "mariadb bug47142_master-bin.000001": tooOld,
-        "mariadb corrupt-relay-bin.000624": Refusal(stock: "read entry at offset 91204", here: "at byte 4264: a Xid event \(unordered)"),
-        "mariadb invalid_row_v2_tag.001": Refusal(stock: "read entry at offset 256", here: "at byte 256: a Write_rows event \(unordered)"),
+        "mariadb corrupt-relay-bin.000624": Refusal(
+            stock: "read entry at offset 91204", here: "at byte 4264: unexpected Xid event \(unordered)"),
+        "mariadb invalid_row_v2_tag.001": Refusal(
+            stock: "read entry at offset 256", here: "at byte 256: unexpected Write_rows event \(unordered)"),
         "mariadb master-bin.000001": tooOld,
         "mariadb mdev-39404-binlog.000001": Refusal(stock: "read entry at offset 256", here: "at byte 256: \(otherChecksum) 0,"),
-        "mariadb mdev-4645-binlog_checksum.binlog": Refusal(here: "event headers of 23 bytes are not read"),
-        "mariadb mdev-4645-binlog_group_id.binlog": Refusal(here: "event headers of 27 bytes are not read"),
-        "mariadb mdev-4645-binlog_group_id_checksum.binlog": Refusal(here: "event headers of 31 bytes are not read"),
+        "mariadb mdev-4645-binlog_checksum.binlog": Refusal(here: "unsupported event header length 23"),
+        "mariadb mdev-4645-binlog_group_id.binlog": Refusal(here: "unsupported event header length 27"),
+        "mariadb mdev-4645-binlog_group_id_checksum.binlog": Refusal(here: "unsupported event header length 31"),
         "mariadb trunc_binlog.000001": tooOld,
-        "mariadb ver_5_1-telco.001": Refusal(stock: "signal(11)", here: "at byte 421: a Table_map event \(unordered)"),
-        "mariadb ver_5_1_17.001": Refusal(stock: "signal(11)", here: "at byte 421: a Table_map event \(unordered)"),
-        "mariadb ver_5_1_23.001": Refusal(here: "at byte 425: a Table_map event \(unordered)"),
+        "mariadb ver_5_1-telco.001": Refusal(stock: "signal(11)", here: "at byte 421: unexpected Table_map event \(unordered)"),
+        "mariadb ver_5_1_17.001": Refusal(stock: "signal(11)", here: "at byte 421: unexpected Table_map event \(unordered)"),
+        "mariadb ver_5_1_23.001": Refusal(here: "at byte 425: unexpected Table_map event \(unordered)"),
         "mysql binlog_no_fd_event.000001": Refusal(stock: "Found invalid event", here: "does not begin with a FORMAT_DESCRIPTION event"),
-        "mysql binlog_truncated_event.000001": Refusal(stock: "truncated in the middle", here: "at byte 4: an event header needs 19 bytes"),
-        "mysql binlog_truncated_prev_gtid_event.000001": Refusal(here: "at byte 120: an event header needs 19 bytes, 9 are there"),
+        "mysql binlog_truncated_event.000001": Refusal(
+            stock: "truncated in the middle", here: "at byte 4: the event header is truncated: expected 19 bytes"),
+        "mysql binlog_truncated_prev_gtid_event.000001": Refusal(
+            here: "at byte 120: the event header is truncated: expected 19 bytes, found 9"),
         "mysql bug40482-bin.000001": Refusal(stock: "Found invalid event"),
         "mysql corrupt-relay-bin.000624": Refusal(
-            stock: "with no matching Query_log_event", here: "at byte 4264: a Xid event \(unordered)"),
+            stock: "with no matching Query_log_event", here: "at byte 4264: unexpected Xid event \(unordered)"),
         "mysql duplicate_xid.000001": Refusal(here: "at byte 672: \(otherChecksum)"),
         "mysql duplicate_xid_ddl.000001": Refusal(here: "at byte 507: \(otherChecksum)"),
         "mysql duplicate_xid_xa_prepare.000001": Refusal(here: "at byte 884: \(otherChecksum)"),
         "mysql malformed_xid_xa_commit.000001": Refusal(here: "at byte 889: \(otherChecksum)"),
         "mysql malformed_xid_xa_rollback.000001": Refusal(here: "at byte 889: \(otherChecksum)"),
-        "mysql orphan_xa_prepare.000001": Refusal(here: "at byte 236: a XA_prepare event stands right behind a GTID event"),
-        "mysql orphan_xid.000001": Refusal(here: "at byte 509: a Xid event stands right behind a GTID event"),
+        "mysql orphan_xa_prepare.000001": Refusal(here: "at byte 236: unexpected XA_prepare event directly after a GTID event"),
+        "mysql orphan_xid.000001": Refusal(here: "at byte 509: unexpected Xid event directly after a GTID event"),
         "mysql rpl_nogtid_encryption_master-bin.000002": Refusal(
             stock: "Reading encrypted log files directly is not supported", here: "the file is encrypted (binlog_encryption=ON)"),
-        "mysql ver_5_1-wl2325_r.001": Refusal(stock: "Found invalid event", here: "at byte 428: a Xid event \(unordered)"),
-        "mysql ver_5_1-wl2325_s.001": Refusal(stock: "Found invalid event", here: "at byte 411: needs 1 bytes, 0 are left"),
-        "mysql ver_5_1_23.001": Refusal(stock: cutStatement, here: "at byte 425: a Table_map event \(unordered)"),
+        "mysql ver_5_1-wl2325_r.001": Refusal(stock: "Found invalid event", here: "at byte 428: unexpected Xid event \(unordered)"),
+        "mysql ver_5_1-wl2325_s.001": Refusal(stock: "Found invalid event", here: "at byte 411: expected 1 bytes, but only 0 remain"),
+        "mysql ver_5_1_23.001": Refusal(stock: cutStatement, here: "at byte 425: unexpected Table_map event \(unordered)"),
     ]
 
     @Test("each binlog file of the servers' test suites is what the stock tool makes of it")
