@@ -13,7 +13,7 @@ extension IntegrationTests {
             let delay = #"kingbus_server_delay_seconds{\#(labels),server="db2"}"#
             let delayed = [[applied: 49, delay: 0], [sent: 49, applied: 3600, delay: 3600]]
             for samples in [[sent: 0, applied: 49], [sent: 49, applied: 0], [sent: 49]] + delayed {
-                try await Promtool.check(panel: "Slowest replica behind", shows: 49, for: samples)
+                try await Promtool.check(panel: "Maximum replica lag", shows: 49, for: samples)
             }
         }
 

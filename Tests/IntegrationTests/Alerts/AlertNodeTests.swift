@@ -21,7 +21,7 @@ extension IntegrationTests {
             let fired = try await Site.wait(
                 for: ["KingbusCertificateExpires", "KingbusNeedsAttention"], at: [node], since: healthy)
             #expect(
-                fired["KingbusCertificateExpires"]?.contains("The certificate of --mysql-tls-cert on n1 expires in 9d ") == true, "\(fired)"
+                fired["KingbusCertificateExpires"]?.contains("The --mysql-tls-cert certificate on n1 expires in 9d ") == true, "\(fired)"
             )
             #expect(try await node.report().alerts.map(\.code) == ["certificate_expires"])
         }

@@ -12,14 +12,14 @@ extension IntegrationTests.AlertRules {
         try await Browser.show(leader.adminURL + "/") { page in
             try await eventually("the page to be quiet") { try await page.text().contains("All is well") }
             await others[0].kill()
-            try await page.expect("no answer for")
+            try await page.expect("no response for")
             try await others[0].start()
             try await servers.settleAlerts()
             try await eventually("the page to be quiet") { try await page.text().contains("All is well") }
 
             try servers.disk.begin(others[1].name)
             try await servers.write(rows: 1, secondsAgo: 0)
-            try await page.expect("no answer from its disk for")
+            try await page.expect("disk stalled for")
             try servers.disk.end(others[1].name)
             // The replica may read from that node. If it stopped inside the new row, its lag would be the age of that row.
             try await servers.settleAlerts()
@@ -41,7 +41,7 @@ extension IntegrationTests.NetworkFaults {
         try await Browser.show(site.cluster.nodes[leader].adminURL + "/", in: site.cluster.nodes[leader].machine?.space) { page in
             try await eventually("the page to be quiet") { try await page.text().contains("All is well") }
             try await site.network.apply([.partition], to: other)
-            try await page.expect("no answer for")
+            try await page.expect("no response for")
             try await site.network.apply([], to: other)
         }
         try await site.settleNodes()

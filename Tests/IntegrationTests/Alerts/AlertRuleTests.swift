@@ -22,7 +22,7 @@ extension IntegrationTests {
                 one = try await servers.wait(for: ["KingbusNodeDown", "KingbusReplicaGone", "KingbusNeedsAttention"], since: healthy)
                 return one["KingbusNoLeader"] == nil
             }
-            #expect(one["KingbusNodeDown"]?.contains("The node n3 does not answer.") == true)
+            #expect(one["KingbusNodeDown"]?.contains("The node n3 is unreachable.") == true)
             #expect(one["KingbusNeedsAttention"]?.contains("Kingbus reports member_unreachable.") == true)
 
             await cluster["n2"].kill()
@@ -46,7 +46,8 @@ extension IntegrationTests {
             for blog in [[series("up", "blog"): 1.0, series("kingbus_leader", "blog"): 0], [series("up", "blog"): 0]] {
                 let fired = try await Promtool.alerts(after: [.held(scrape(both)), .held(scrape(shop.merging(blog) { $1 }))])
                 #expect(
-                    fired["KingbusNoLeader"]?.contains("blog: No node leads") == true && fired["KingbusNoLeader"]?.contains("shop") == false
+                    fired["KingbusNoLeader"]?.contains("blog: The cluster has no leader") == true
+                        && fired["KingbusNoLeader"]?.contains("shop") == false
                 )
             }
             // Prometheus renames the label if the targets have it, too.
@@ -54,7 +55,7 @@ extension IntegrationTests {
                 (name.replacing(",cluster=", with: ",cluster=\"prod\",exported_cluster="), value)
             }
             let leaderless = try await Promtool.alerts(after: [.held(scrape(Dictionary(uniqueKeysWithValues: renamed)))])
-            #expect(leaderless["KingbusNoLeader"]?.contains("blog: No node leads") == true)
+            #expect(leaderless["KingbusNoLeader"]?.contains("blog: The cluster has no leader") == true)
             let changes = [
                 reader: 0.0, series("kingbus_primary_epoch", "shop"): 2, series("kingbus_alerts", "shop", #",code="primary_stuck""#): 1,
             ]

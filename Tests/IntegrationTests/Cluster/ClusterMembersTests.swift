@@ -46,7 +46,7 @@ extension IntegrationTests.ThreeNodes {
             let took = clock.now - began
             print("leadership moved, kingbus-ctl's own time included, in \(took)")
             #expect(took < .seconds(1).ifQuiet)
-            #expect(answer.hasPrefix("\(target.name) leads in term "))
+            #expect(answer.hasPrefix("\(target.name) is the leader in term "))
             // If it leads already, nothing is changed. On a busy machine there may be an election.
             let before = try await target.report()
             try await cluster.control("leader", "transfer", target.name)

@@ -62,7 +62,7 @@ extension IntegrationTests {
             for other in others { servers.cluster.pause(other.name) }
             let process = try node.launch()
             try await eventually("\(node.name) to wait for a copy") {
-                !node.errorLines(with: "no member can give this node a copy yet").isEmpty
+                !node.errorLines(with: "no member can provide a copy of the segment yet").isEmpty
             }
             for other in others { servers.cluster.resume(other.name) }
 
@@ -102,7 +102,7 @@ extension IntegrationTests {
             #expect(status == .code(65))
             #expect(try await node.startInVain().status == .code(65))
             let last = try #require(lines.last)
-            #expect(last.contains("is an older copy"), "\(lines)")
+            #expect(last.contains("is an outdated copy"), "\(lines)")
             let remedy = ["kingbus-ctl members remove \(node.name)", "kingbus-ctl members add \(node.name) 127.0.0.1:\(node.peerPort)"]
             for command in remedy { #expect(last.contains(command), "\(last)") }
 

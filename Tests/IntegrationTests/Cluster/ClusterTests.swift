@@ -161,7 +161,7 @@ extension IntegrationTests {
             try await CertificateFolder().replace(stranger.name, in: certificates)
             let process = try stranger.launch()
             try await eventually("\(stranger.name) to say what is wrong") {
-                stranger.errors.contains("signed by a CA in its --peer-tls-ca?")
+                stranger.errors.contains("signed by a CA in the other node's --peer-tls-ca?")
             }
             #expect(process.isRunning)
             try await leader.waitToReport("that \(stranger.name) is out of reach") { report in

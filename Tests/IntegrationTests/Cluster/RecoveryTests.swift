@@ -102,7 +102,7 @@ extension IntegrationTests {
                     try await control("backup", leader.dataDirectory, folder.path("copy"))
                 }
                 let shown = try await control("recover", "--force-new-cluster", folder.path("copy"), "--dry-run")
-                #expect(shown.contains("something answers at the addresses of n1, n2, n3"), "\(shown)")
+                #expect(shown.contains("something is listening at the addresses of n1, n2, n3"), "\(shown)")
                 await cluster.kill(NodeCluster.names)
 
                 let restored = try NodeProcess(

@@ -12,7 +12,7 @@ extension IntegrationTests {
 
         private func expectEnd(at site: Site, _ judge: Judge, former: [String: String] = [:]) async throws {
             try await site.cluster.startAll()
-            try await judge.alert("bypass", naming: "the commits of db1 can be lost")
+            try await judge.alert("bypass", naming: "commits on db1 can be lost")
             #expect(try await site.primary.value("SELECT @@rpl_semi_sync_source_enabled") == "0")
             try await site.insist("bypass", "--end")
             #expect(try await site.primary.value("SELECT @@rpl_semi_sync_source_enabled") == "1")
@@ -33,7 +33,7 @@ extension IntegrationTests {
             try await site.live(with: []) { judge in
                 try await judge.expectCommit()
                 await site.cluster.kill(site.cluster.nodes.map(\.name))
-                #expect(try await bypass(site, "--dry-run").text.contains("db1: mark it"))
+                #expect(try await bypass(site, "--dry-run").text.contains("db1: set the bypass mark"))
                 #expect(try await site.primary.value("SELECT @@rpl_semi_sync_source_enabled") == "1")
                 let result = try await bypass(site, "--reason", "it's */ dark")
                 #expect(result.status == .code(0), "\(result.errors)")
@@ -42,15 +42,15 @@ extension IntegrationTests {
                 #expect(try await bypass(site, site.url(of: "db1", user: site.account.name), "--force", "--dry-run").status == .code(0))
 
                 await site.primary.kill()
-                #expect(try await bypass(site, "--force").errors.contains("the primary cannot be asked"))
+                #expect(try await bypass(site, "--force").errors.contains("cannot query the primary"))
                 try await site.primary.start()
                 let reopened = try await bypass(site, "--reason", "it's */ dark")
-                #expect(reopened.errors.contains("db1: open it for writes"), "\(reopened.errors)")
+                #expect(reopened.errors.contains("db1: make it writable"), "\(reopened.errors)")
                 try await judge.expectCommit()
 
                 try await expectEnd(at: site, judge, former: ["db2": "SET @a = 'one'"])
                 let history = try await site.waitToPrint("history")
-                #expect(history.contains("it's */ dark") && history.contains("may not have waited: "), "\(history)")
+                #expect(history.contains("it's */ dark") && history.contains("may have committed without an ACK: "), "\(history)")
             }
         }
 
@@ -93,7 +93,8 @@ extension IntegrationTests {
                 // If the GRANT were the first commit to wait, it could catch a question of the node, which would then lose its connection.
                 try await judge.alert("primary_stuck")
                 async let grant: Void = site.primary.execute("/* deploy */ GRANT PROCESS ON *.* TO app", within: .seconds(600))
-                try await judge.endPause(by: "primary_stuck", naming: "the cluster has no leader; nobody can log in there")
+                try await judge.endPause(
+                    by: "primary_stuck", naming: "the cluster has no leader; a waiting GRANT statement also blocks all logins")
                 try await grant
                 try await expectEnd(at: site, judge)
             }
@@ -108,10 +109,10 @@ extension IntegrationTests {
                 async let grant: Void? = try? site.primary.execute("GRANT PROCESS ON *.* TO app", within: .seconds(600))
                 try await eventually("logins to wait") { (try? await site.primary.query("DO 0", within: .seconds(5))) == nil }
                 try await site.cluster.startAll()
-                let alert = try await judge.alert("upstream_silent", naming: "has not answered the login")
+                let alert = try await judge.alert("upstream_silent", naming: "has not responded to the login")
                 #expect(alert.hint.contains("GRANT") && Hint("", alert.hint).alternatives == [.control("bypass"), .kill(.named("db1"))])
                 try await site.waitFor("the way out", { try await site.cluster.tryControl(["status"]).text }) {
-                    $0.contains("[primary_gone]") && $0.hasSuffix("end db1 with SIGKILL and start it.\n")
+                    $0.contains("[primary_gone]") && $0.hasSuffix("kill db1 with SIGKILL and restart it.\n")
                 }
                 await site.primary.kill()
                 await grant
@@ -133,22 +134,23 @@ extension IntegrationTests {
             let first = try await bypass(site)
             _ = try await (waiting, playbook)
             #expect(
-                first.errors.contains("somebody has made it read-only") || first.errors.contains("open it for writes"), "\(first.errors)")
+                first.errors.contains("another session has just made it read-only") || first.errors.contains("make it writable"),
+                "\(first.errors)")
             #expect(try await bypass(site).status == .code(0))
             try await site.primary.execute("INSERT INTO safe.t VALUES (1, 0)")
             await site.primary.kill()
             try await site.cluster.startAll()
-            try await judge.alert("primary_gone", naming: "a bypass has let its commits go on")
+            try await judge.alert("primary_gone", naming: "a bypass allowed it to commit without an ACK")
             #expect(try await site.cluster.tryControl(["failover"]).errors.contains("bypass --end"))
             try await site.insist("failover", "--force", "--to", "db2")
             try await site.primary.start()
-            try await site.waitToHold("db1", because: "a bypass has let its commits go on")
+            try await site.waitToHold("db1", because: "a bypass allowed it to commit without an ACK")
             #expect(try await site.primary.query("SELECT id FROM safe.t") == [["0"], ["1"]])
-            #expect(try await site.waitToPrint("history").contains("the bypass of db1 is overruled"))
-            #expect(try await bypass(site, "--dry-run").text.contains("db2: mark it, and let its commits go on"))
+            #expect(try await site.waitToPrint("history").contains("the bypass on db1 was overridden"))
+            #expect(try await bypass(site, "--dry-run").text.contains("db2: set the bypass mark, and disable semi-sync"))
 
             let old = "mysql://root@127.0.0.1:\(site.primary.port)"
-            #expect(try await bypass(site, old, "--force").errors.contains("is not the primary any more"))
+            #expect(try await bypass(site, old, "--force").errors.contains("is no longer the primary"))
             #expect(try await site.primary.value("SELECT @@read_only") == "1")
         }
     }

@@ -41,7 +41,7 @@ extension IntegrationTests {
             // Only the log can carry the time to the next leader.
             await site.cluster.kill(site.cluster.nodes.map(\.name))
             try await site.cluster.startAll()
-            let reason = "after its last answer"
+            let reason = "after its last response"
             let trim = ["servers", "trim", former.folder.path("data"), "--output", "json"]
             try await site.waitFor("the reason not to trim", { try await site.cluster.insist(trim) }) { $0.contains(reason) }
             try await former.start()

@@ -13,7 +13,7 @@ extension IntegrationTests {
             try await servers.assign("db1", to: "east")
             try await servers.assign("db2", to: "west", priority: 200)
             try await servers.assign("db3", to: "east")
-            try await servers.expectPlan(toContain: "db3 would become the primary", "it is not in the zone east")
+            try await servers.expectPlan(toContain: "db3 would become the primary", "it is not in zone east")
             try await servers.insist("maintenance", "on", "db3", "--for", "1h", "--reason", "new disk")
             try await servers.replaceLeader()
             #expect(try await cluster.control("failover", "settings").contains("detect-after   4s"))
@@ -23,7 +23,7 @@ extension IntegrationTests {
             try await servers.insist("maintenance", "off", "db3")
 
             let writer = Task { try await servers["db1"].query("BEGIN; INSERT INTO safe.t VALUES (-1, 0); SELECT SLEEP(100)", as: "app") }
-            try await servers.expectPlan(toContain: "db3 would become the primary", "would delay the change", " app ")
+            try await servers.expectPlan(toContain: "db3 would become the primary", "would delay the switchover", " app ")
             await servers["db1"].kill()
             _ = try? await writer.value
             try await servers.waitForPrimary(otherThan: "db1")
@@ -31,10 +31,12 @@ extension IntegrationTests {
             let events = try await servers.history()
             let closed = try #require(events.lastIndex { $0.kind == "closed" })
             #expect(events[closed].cause == "silence" && events[closed].by == nil)
-            #expect(events[closed + 1].message == "db3 is chosen: it is in the zone east")
+            #expect(events[closed + 1].message == "db3 was chosen for promotion: it is in zone east")
             #expect(events.contains { $0.kind == "promoted" && $0.from == "db1" && $0.seconds != nil })
             #expect(events.filter { $0.kind == "maintenance" }.map { $0.by?.contains("127.0.0.1") } == [true, true])
-            #expect(try await cluster.control("history", "--limit", "50").contains("db1 is closed: it no longer answers"))
+            #expect(
+                try await cluster.control("history", "--limit", "50")
+                    .contains("Kingbus no longer acknowledges commits from db1: it was unresponsive"))
             #expect(try await cluster.control("servers", "list").contains("but paused: a primary was replaced within the last hour"))
         }
 
@@ -65,9 +67,9 @@ extension IntegrationTests {
                 }
             }
             servers.link(to: "db1").cut()
-            try await servers.waitForAlert(saying: "after 20 s without an answer")
+            try await servers.waitForAlert(saying: "after 20 s without a response")
             try await servers.replaceLeader()
-            try await servers.waitForAlert(saying: "after 20 s without an answer")
+            try await servers.waitForAlert(saying: "after 20 s without a response")
             servers.link(to: "db1").repair()
             try await eventually("all nodes to reach db1") { try await servers.report()["db1"]?.reachedBy.count == 3 }
             #expect(try await servers.report().primary.epoch == 1)
@@ -87,15 +89,15 @@ extension IntegrationTests {
                 try await clients.nextCommit(after: .now)
                 await servers["db1"].kill()
                 try await servers.replaceLeader()
-                try await servers.waitForAlert(saying: "not replaced as the primary: the cluster is in maintenance")
+                try await servers.waitForAlert(saying: "Kingbus is not failing over: the cluster is in maintenance")
                 try await servers["db1"].start()
-                try await servers.waitForAlert(saying: "waiting for the end of the maintenance")
+                try await servers.waitForAlert(saying: "waiting for maintenance to end")
                 #expect(try await servers["db1"].value("SELECT @@super_read_only") == "1")
                 try await servers.insist("maintenance", "on", "--for", "3s", "--reason", "nearly done")
                 try await servers.replaceLeader()
                 try await clients.nextCommit(after: .now)
             }
-            #expect(try await servers.history().last { $0.kind == "maintenance" }?.message == "the maintenance of the cluster has ended")
+            #expect(try await servers.history().last { $0.kind == "maintenance" }?.message == "maintenance of the cluster ended")
             #expect(try await servers.report().primary.epoch == 1)
             try await servers.expectAll(clients)
         }
@@ -152,7 +154,7 @@ extension IntegrationTests {
             }
             let former = try await cluster.killLeader()
             try await servers.insist("members", "remove", former, "--yes")
-            #expect(try await servers.history().filter { $0.kind == "member" }.map(\.message) == ["the member \(former) is removed"])
+            #expect(try await servers.history().filter { $0.kind == "member" }.map(\.message) == ["member \(former) was removed"])
         }
     }
 }

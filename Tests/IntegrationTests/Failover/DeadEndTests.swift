@@ -41,7 +41,7 @@ extension IntegrationTests {
             try await db1.execute("INSERT INTO safe.t VALUES (3, 0)")
             #expect(try await db1.query("SELECT * FROM safe.t") == [["1", "1"], ["3", "0"]])
             #expect(try await db1.query("SHOW DATABASES LIKE 'kingbus%'") == [])
-            #expect(try await site.waitToPrint("history").contains("the binary log of db1 is reset"))
+            #expect(try await site.waitToPrint("history").contains("the binlog of db1 was reset"))
             try await db2.start()
             try await site.expectEqualServers()
             try await site.change(to: "db2")
@@ -66,7 +66,7 @@ extension IntegrationTests {
             try await site.waitFor("the hint") {
                 try await Judge(of: site).alert("primary_gone").hint
             } until: {
-                $0.contains("If only db1 is left, rejoin.md")
+                $0.contains("If only db1 is left, see rejoin.md")
             }
 
             try await db1.execute("STOP REPLICA; SET GLOBAL read_only = OFF")
@@ -125,7 +125,7 @@ extension IntegrationTests {
             try await proxy.waitToLead(proxy.writers, to: "db1")
             try hook.always("closed", runs: "exit 1")
             site.link(to: "db1").cut(.refusal, from: site.cluster.nodes)
-            try await Judge(of: site).alert("no_primary", naming: "the hook closed")
+            try await Judge(of: site).alert("no_primary", naming: "the hook 'closed'")
             try await eventually("the proxy to know that") { proxy.log.contains("there is no primary") }
             return (site, proxy)
         }

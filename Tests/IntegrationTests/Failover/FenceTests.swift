@@ -159,9 +159,9 @@ extension IntegrationTests {
             try await site.waitForPrimary(otherThan: "db1")
             former.signal(SIGSTOP)
             try await site.revive("db1")
-            try await eventually("a login to get no greeting") { site.cluster.logs.contains("did not send the greeting") }
+            try await eventually("a login to get no greeting") { site.cluster.logs.contains("no MySQL handshake was received") }
             former.signal(SIGCONT)
-            try await site.waitToHold("db1", because: "cannot be undone")
+            try await site.waitToHold("db1", because: "cannot be rolled back")
             job.cancel()
             #expect(await job.value == 0)
         }

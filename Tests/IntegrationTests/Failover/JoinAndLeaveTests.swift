@@ -42,11 +42,13 @@ extension IntegrationTests {
         private func apply(_ site: Site) async throws -> String {
             let file = try writeFile(site)
             let plan = try await site.waitFor("a plan", { try await run(site, "apply", file, "--dry-run") }) { $0.status == .code(2) }
-            #expect(plan.text.contains("db1: let all its commits wait") && plan.text.contains("the log has no limit"))
+            #expect(plan.text.contains("db1: enable semi-sync without a timeout") && plan.text.contains("log has no retention limit"))
             for (limit, isTooLarge) in [("1GiB", false), ("900000GiB", true)] {
                 let text = try String(contentsOfFile: file, encoding: .utf8) + "\nretain-bytes: \(limit)\n"
                 let limited = try await run(site, "apply", try site.folder.write(text, to: "limited.yaml"), "--dry-run")
-                #expect(limited.status == .code(2) && limited.text.contains("more than the disk") == isTooLarge, "\(limited.text)")
+                #expect(
+                    limited.status == .code(2) && limited.text.contains("exceeds the available disk space") == isTooLarge,
+                    "\(limited.text)")
             }
             #expect(try await run(site, "apply", file).status == .code(64))
             try await site.waitFor("the file to be applied", { try await run(site, "apply", file, "--yes") }) { $0.status == .code(0) }
@@ -61,7 +63,7 @@ extension IntegrationTests {
             let file = try writeFile(site)
             try await site["db2"].execute("FLUSH PRIVILEGES; ANALYZE TABLE safe.t")
             let plan = try await site.waitFor("a plan", { try await run(site, "apply", file, "--dry-run") }) { $0.status == .code(2) }
-            #expect(plan.text.contains(/db2: commit empty transactions at the primary .*:1-2/), "\(plan)")
+            #expect(plan.text.contains(/db2: inject empty transactions on the primary .*:1-2/), "\(plan)")
 
             let own = "\(try await site["db2"].value("SELECT @@server_uuid")):3"
             try await site["db2"].execute("INSERT INTO safe.t VALUES (1, 0)")
@@ -89,7 +91,7 @@ extension IntegrationTests {
             let before = [try await site["db1"].settings(), try await site["db2"].settings()]
             try await site.cluster.startAll()
             try await site.waitUntilCommitted()
-            try await site.waitToPrint("status") { $0.contains("only listens") }
+            try await site.waitToPrint("status") { $0.contains("listen-only") }
             #expect(try await site.primary.value(clients) == "1")
 
             let file = try await apply(site)
@@ -177,7 +179,7 @@ extension IntegrationTests {
                 #expect(result.status == .code(code) && result.errors.contains("carry its server_id"), "\(options): \(result.errors)")
             }
             try await site.insist("servers", "remove", "db1")
-            #expect(try await run(site, "servers", "add", "db1", root, "--yes").errors.contains("carry its server_id"))
+            #expect(try await run(site, "servers", "add", "db1", root, "--yes").errors.contains("carry its own server_id"))
 
             let password = site.folder.path("password")
             func clone(_ name: String = "db1", _ last: String = "--yes") async throws -> CommandResult {
@@ -227,14 +229,14 @@ extension IntegrationTests {
                 program, words, standardOutput: site.folder.path("output"), standardError: site.folder.path("errors"))
             try await eventually("the server to end", within: .seconds(300)) { replica.errorLog.contains("Shutdown complete") }
             await first.kill()
-            #expect(site.folder.text("errors").contains("LOSE the transactions that only it has"))
+            #expect(site.folder.text("errors").contains("LOSE its errant transactions"))
             await replica.kill()
             try await replica.start()
             try await site.waitFor("the alert", { try await run(site, "status") }) {
-                $0.text.contains("a copy of the data to it has not ended")
+                $0.text.contains("a clone to this server has not finished")
             }
             let second = try await site.cluster.tryControl(arguments)
-            #expect(second.status == .code(0) && second.errors.contains("go on with the copy"), "\(second.errors)")
+            #expect(second.status == .code(0) && second.errors.contains("continue with the clone"), "\(second.errors)")
             try await site.expectEqualServers()
 
             try await killAndRepeat(
@@ -265,7 +267,9 @@ extension IntegrationTests {
             let site = try await Site.plain(nodes: 1, flags: ["--mysql-advertise", "127.0.0.1:\(FreePort.next())"])
             let (before, file) = (try await site["db2"].settings(), try writeFile(site))
             try await site.cluster.startAll()
-            try await site.waitFor("the refusal", { try await run(site, "apply", file, "--yes") }) { $0.errors.contains("its source is") }
+            try await site.waitFor("the refusal", { try await run(site, "apply", file, "--yes") }) {
+                $0.errors.contains("its source was reverted")
+            }
             let now = try await site["db2"].settings()
             #expect(now.symmetricDifference(before) == [])
             try await site.primary.execute("INSERT INTO safe.t VALUES (1, 0)")
@@ -295,7 +299,7 @@ extension IntegrationTests {
             try await Command.succeed(Repository.program("kingbus-node"), install)
             let options = folder.path("machine/etc/kingbus/shop/kingbus.yaml")
             let check = try await Command.succeed(Repository.program("kingbus-node"), ["--config", options, "--check-config"])
-            #expect(check.text == "the configuration can be used\n", "\(check.errors)")
+            #expect(check.text == "the configuration is valid\n", "\(check.errors)")
 
             // A node of release 0.6.0 gets the read token. A proxy needs no more than that, and takes nothing from a node on its machine.
             let tokenLine = try #require(folder.text("machine/etc/kingbus/shop/kingbus.yaml").firstMatch(of: /admin-read-token-file: .*\n/))

@@ -163,7 +163,7 @@ extension IntegrationTests {
                 }
                 let begin = ContinuousClock.now
                 let refused = await #expect(throws: CommandFailed.self) { try await servers.cluster.control("failover", "--to", "db2") }
-                #expect(refused?.description.contains("given up") == true)
+                #expect(refused?.description.contains("change was aborted") == true)
                 #expect(try await servers.currentPrimary() == "db1")
                 print("given up: the next commit after \(try await clients.nextCommit(after: begin, notAt: "db2"))")
                 try await clients.nextCommit(after: .now, notAt: "db2")
@@ -192,7 +192,7 @@ extension IntegrationTests {
                 "other", options: ["--plugin-load-add=semisync_replica.so", "--rpl-semi-sync-replica-enabled=ON"])
             try await other.replicate(fromPort: primary.port, as: Site.failoverAccount)
             let report = try await leader.waitToReport("the other replica") { $0.alerts.contains { $0.code == "primary_semi_sync" } }
-            #expect(report.alerts.contains { $0.message.contains("another semi-synchronous replica is connected") })
+            #expect(report.alerts.contains { $0.message.contains("another semi-sync replica is connected") })
         }
     }
 }

@@ -38,7 +38,7 @@ extension IntegrationTests {
             try await Task.sleep(for: .milliseconds(1500))
             for node in site.cluster.nodes { site.cluster.resume(node.name) }
             let result = try await bypass
-            #expect(result.status == .code(1) && result.errors.contains("a node knows that"), "\(result)")
+            #expect(result.status == .code(1) && result.errors.contains("a node reports that"), "\(result)")
             #expect(try await former.value("SELECT @@rpl_semi_sync_source_enabled") == "1")
         }
     }

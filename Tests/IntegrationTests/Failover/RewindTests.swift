@@ -114,7 +114,7 @@ extension IntegrationTests {
 
             try await server.execute("CREATE TRIGGER fb.other AFTER UPDATE ON fb.t FOR EACH ROW SET @n = 1")
             let updated = try await Surplus(["UPDATE t SET n = 1 WHERE id = 2", "SET sql_log_bin = OFF; UPDATE t SET b = 'x'"], at: server)
-            try await updated.rewind(refusal: "there is no row with the values that the change left")
+            try await updated.rewind(refusal: "no row matches the after image of the change")
             #expect(try await server.value("SELECT n FROM fb.t WHERE id = 2") == "1")
         }
 
@@ -236,7 +236,7 @@ extension IntegrationTests {
                 ("DELETE FROM t WHERE id = 4", "ON DELETE CASCADE"),
                 ("SET binlog_format = STATEMENT; UPDATE t SET n = 2", "a statement without row images"),
                 ("SET binlog_row_image = MINIMAL; UPDATE t SET n = 3", "binlog_row_image was not FULL"),
-                ("INSERT INTO plain VALUES (1)", "(data): `fb`.`plain` is a table of MyISAM"),
+                ("INSERT INTO plain VALUES (1)", "(data): `fb`.`plain` uses the non-transactional storage engine MyISAM"),
                 ("DELETE FROM documents", "(privilege): GRANT REPLICATION_APPLIER"),
                 ("INSERT INTO other.t VALUES (1)", "(privilege): GRANT INSERT ON `other`.* TO `kingbus`@`%`"),
             ]

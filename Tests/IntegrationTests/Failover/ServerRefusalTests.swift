@@ -80,7 +80,7 @@ extension IntegrationTests {
 
             try await requests.expect("no_servers", "no MySQL server is registered", "POST", "/v1/failover")
             try await requests.expect(
-                "not_upstream", "must be the one that the cluster reads from now", adding: "db2", at: second, as: account.name,
+                "not_upstream", "must be the cluster's current upstream", adding: "db2", at: second, as: account.name,
                 password: account.password)
             try await servers.register()
             try await servers.cluster.control("failover", "auto", "off")
@@ -88,19 +88,19 @@ extension IntegrationTests {
             // Servers
             try await requests.expect("server_unreachable", "connection refused", at: FreePort.next())
             try await requests.expect(
-                "server_exists", "it is registered as 'db2' already", at: second, as: account.name, password: account.password)
+                "server_exists", "it is already registered as 'db2'", at: second, as: account.name, password: account.password)
             let others = try await starting
             let foreign = others.foreign
-            try await requests.expect("access_denied", "refuses the login of 'weak'", at: foreign.port, as: "weak", password: "wrong")
+            try await requests.expect("access_denied", "rejected the login of 'weak'", at: foreign.port, as: "weak", password: "wrong")
             try await requests.expect("server_refuses", "locked", at: foreign.port, as: "locked")
             try await requests.expect(
-                "server_settings", "its user lacks REPLICATION SLAVE", at: foreign.port, as: "weak")
-            for setting in ["gtid_mode is OFF", "log_bin is OFF", "log_replica_updates is OFF", "semi-synchronous replication is missing"] {
+                "server_settings", "the Kingbus account is missing REPLICATION SLAVE", at: foreign.port, as: "weak")
+            for setting in ["gtid_mode is OFF", "log_bin is OFF", "log_replica_updates is OFF", "the semi-sync plugin is not installed"] {
                 try await requests.expect("server_settings", setting, at: others.withoutBinlog.port)
             }
             try await requests.expect("mariadb", "it is a MariaDB server", at: others.mariaDB.port, as: "weak")
             try await requests.expect("server_version", "it runs MySQL 8.0.25", at: others.old.port, as: "weak")
-            try await requests.expect("own_transactions", "it has transactions that the cluster does not have", at: foreign.port)
+            try await requests.expect("own_transactions", "it has transactions that are not in the cluster log", at: foreign.port)
             try await foreign.replicate(fromPort: first, as: account)
             try await eventually("the server to replicate from db1") {
                 try await foreign.value("SELECT source_uuid FROM performance_schema.replication_connection_status") != ""
@@ -112,9 +112,9 @@ extension IntegrationTests {
             // Changes
             try await requests.expect("is_primary", "'db1' is the primary", "DELETE", "/v1/servers/db1")
             try await requests.expect("unknown_server", "no server 'db9' is registered", "POST", "/v1/failover", #"{"to":"db9"}"#)
-            try await requests.expect("version_mismatch", "the primary has the epoch 1, not 7", "POST", "/v1/failover", #"{"epoch":7}"#)
+            try await requests.expect("version_mismatch", "the primary's epoch is 1, not 7", "POST", "/v1/failover", #"{"epoch":7}"#)
             let upstream = #"{"urls":["mysql://\#(account.name)@127.0.0.1:\#(second)"]}"#
-            try await requests.expect("servers_registered", "the upstream is the primary", "PUT", "/v1/upstream", upstream)
+            try await requests.expect("servers_registered", "the upstream is always the primary", "PUT", "/v1/upstream", upstream)
             let content = #"{"gtid_set":"","earlier_gtid_set":""}"#
             try await requests.expect("not_trimmed", "it is the primary", "POST", "/v1/servers/db1/trim", content)
             try await requests.node.change(
@@ -132,7 +132,7 @@ extension IntegrationTests {
             try await servers["db2"].execute("STOP REPLICA SQL_THREAD")
             try await servers["db1"].execute("INSERT INTO safe.t VALUES (1, 0)")
             try await requests.node.change("POST", "/v1/failover")
-            try await requests.expect("change_in_progress", "the primary is being replaced", "POST", "/v1/upstream/stop")
+            try await requests.expect("change_in_progress", "a primary change is in progress", "POST", "/v1/upstream/stop")
 
             let known = requests.codes.union(Self.notTried.keys)
             #expect(requests.codes.isDisjoint(with: Self.notTried.keys))

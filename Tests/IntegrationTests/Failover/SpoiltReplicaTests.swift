@@ -27,7 +27,7 @@ extension IntegrationTests {
                 """)
             try await site.insist("maintenance", "off", "db2")
             try await site.waitFor("the hold", { try await site.cluster.tryControl(["status"]) }) {
-                $0.text.contains("db2 waits for a person: its binary log cannot be read")
+                $0.text.contains("db2 is held (excluded from failover until an operator acts): its binlog cannot be read")
             }
 
             let wasKeptOut = Signal()
@@ -74,7 +74,7 @@ extension IntegrationTests {
             await first.kill()
             try await replica.start()
             for (sql, plan) in [
-                ("FLUSH PRIVILEGES", "go on with the copy"),
+                ("FLUSH PRIVILEGES", "continue with the clone"),
                 (
                     "SET GLOBAL super_read_only = OFF; INSERT INTO safe.t VALUES (1, 0); SET GLOBAL super_read_only = ON",
                     "replace all its data"

@@ -12,7 +12,7 @@ extension IntegrationTests {
                 try await judge.waitUntilHealthy()
                 try await site.insist("upstream", "stop", "--yes")
                 try await judge.endPause(
-                    by: "primary_stuck", naming: "the upstream is stopped; nobody can log in there, because a CREATE USER")
+                    by: "primary_stuck", naming: "the upstream is stopped; a waiting CREATE USER statement also blocks all logins")
 
                 try await changePassword(of: site, to: "second")
                 try await judge.expectCommit()
@@ -44,7 +44,7 @@ extension IntegrationTests {
             try await site.insist("upstream", "stop", "--yes")
             async let job: Void = site.primary.execute(
                 "SET sql_log_bin = 0; GRANT PROCESS ON *.* TO app; SET sql_log_bin = 1; CREATE USER late", within: .seconds(600))
-            let alert = try await judge.alert("primary_stuck", naming: "nobody can log in there, because a CREATE USER")
+            let alert = try await judge.alert("primary_stuck", naming: "a waiting CREATE USER statement also blocks all logins")
             if isBypassed { try await site.insist("bypass", "--yes") } else { try await judge.follow(alert) }
             try await job
             #expect(try await site.report().primary.epoch == 1)
@@ -70,7 +70,7 @@ extension IntegrationTests {
                     let line = try await hint(of: cause, repeating: fault)
                     if let sql = line.firstMatch(of: /Run on db1: (.+?)\.(?: |$)/)?.1 {
                         try await site.primary.execute(String(sql))
-                    } else if let query = line.firstMatch(of: /prints the statement: (.+)\.$/)?.1 {
+                    } else if let query = line.firstMatch(of: /prints the KILL statement: (.+)\.$/)?.1 {
                         try await site.primary.execute(try await site.primary.value(String(query)))
                     } else {
                         let command = try #require(line.firstMatch(of: /kingbus-ctl ([a-z ]+)\.?$/), "\(line)").1
@@ -120,7 +120,7 @@ extension IntegrationTests {
             #expect(
                 try await site.waitToPrint("servers", "list") { $0.contains("but paused") }.contains("paused: the cluster has no leader"))
             try await Browser.show(site.node.adminURL + "/") { page in
-                try await site.waitFor("the doubt", page.text) { $0.contains("it is not known whether the application can commit") }
+                try await site.waitFor("the doubt", page.text) { $0.contains("it is unknown whether the application can commit") }
                 async let commit: Void = site.primary.execute("INSERT INTO safe.t VALUES (0, 0)", within: .seconds(600))
                 let text = try await site.waitFor("the way out", page.text) {
                     $0.contains("go on now, run") && $0.contains("primary_stuck")
@@ -231,7 +231,8 @@ extension IntegrationTests {
                 try await site.insist("leader", "transfer")
                 try await judge.expectCommit()
                 try await judge.follow(alert)
-                let hint = try await judge.alert("server_replication", naming: "db2 lacks transactions that the cluster has skipped").hint
+                let hint = try await judge.alert("server_replication", naming: "db2 is missing transactions that the cluster has skipped")
+                    .hint
                 #expect(hint.contains("\(stranger); START REPLICA"))
                 try await site["db2"].execute("\(stranger); START REPLICA")
                 try await judge.expectCommit()
@@ -244,10 +245,10 @@ extension IntegrationTests {
             let reports = try await MySQLServer.start("reports")
             try await reports.replicate(fromPort: site.primary.port, as: site.account)
             let judge = Judge(of: site)
-            let alert = try await judge.alert("direct_replica", naming: "server_id \(reports.serverID) reads from db1")
+            let alert = try await judge.alert("direct_replica", naming: "server_id \(reports.serverID) reads directly from db1")
             #expect(alert.hint.contains("kingbus-ctl attach mysql://root@HOST:\(reports.port) --run"))
             let plan = try await site.cluster.tryControl(["apply", try site.clusterFile(), "--dry-run"])
-            #expect(plan.text.contains("warning: the replica with the server_id \(reports.serverID) reads from db1"), "\(plan.errors)")
+            #expect(plan.text.contains("warning: the replica with server_id \(reports.serverID) reads directly from db1"), "\(plan.errors)")
             await reports.kill()
             try await site.live(with: [.playbook]) { judge in
                 try await site.change(to: "db2")

@@ -145,7 +145,7 @@ extension IntegrationTests.LongFailover {
             try await former.query("PURGE BINARY LOGS TO '\(last)'; SHOW BINARY LOGS").count == 1
         }
         try await servers.leaveSurplus(["XA ROLLBACK 'old'"])
-        try await servers.waitToHold("db1", because: "no longer has the XA PREPARE")
+        try await servers.waitToHold("db1", because: "whose XA PREPARE is no longer in the binlog")
     }
 }
 

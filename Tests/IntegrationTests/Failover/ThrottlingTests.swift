@@ -37,7 +37,7 @@ extension IntegrationTests {
                 try await site.waitForThrottling()
                 try await replica.withSession("LOCK TABLES safe.t READ") {
                     try await site.expectNoThrottling("a lock", clients)
-                    try await site.waitForLagAlert("server_behind", "waits for a lock of the session")
+                    try await site.waitForLagAlert("server_behind", "is waiting for a lock held by session")
                 }
                 let alert = try await site.waitForLagAlert("flow_control", "only one applier worker")
                 #expect(Hint(alert.message, alert.hint).alternatives.contains(.control("failover settings --target-lag never")))
@@ -93,7 +93,7 @@ extension IntegrationTests {
                 try await clients.waitForCommits(200)
                 try await site.expectNoThrottling("a candidate that keeps up", clients)
                 try await site.waitToPrint("status") {
-                    $0.contains(/failover +to db3, would take about/) && $0.contains("delays no commit")
+                    $0.contains(/failover +to db3, would take about/) && $0.contains("is not delaying commits")
                 }
 
                 async let attempt = site.cluster.tryControl(["failover", "--to", "db2", "--timeout", "10s"])

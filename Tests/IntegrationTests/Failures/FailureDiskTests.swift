@@ -107,7 +107,7 @@ extension IntegrationTests {
             try await full.waitToHold(executed)
             try await replica.waitToApply(executed)
             #expect(try await replica.tableChecksums("shop") == primary.tableChecksums("shop"))
-            #expect(full.errorLines(with: "serves").count == 1, "it was not started again")
+            #expect(full.errorLines(with: "is ready for connections").count == 1, "it was not started again")
         }
 
         private func prepare(_ primary: MySQLServer) async throws {

@@ -15,14 +15,14 @@ extension IntegrationTests {
             try await site.primary.execute("INSERT INTO shop.t (note) VALUES ('x')")
             try await paused.waitToReport("its slow write") { $0.alerts.contains { $0.code == "disk_stalled" } }
             paused.signal(SIGSTOP)
-            try await eventually("the node with the stalled disk to give up") { stalled.errors.contains("the process ends") }
+            try await eventually("the node with the stalled disk to give up") { stalled.errors.contains("the node exits") }
             paused.signal(SIGCONT)
             // It has now seen how old the write is.
             try await eventually("the node to answer") { try await paused.get("/healthz").status > 0 || !paused.isRunning }
             try site.disk.end(paused.name)
             let executed = try await site.primary.executedGTIDSet()
             try await paused.waitToReport("the transaction") { $0.executedGTIDSet == executed }
-            #expect(paused.isRunning && !paused.errors.contains("the process ends"))
+            #expect(paused.isRunning && !paused.errors.contains("the node exits"))
         }
     }
 }

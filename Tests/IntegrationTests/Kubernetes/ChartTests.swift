@@ -108,7 +108,7 @@ extension IntegrationTests {
             let (new, newKey) = (try installation.file("tls.crt"), try installation.file("tls.key"))
             try await installation.setCertificate(new, key: oldKey)
             try await eventually("all nodes to report the wrong key", pausingUpTo: .seconds(1)) {
-                try await installation.status().alerts.count { $0.code == "reload_failed" && $0.message.contains("does not belong") } == 3
+                try await installation.status().alerts.count { $0.code == "reload_failed" && $0.message.contains("does not match") } == 3
             }
             #expect(try await shows(old, 0))
             try await installation.setCertificate(new, key: newKey)
@@ -128,7 +128,7 @@ extension IntegrationTests {
         func mishaps() async throws {
             let installation = try await ChartInstallation()
             let kubernetes = installation.kubernetes
-            func isNew(_ pod: Int) -> Bool { kubernetes.log(pod).contains("this node belongs to a cluster now") }
+            func isNew(_ pod: Int) -> Bool { kubernetes.log(pod).contains("this node is now a cluster member") }
             func replace(_ pods: [Int]) async throws {
                 try await kubernetes.stop(pods)
                 try kubernetes.deleteVolumes(pods)
@@ -176,7 +176,7 @@ extension IntegrationTests {
             try await eventually("the Job to be refused") {
                 let result = try await kubernetes.runHook(of: installation.chart(["replicas=3"]))
                 try #require(result.status != .code(0))
-                return result.errors.contains("there would be no majority")
+                return result.errors.contains("would leave the cluster without a quorum")
             }
             try await kubernetes.start([0, 1])
             try await installation.settle(pods: 5)

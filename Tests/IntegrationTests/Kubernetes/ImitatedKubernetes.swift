@@ -68,7 +68,7 @@ final class ImitatedKubernetes {
 
     /// Restarts a pod that has ended after it has moved its data directory aside.
     func restartIfRemoved(_ number: Int) async throws {
-        guard log(number).contains("Start it again to let it join") else { return }
+        guard log(number).contains("Start the node again to rejoin") else { return }
         try await stop([number])
         try await start([number])
     }

@@ -73,7 +73,7 @@ extension IntegrationTests {
             let delay = Duration.seconds(isLongRun ? 1 : 7)
             for time in withoutN3 + withoutPrimary { #expect(time < (usual.max() ?? .zero) + delay) }
             for node in nodes[...1] { #expect(try names.hangingLookups(of: "n3.test", by: node.pid) == 1) }
-            #expect(!nodes[1].errorLines(with: "the lookup of the host's name got no answer").isEmpty, "\(nodes[1].errors)")
+            #expect(!nodes[1].errorLines(with: "the host name lookup timed out").isEmpty, "\(nodes[1].errors)")
 
             // That is longer than the time for connecting to a member.
             try names.set(entries.mapValues { .init(addresses: $0.addresses, milliseconds: 1200) })

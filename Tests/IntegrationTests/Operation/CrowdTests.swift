@@ -90,7 +90,7 @@ extension IntegrationTests {
             let tls = certificates.flags("n1").prefix(4).map { $0.replacing("--peer-", with: "--admin-") }
             let node = try NodeProcess("n1", upstreamPort: nil, as: .init(), flags: kind == "tls" ? tls : [])
             let process = try node.launch()
-            try await eventually("the node to serve") { !process.isRunning || node.errors.contains(" serves") }
+            try await eventually("the node to serve") { !process.isRunning || node.errors.contains(" is ready for connections") }
             let quiet = kind == "tls" ? nil : await Scrape(of: [node])
             // On a busy machine, the first connections may time out before the last ones are made.
             try await eventually("the limit to be reached") {
@@ -131,7 +131,7 @@ extension IntegrationTests {
                 "#!/bin/sh\nulimit -n \(limit)\nexec '\(try Repository.program("kingbus-node"))' \"$@\"\n", to: "limited")
             try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: wrapper)
             try await node.waitUntilReady(node.launch(wrapper))
-            #expect(node.errors.contains("the process may open only \(limit) files"))
+            #expect(node.errors.contains("the open files limit is only \(limit)"))
             let crowd = try await hold(["silent", "\(node.mysqlPort)", "\(limit)"], in: node.folder)
             try await write(megabytes: 4, to: primary, for: node)
             let account = MySQLServer.Account()

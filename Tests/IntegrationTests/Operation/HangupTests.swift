@@ -5,7 +5,7 @@ import Testing
 extension IntegrationTests {
     /// The files that a running node reads again: after SIGHUP, and when they change.
     @Suite("SIGHUP", .serialized) struct Hangup {
-        private static let complaint = "SIGHUP changes nothing"
+        private static let complaint = "reload on SIGHUP failed"
 
         @Test("another token and log level count from then on, and a token that cannot be used or is gone changes nothing")
         func tokens() async throws {
@@ -72,7 +72,7 @@ extension IntegrationTests {
 
             try await CertificateFolder().replace("n1", in: certificates)
             try await eventually("the alert about another authority") {
-                try await status(token).text.contains("refuse the --peer-tls-cert")
+                try await status(token).text.contains("will reject --peer-tls-cert")
             }
             #expect(try await node.stop() == .code(0))
         }

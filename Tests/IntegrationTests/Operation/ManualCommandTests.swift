@@ -79,7 +79,7 @@ extension IntegrationTests {
             Example(command: "mysqlbinlog undo.binlog | mysql", leaves: 1),
             Example(
                 command: "flashback --verify mysql://reader@db1 --gtid UUID:23 binlog.000012", given: { try await $0.deleteOrder() },
-                prints: ["of 1 transactions have been compared"]),
+                prints: ["rows and keys of 1 transactions on "]),
             Example(
                 command: "flashback --repair mysql://admin@db1 --whole-rows --dry-run --gtid UUID:23",
                 prints: ["1 transactions can be undone"],

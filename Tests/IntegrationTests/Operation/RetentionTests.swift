@@ -203,7 +203,7 @@ extension IntegrationTests {
             try await cluster.nodes[0].waitToReport("that the consumer lost its part") { report in
                 report.alerts.contains { $0.code == "consumer_purged" && $0.message.contains("'\(name)'") }
             }
-            #expect(try await cluster.control("consumers", "list").contains("purged: what it needs is gone"))
+            #expect(try await cluster.control("consumers", "list").contains("purged: the log that it needs is gone"))
             try await replica.execute("START REPLICA")
             try await replica.waitForPurgedError()
             try await cluster.control("consumers", "remove", name, "--yes")

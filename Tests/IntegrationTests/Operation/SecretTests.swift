@@ -65,7 +65,7 @@ extension IntegrationTests {
             try write("\(new)\r\n\n\(old)")
             try await Self.reload(Array(cluster.nodes.dropLast()))
             try await eventually("the last node to be named") {
-                try await Self.alerts(cluster).contains { $0.hasSuffix(": n3 has another first line") }
+                try await Self.alerts(cluster).contains { $0.hasSuffix(": n3 has a different first line") }
             }
             // It needs no signal.
             try point(to: cluster.secretFile)
@@ -75,7 +75,7 @@ extension IntegrationTests {
             #expect(cluster.nodes.allSatisfy { $0.errorLines(with: "still need a secret").isEmpty })
             // On a busy machine another node may have become the leader, which has its own connection.
             if try await cluster.nodes[0].report().term == term { #expect(try await dumps() == pulls) }
-            #expect(cluster.nodes.allSatisfy { $0.errorLines(with: "a replica's dump ended").isEmpty })
+            #expect(cluster.nodes.allSatisfy { $0.errorLines(with: "a replica's binlog dump ended").isEmpty })
 
             // A node that starts with the new secret alone can do everything, also lead.
             let former = try await cluster.waitForLeader()

@@ -43,7 +43,7 @@ extension IntegrationTests {
 
             let address = node.adminURL.replacing("http:", with: "https:")
             let status = try await Command.run(try Repository.program("kingbus-ctl"), ["status", "--admin", address])
-            #expect(status.status == .code(69) && status.errors.contains("write http:// instead"), "\(status.errors)")
+            #expect(status.status == .code(69) && status.errors.contains("use http:// instead"), "\(status.errors)")
             #expect(try await node.stop() == .code(0))
         }
 
@@ -58,7 +58,7 @@ extension IntegrationTests {
                 let answer = try await cluster.nodes[2].get("/v1/upstream")
                 return String(decoding: answer.body, as: UTF8.self).contains("compression=zstd")
             }
-            #expect(!cluster.logs.contains("no connection to n2: n2 starts"))
+            #expect(!cluster.logs.contains("no connection to n2: n2 is starting"))
         }
     }
 }

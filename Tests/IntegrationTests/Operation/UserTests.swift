@@ -32,7 +32,7 @@ extension IntegrationTests {
                     try await replica.value("SELECT service_state FROM performance_schema.replication_connection_status") == "ON"
                 }
             }
-            #expect(try await control(change).contains("no older one works"))
+            #expect(try await control(change).contains("no older password works"))
             try await eventually("the replica to be listed") { try await control(["users", "list"]).contains("repl  1         -") }
             for (account, status) in [(old, ExitStatus.code(1)), (new, .code(0))] {
                 let login = ["--host=127.0.0.1", "--port=\(node.mysqlPort)", "--user=\(account.name)", "--password=\(account.password)"]
@@ -72,7 +72,7 @@ extension IntegrationTests {
             #expect(added.status == .code(0), "\(added)")
             let refused = try await users("passwd", "cdc", "--password-file", second, "--keep-old", "1h")
             #expect(refused.status == .code(1), "\(refused)")
-            #expect(refused.errors.contains("needs all members to run 0.3.0 or newer; n3 runs 0.1.0"), "\(refused)")
+            #expect(refused.errors.contains("requires all members to run 0.3.0 or newer; n3 runs 0.1.0"), "\(refused)")
             let server = #"{"name":"db1","url":"mysql://root@127.0.0.1:\#(primary.port)"}"#
             let tooOld = try await cluster.waitForLeader().refusal("POST", "/v1/servers", server)
             #expect(tooOld.code == "members_too_old" && tooOld.message.contains("n3 runs 0.1.0"), "\(tooOld)")

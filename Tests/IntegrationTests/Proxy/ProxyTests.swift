@@ -54,7 +54,7 @@ extension IntegrationTests {
             try await site.waitFor("an error that names the primary") {
                 await site.refusal(at: proxy.writers)
             } until: {
-                $0.contains("the primary db1 at") && $0.contains("cannot be reached")
+                $0.contains("the primary db1 at") && $0.contains("is unreachable")
             }
         }
 
@@ -80,7 +80,7 @@ extension IntegrationTests {
             }
             let epoch = try await site.report().primary.epoch
             for name in ["db2", "db1"] { try await site.insist("servers", "remove", name) }
-            try await eventually("the proxy to know that") { proxy.log.contains("all clients stay at db1") }
+            try await eventually("the proxy to know that") { proxy.log.contains("all clients are still sent to db1") }
             try await proxy.waitToLead(proxy.readers, to: "db1")
 
             try await site.insist(

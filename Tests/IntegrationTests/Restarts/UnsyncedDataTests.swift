@@ -86,7 +86,7 @@ extension IntegrationTests {
             try await replica.execute("SET GLOBAL gtid_purged = '+\(gtids[1])'")
             await replica.kill()
             try await replica.start()
-            try await eventually("the refusal") { try await replica.replicaStatus().contains("has lost the GTIDs \(gtids[0])") }
+            try await eventually("the refusal") { try await replica.replicaStatus().contains("replica lost the GTIDs \(gtids[0])") }
             try await site.waitToSuspect(replica.name)
             #expect(try await site.cluster.tryControl(["servers", "remove", replica.name]).status == .code(64))
             try await site.insist("servers", "rejoin", replica.name)
@@ -111,7 +111,8 @@ extension IntegrationTests {
             try await replica.start()
             try await site.waitToSuspect(replica.name)
             #expect(try await site.node.get("/v1/servers/\(replica.name)/replica").status == 503)
-            #expect(try await site.cluster.tryControl(["failover", "--to", replica.name, "--force"]).errors.contains("it may lack rows"))
+            #expect(
+                try await site.cluster.tryControl(["failover", "--to", replica.name, "--force"]).errors.contains("it may be missing rows"))
 
             // MySQL ends after a copy, and leaves the start to its supervisor.
             async let restart: Void = {
@@ -161,7 +162,7 @@ extension Site {
     fileprivate func relax(_ setting: String, at server: MySQLServer) async throws {
         try await server.execute("SET PERSIST \(setting)")
         try await eventually("the leader to notice \(setting)") {
-            cluster.nodes.contains { $0.errors.contains("\(server.name) does not sync each commit") }
+            cluster.nodes.contains { $0.errors.contains("\(server.name) has non-durable settings") }
         }
     }
 

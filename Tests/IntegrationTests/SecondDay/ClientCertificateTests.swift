@@ -25,7 +25,7 @@ extension IntegrationTests {
             let files = "ssl-ca: \(both), ssl-cert: \(folder.path("client.pem")), ssl-key: \(folder.path("client.key"))"
             let tls = "tls: {ssl-mode: verify-identity, \(files), readers: required}\n"
             let printed = try await site.start(more: tls, flags: ["--mysql-tls-ca", folder.path("ca.pem")])
-            #expect(!printed.contains("does not check"), "\(printed)")
+            #expect(!printed.contains("does not verify"), "\(printed)")
             try await db1.execute("ALTER USER plain REQUIRE X509")
             func expectVerified(_ server: MySQLServer, sourceLocation: SourceLocation = #_sourceLocation) async throws {
                 let found = try await server.channel("CONCAT_WS(' ', Enabled_ssl, Ssl_verify_server_cert, Ssl_ca, Ssl_cert)")
@@ -47,7 +47,7 @@ extension IntegrationTests {
                     "-c", "shop", "servers", "add", "db2", "mysql://kingbus@127.0.0.1:\(db2.port)", "--clone", "--yes")
                 try await eventually("the server to end", within: .seconds(300)) { !db2.isRunning }
                 try await db2.start()
-                #expect(try await copy.contains("MySQL checks the CA of db1 for the copy"))
+                #expect(try await copy.contains("during the clone, MySQL verifies the certificate of db1 against the CA"))
                 try await site.waitUntilHealthy()
                 try await expectVerified(db2)
                 try await restore(site)
@@ -73,7 +73,7 @@ extension IntegrationTests {
             try await site.waitUntilHealthy()
             _ = try site.folder.write(site.folder.text("shop/shop.yaml").replacing("both.pem", with: "typo.pem"), to: "shop/typo.yaml")
             let typo = try await site.control(["apply", "shop/typo.yaml", "--yes"])
-            #expect(typo.status == .code(1) && typo.errors.contains("no server can be reached"), "\(typo.errors)")
+            #expect(typo.status == .code(1) && typo.errors.contains("no server is reachable"), "\(typo.errors)")
             let exported = try await site.succeed("-c", "shop", "export")
             _ = try site.folder.write(exported, to: "ann/exported.yaml")
             #expect(exported.ranges(of: "ssl-ca").count == 1)
@@ -86,7 +86,7 @@ extension IntegrationTests {
             try await site.folder.certify("client", days: 1)
             try await replica.execute(reconnect)
             try await site.waitFor("the warnings", "status", "-o", "json") {
-                $0.text.contains("client.pem of ssl-cert expires on") && $0.text.contains("CN=client of the reader db2 expires on")
+                $0.text.contains("client.pem (ssl-cert) expires on") && $0.text.contains("CN=client of the binlog client db2 expires on")
             }
             // The command logs in itself if it gets URLs. The account of Kingbus requires a certificate.
             try await site.folder.certify("expired", days: -1)
@@ -96,7 +96,7 @@ extension IntegrationTests {
             }
             let refused = try await site.control(["-c", "shop", "bypass", "--dry-run"] + urls)
             #expect(refused.errors.contains("Renew the client certificate") && !refused.errors.contains("ssl-mode=required"))
-            #expect(try await site.follow(refused.errors).contains("let its commits go on without the cluster"))
+            #expect(try await site.follow(refused.errors).contains("disable semi-sync so that it commits without the cluster"))
             try await site.folder.certify("client", days: 300)
             try await replica.execute(reconnect)
             try await site.waitUntilHealthy()

@@ -16,15 +16,15 @@ extension IntegrationTests {
             await site.kill(host)
             try FileManager.default.removeItem(atPath: site.folder.path("\(host)/var/lib/kingbus-shop"))
             try await site.startNode(host)
-            try await eventually("the empty node") { site.folder.text("\(host).log").contains("this one is empty") }
+            try await eventually("the empty node") { site.folder.text("\(host).log").contains("its data directory is now empty") }
             let printed = try await site.succeed("apply", "shop/shop.yaml", "--yes")
-            #expect(printed.contains("node \(host): it has lost its log"), "\(printed)")
+            #expect(printed.contains("node \(host): it has lost its data"), "\(printed)")
             try await site.waitFor("its vote", "leader", "transfer", host) { $0.status == .code(0) }
 
             await site.kill(site.hosts[1])
             let warned = try await site.succeed("apply", "shop/shop.yaml", "--yes")
-            #expect(warned.contains("node \(site.hosts[1]) does not answer"), "\(warned)")
-            #expect(warned.contains("; no answer from \(site.hosts[1])\n"), "\(warned)")
+            #expect(warned.contains("node \(site.hosts[1]) does not respond"), "\(warned)")
+            #expect(warned.contains("; no response from \(site.hosts[1])\n"), "\(warned)")
         }
     }
 }

@@ -15,7 +15,8 @@ extension IntegrationTests {
             }
             let node = "mysql://repl@\(site.hosts[0]):3307"
             try describe(users: "users:\n")
-            #expect(try await site.succeed("apply", "shop/shop.yaml", "--yes").contains("has no users: the nodes refuse all readers"))
+            #expect(
+                try await site.succeed("apply", "shop/shop.yaml", "--yes").contains("has no users: the nodes reject all binlog clients"))
             try await site.waitUntilHealthy()
             #expect(try await !site.reads(node, password: "any"))
             try describe(users: "")
@@ -80,7 +81,7 @@ extension IntegrationTests {
             _ = try folder.writePrivate("of the upstream", to: "repl.password")
             let applied = try await control(
                 "apply", try folder.write("cluster: shop\nnodes: ['http://\(admin)']\n", to: "shop.yaml"), "--yes")
-            #expect(applied.status == .code(0) && applied.errors.contains("accept every user and password"), "\(applied.errors)")
+            #expect(applied.status == .code(0) && applied.errors.contains("accept any user and password"), "\(applied.errors)")
             #expect(try await control("-c", "shop", "users", "list").text.hasPrefix("there are no users"))
             await node.kill()
         }

@@ -10,7 +10,9 @@ extension IntegrationTests {
         func secretsAndMachines() async throws {
             let site = try await ShortWay(in: try TemporaryFolder("team"), options: ["--password-history=5"])
             let printed = try await site.start()
-            #expect(printed.contains("Kingbus does not check the certificate of db1, db2; readers may connect without TLS"), "\(printed)")
+            #expect(
+                printed.contains("Kingbus does not verify the certificate of db1, db2; binlog clients may connect without TLS"),
+                "\(printed)")
             #expect(try await site.servers[1].channel("Ssl_verify_server_cert") == "1")
             try await Command.succeed("/bin/cp", ["-r", site.folder.path("shop"), site.folder.path("old")])
             try await site.write {
@@ -26,7 +28,9 @@ extension IntegrationTests {
             }
             try await site.succeed("-c", "shop", "upstream", "stop", "--yes")
             try await site.waitFor("the dump to end", "upstream", "get") { $0.text.contains("stopped") }
-            #expect(try await site.control(["-c", "shop", "rotate", "servers", "--yes"]).errors.contains("does not read from the primary"))
+            #expect(
+                try await site.control(["-c", "shop", "rotate", "servers", "--yes"]).errors
+                    .contains("is not currently replicating from the primary"))
             try await site.succeed("-c", "shop", "upstream", "start")
             try await site.waitUntilHealthy()
 
@@ -51,13 +55,14 @@ extension IntegrationTests {
 
             let history = try await site.succeed("-c", "shop", "history")
             #expect(
-                history.contains(/password of Kingbus at .*db1.* is rotated/) && history.contains("replicas at the nodes is rotated"),
+                history.contains(/Kingbus account password on .*db1.* was rotated/)
+                    && history.contains("replicas use to connect to the nodes was rotated"),
                 "\(history)")
             #expect(try await site.control(["apply", "old/shop.yaml", "--dry-run"], as: "bob").status == .code(2))
             try await site.succeed("apply", "shop/shop.yaml", "--dry-run")
             let urls = site.servers.map { "mysql://kingbus@127.0.0.1:\($0.port)" }
             let bypass = try await site.control(["-c", "./old", "bypass", "--dry-run"] + urls, as: "bob")
-            #expect(bypass.errors.contains("kingbus.password has an old password"), "\(bypass.errors)")
+            #expect(bypass.errors.contains("kingbus.password contains an old password"), "\(bypass.errors)")
 
             try await replica.stop()
             try FileManager.default.removeItem(atPath: data)
@@ -85,7 +90,7 @@ extension IntegrationTests {
             let unfinished = try await site.control(["-c", "shop", "rotate", "--yes"])
             #expect(
                 unfinished.status == .code(2) && unfinished.text.contains("has not reached db2"), "\(unfinished.text)\(unfinished.errors)")
-            #expect(unfinished.errors.contains("these users keep their passwords, which read the whole log: repl"))
+            #expect(unfinished.errors.contains("the passwords of these users, who can read the whole binlog, are not rotated: repl"))
             #expect(try await site.reads(server, password: old))
             let new = site.secret("shop/kingbus.password")
             try await away(site)
@@ -94,7 +99,7 @@ extension IntegrationTests {
             try await site.servers[1].start()
             let colleague = try await site.control(["-c", "./old", "rotate", "servers", "--yes"], as: "bob")
             #expect(
-                colleague.status == .code(2) && colleague.text.contains("get it from the person"), "\(colleague.text)\(colleague.errors)")
+                colleague.status == .code(2) && colleague.text.contains("get it from the operator"), "\(colleague.text)\(colleague.errors)")
             try await site.succeed("-c", "shop", "rotate", "servers", "--yes")
             #expect(site.secret("shop/kingbus.password") == new && site.folder.text("shop/user.sql").contains(new))
             #expect(try await site.reads(server, password: new))
@@ -121,7 +126,7 @@ extension IntegrationTests {
             let replica = site.servers[1]
             await replica.kill()
             try await site.waitFor("the warning", "apply", "shop/shop.yaml", "--yes") {
-                $0.status == .code(2) && $0.errors.contains("db2 does not answer, so the cluster keeps its stored password")
+                $0.status == .code(2) && $0.errors.contains("db2 does not respond, so the cluster keeps its stored password")
             }
             // A person stores the new one, and then the old one again.
             for folder in ["shop", "old"] {
@@ -133,10 +138,10 @@ extension IntegrationTests {
 
         private func colleagues(_ site: ShortWay) async throws {
             _ = try site.folder.writePrivate("a newer password", to: "shop/repl.password")
-            #expect(try await site.succeed("apply", "shop/shop.yaml", "--yes").contains("user repl: set another password"))
+            #expect(try await site.succeed("apply", "shop/shop.yaml", "--yes").contains("user repl: change the password"))
             let stale = try await site.control(["apply", "old/shop.yaml", "--yes"], as: "bob")
             #expect(stale.status == .code(0) && stale.text.contains("nothing was changed"), "\(stale.text)\(stale.errors)")
-            #expect(stale.errors.ranges(of: "has a password that the cluster has replaced").count == 2)
+            #expect(stale.errors.ranges(of: "contains an old password that the cluster has replaced").count == 2)
 
             try FileManager.default.createDirectory(atPath: site.folder.path("ci"), withIntermediateDirectories: false)
             for name in ["shop.yaml", "ca.pem", "read-token"] {
@@ -155,10 +160,10 @@ extension IntegrationTests {
             try await site.succeed("init", "shop", "--renew", "--replace", "token")
             for host in site.hosts.prefix(2) { try await site.install(on: host) }
             try await site.waitFor("the alert", "status", "-o", "json") {
-                $0.text.contains("\(site.hosts[2]) does not have the admin token of")
+                $0.text.contains("\(site.hosts[2]) does not have the same admin token as")
             }
             let plan = try await site.control(["apply", "shop/shop.yaml", "--dry-run"])
-            #expect(plan.status == .code(2) && plan.text.contains("node \(site.hosts[2]) refuses this token"), "\(plan.text)\(plan.errors)")
+            #expect(plan.status == .code(2) && plan.text.contains("node \(site.hosts[2]) rejects this token"), "\(plan.text)\(plan.errors)")
             try await site.install(on: site.hosts[2])
             try await site.waitUntilHealthy()
         }
@@ -171,9 +176,9 @@ extension IntegrationTests {
             let trust = try site.folder.write(site.folder.text("shop/ca.pem") + "\0" + site.folder.text("shop/ca.pem"), to: "trust.pem")
             try site.describe(nodes: site.hosts.prefix(3), more: "tls: {replicas: {ssl-mode: verify-ca, ssl-ca: \(trust)}}\n")
             let plan = try await site.control(["apply", "shop/shop.yaml", "--dry-run"])
-            #expect(plan.text.contains("WEAKEN the links from db2") && plan.text.contains("NUL byte"), "\(plan.text)\(plan.errors)")
+            #expect(plan.text.contains("WEAKEN connections from db2") && plan.text.contains("NUL byte"), "\(plan.text)\(plan.errors)")
             let first = try await site.succeed("init", "shop", "--renew", "--replace", "token", "read-token", "authority", "secret")
-            #expect(first.contains("round 1 of 2") && first.contains("keep their passwords, which read the whole log: repl"))
+            #expect(first.contains("round 1 of 2") && first.contains("who can read the whole binlog, are not rotated: repl"))
             for host in site.hosts.prefix(3) {
                 #expect(try await site.succeed("init", "shop", "--renew").contains("round 2 must wait"))
                 #expect(try await site.install(on: host).contains("replaced: secret, token, ca.pem, read-token"))
@@ -182,7 +187,7 @@ extension IntegrationTests {
                 try await site.install(on: "app", "shop/client.bundle")
                 try await site.succeed("-c", "shop", "members", "list")
             }
-            #expect(try await site.control(["init", "shop", "--renew"]).errors.contains("lacks the newest authority"))
+            #expect(try await site.control(["init", "shop", "--renew"]).errors.contains("does not contain the newest CA"))
             _ = try site.folder.write(site.folder.text("shop/ca.pem"), to: "trust.pem")
             #expect(try await site.succeed("init", "shop", "--renew").contains("round 2 of 2"))
             try await site.install(on: "app", "shop/client.bundle")
@@ -205,7 +210,7 @@ extension IntegrationTests {
             try site.describe(nodes: hosts)
             try await site.succeed("init", "shop", "--renew")
             try await site.waitFor("a node that does not answer", "apply", "shop/shop.yaml", "--prune", "--yes") {
-                $0.status == .code(2) && $0.errors.contains("no node answers there")
+                $0.status == .code(2) && $0.errors.contains("no node responds there")
             }
             try await site.startNode(site.hosts[3])
             try await site.waitFor("the plan", "apply", "shop/shop.yaml", "--dry-run") {
@@ -216,7 +221,7 @@ extension IntegrationTests {
             #expect(sources.map { $0[0] } == hosts)
             try await site.waitUntilHealthy()
             try await site.succeed("apply", "shop/shop.yaml", "--dry-run")
-            #expect(try await site.install(on: hosts[0]).contains("ctl.yaml has other nodes now"))
+            #expect(try await site.install(on: hosts[0]).contains("the node list in ctl.yaml was updated"))
         }
 
         /// Debian's package starts the server with such a file, and waits until it ends.

@@ -36,7 +36,7 @@ extension IntegrationTests {
             }
             // The replica cannot verify the nodes.
             let failed = try await apply(site, trusting: site.folder.path("ca.pem"))
-            #expect(failed.status == .code(1) && failed.errors.contains("former options for TLS"), "\(failed.errors)")
+            #expect(failed.status == .code(1) && failed.errors.contains("previous TLS options were restored"), "\(failed.errors)")
             #expect(try await !site.succeed("-c", "shop", "export").contains("\ntls:"))
             try await expectFormerFileToWork()
 
@@ -44,7 +44,7 @@ extension IntegrationTests {
             let both = try site.folder.write(site.folder.text("ca.pem") + site.folder.text("shop/ca.pem"), to: "both.pem")
             try await reload(site, [site.servers[1]], days: 300, host: "127.0.0.9")
             let partial = try await apply(site, trusting: both)
-            #expect(partial.status == .code(2) && partial.errors.contains("has failed or cannot be tried at db2"), "\(partial.errors)")
+            #expect(partial.status == .code(2) && partial.errors.contains("failed or cannot be tested on db2"), "\(partial.errors)")
             try await expectFormerFileToWork()
 
             try await reload(site, [site.servers[1]], days: 300)
@@ -53,7 +53,7 @@ extension IntegrationTests {
             func expectNoUntestedRule(sourceLocation: SourceLocation = #_sourceLocation) async throws {
                 let untested = try await apply(site, trusting: site.folder.path("ca.pem"))
                 #expect(
-                    untested.status == .code(2) && untested.errors.contains("from the servers is not stored"), "\(untested.errors)",
+                    untested.status == .code(2) && untested.errors.contains("from the MySQL servers are not stored"), "\(untested.errors)",
                     sourceLocation: sourceLocation)
                 #expect(try await !site.succeed("-c", "shop", "export").contains("\ntls:"), sourceLocation: sourceLocation)
             }
@@ -90,7 +90,7 @@ extension IntegrationTests {
             let options = ["--file", "shop/shop.yaml", "--password-file", "shop/kingbus.password", "--for", "2h", "--reason", "it's late"]
             let refused = try await site.control(["bypass", "--yes"] + options)
             #expect(refused.status == .code(1) && refused.errors.contains("ALTER INSTANCE RELOAD TLS"), "\(refused.errors)")
-            #expect(try await site.follow(refused.errors).contains(/commits without the cluster.*at least for 2h/))
+            #expect(try await site.follow(refused.errors).contains(/commits without the cluster.*for at least 2h/))
         }
 
         /// The leader closes a primary that has crashed, and cannot log in to open another one. A bypass must not open it then.
@@ -101,7 +101,7 @@ extension IntegrationTests {
             try await site.servers[0].start()
             let refused = try await site.control(["-c", "shop", "bypass", "--force", "--yes"])
             #expect(refused.errors.contains("has expired, or is not valid yet") && refused.errors.contains("is for another host"))
-            #expect(refused.status == .code(1) && refused.errors.contains("shop.yaml to verify again"), "\(refused.errors)")
+            #expect(refused.status == .code(1) && refused.errors.contains("shop.yaml to enable verification again"), "\(refused.errors)")
             #expect(try await site.follow(refused.errors).ranges(of: "is registered").count == 2)
             try await site.waitFor("a primary and its replica", "status", "-o", "json") { status in
                 !["no_primary", "primary_closed", "server_returning", "server_login", "no_candidate"].contains { status.text.contains($0) }

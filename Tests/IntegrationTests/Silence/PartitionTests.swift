@@ -173,7 +173,8 @@ extension IntegrationTests {
                 _ = try await watch.opening(after: epoch)
                 for (name, result) in results {
                     let wasPrimary = watch.primaries(since: epoch).contains { $0.server == name }
-                    #expect(result.status == .code(wasPrimary ? 0 : 1) && !"\(result)".contains("has failed"), "\(name): \(result)")
+                    #expect(
+                        result.status == .code(wasPrimary ? 0 : 1) && !"\(result)".contains("failed or is too slow"), "\(name): \(result)")
                 }
             }
         }
@@ -233,7 +234,7 @@ extension IntegrationTests {
             try await run(leader: "n1") { site, _ in
                 await site.cluster.nodes[2].kill()
                 let result = try await site.command(["failover", "--away"], on: "db2")
-                #expect(result.status == .code(2) && result.errors.contains("only 1 of 3 nodes work"), "\(result)")
+                #expect(result.status == .code(2) && result.errors.contains("only 1 of 3 nodes are up"), "\(result)")
                 try await site.restartNodes()
             }
         }

@@ -26,18 +26,26 @@ struct Hint: Hashable, Sendable {
 
     /// In the order in which to do them.
     private(set) var steps: [Step] = []
-    /// The steps of sentences that begin with "If", "Or", "Go on" or "The command".
+    /// The steps of sentences that offer a choice: most begin with "If", "Or", "To" or "Continue".
     private(set) var alternatives: [Step] = []
 
+    /// The beginnings of the sentences with "To" that offer a way out of the alert.
+    private static let purposes = ["To re-clone ", "To keep the server, ", "To keep the changes ", "To end it sooner, "]
+    /// The beginnings of sentences whose command does not end the alert, or needs a decision that the hint does not make.
+    private static let remarks = [
+        "If the command was interrupted", "If the primary fails before", "If it should be the primary", "If it is meant to be the primary",
+        "If it is now the primary", "Run kingbus-ctl status",
+    ]
+
     init(_ message: String, _ hint: String) {
-        for sentence in Self.sentences(message) + Self.sentences(hint) {
+        for sentence in Self.sentences(message) + Self.sentences(hint) where !Self.remarks.contains(where: { sentence.hasPrefix($0) }) {
             if let match = sentence.wholeMatch(of: /The command kingbus-ctl (.+ --clone) replaces .*/) {
                 alternatives.append(.control(String(match.1)))
-            } else if sentence.hasPrefix("If ") || sentence.hasPrefix("Or ") {
+            } else if (["If ", "Or "] + Self.purposes).contains(where: { sentence.hasPrefix($0) }) {
                 let starts = [sentence.index(sentence.startIndex, offsetBy: 3)] + sentence.ranges(of: ", ").map(\.upperBound)
                 if let step = starts.lazy.compactMap({ Self.step(sentence[$0...]) }).first { alternatives.append(step) }
             } else if let step = Self.step(sentence) {
-                if sentence.hasPrefix("Go on ") { alternatives.append(step) } else { steps.append(step) }
+                if sentence.hasPrefix("Continue ") || sentence.hasPrefix("Go on ") { alternatives.append(step) } else { steps.append(step) }
             }
         }
     }
@@ -48,20 +56,36 @@ struct Hint: Hashable, Sendable {
     }
 
     private static func step(_ sentence: Substring) -> Step? {
-        if let match = sentence.wholeMatch(of: /[Rr]un (?:on (the primary|\S+)|(there)): (.+)/) {
-            return .sql(String(match.3), on: server(match.1 ?? "it"))
+        if let match = sentence.wholeMatch(of: /(?:Otherwise r|[Rr])un on (the primary|that server|\S+): (.+)/) {
+            return .sql(String(match.2), on: server(match.1))
         }
-        let leads = /[Rr]un|Otherwise run|repeat it:|(?:[Mm]ake another server the primary|Go on|End that|Move it to the nodes) with/
-        if let match = sentence.wholeMatch(of: /(.+?) kingbus-ctl (.+)/), match.1.wholeMatch(of: leads) != nil {
-            return .control(String(match.2).replacing(", or register it", with: ""))
+        let leads = /(?:Otherwise r|Then r|[Rr])un(?: it again:)?|(?:[Pp]romote another server|Continue|End maintenance|Point it .+) with/
+        if let match = sentence.wholeMatch(of: /(.+?) kingbus-ctl (.+)/), match.1.wholeMatch(of: leads) != nil { return control(match.2) }
+        if let match = sentence.wholeMatch(of: /Make another server the primary with kingbus-ctl (.+) \(or .+\)/) {
+            return control(match.1)
         }
-        if let match = sentence.wholeMatch(of: /[Ww]rite (.+) into (?:its my\.cnf|the my\.cnf of (\S+)), and restart it/) {
+        if let match = sentence.wholeMatch(of: /[Aa]dd (.+) to (?:its my\.cnf|the my\.cnf of (\S+)), and restart the server/) {
             return .configure(server(match.2 ?? "it"), writing: list(match.1))
         }
-        if let match = sentence.wholeMatch(of: /[Rr]emove (.+) from (?:its my\.cnf|the my\.cnf of (\S+)), and restart it/) {
+        if let match = sentence.wholeMatch(of: /[Rr]emove (.+) from (?:its my\.cnf|the my\.cnf of (\S+)), and restart (?:the server|it)/) {
             return .configure(server(match.2 ?? "it"), removing: list(match.1))
         }
         if let match = sentence.wholeMatch(of: /[Ss]tart (\S+) again/) { return .start(server(match.1)) }
+        if let match = sentence.wholeMatch(of: /kill (\S+) with SIGKILL and restart it/) { return .kill(server(match.1)) }
+        if sentence == "Re-clone each replica with servers add --clone --from-primary" { return .copyToReplicas }
+        let copy = /[Rr]e-clone (the server|this server|\S+)(?:: it needs a new copy .+| from another server| from the primary.*)/
+        if let match = sentence.wholeMatch(of: copy) { return .copy(to: server(match.1)) }
+        return stepOfOlderRelease(sentence)
+    }
+
+    /// Some tests begin with the programs of an older release, whose hints are worded differently.
+    private static func stepOfOlderRelease(_ sentence: Substring) -> Step? {
+        if let match = sentence.wholeMatch(of: /[Rr]un there: (.+)/) { return .sql(String(match.1), on: .there) }
+        let leads = /repeat it:|(?:[Mm]ake another server the primary|Go on|End that|Move it to the nodes) with/
+        if let match = sentence.wholeMatch(of: /(.+?) kingbus-ctl (.+)/), match.1.wholeMatch(of: leads) != nil { return control(match.2) }
+        if let match = sentence.wholeMatch(of: /[Ww]rite (.+) into (?:its my\.cnf|the my\.cnf of (\S+)), and restart it/) {
+            return .configure(server(match.2 ?? "it"), writing: list(match.1))
+        }
         if let match = sentence.wholeMatch(of: /end (\S+) with SIGKILL and start it/) { return .kill(server(match.1)) }
         if let match = sentence.wholeMatch(of: /[Gg]ive (\S+) a new copy of (?:another server's|the primary's) data/) {
             return .copy(to: server(match.1))
@@ -69,8 +93,11 @@ struct Hint: Hashable, Sendable {
         return sentence == "Give each one a copy with servers add --clone --from-primary" ? .copyToReplicas : nil
     }
 
+    private static func control(_ words: Substring) -> Step { .control(String(words).replacing(", or register it", with: "")) }
+
     private static func server(_ words: Substring) -> Server {
-        words == "it" ? .there : words == "the primary" ? .primary : .named(String(words))
+        if ["it", "the server", "this server", "that server"].contains(String(words)) { return .there }
+        return words == "the primary" ? .primary : .named(String(words))
     }
 
     private static func list(_ words: Substring) -> [String] { words.split(separator: #/,? and |, /#).map(String.init) }

@@ -113,7 +113,7 @@ extension IntegrationTests {
 
             let cascade = try await server.binlog(of: "DELETE FROM fb.parent")
             let refused = try await Command.run(Repository.program("flashback"), schema + [cascade])
-            #expect(refused.status == .code(3) && refused.errors.contains("refers ON DELETE CASCADE"), "\(refused.errors)")
+            #expect(refused.status == .code(3) && refused.errors.contains("references with ON DELETE CASCADE"), "\(refused.errors)")
         }
     }
 }

@@ -158,7 +158,7 @@ extension IntegrationTests {
                 throw CommandFailed(description: "no other node has acknowledged the commit: \(error)\n\(site.cluster.logs)")
             }
             #expect(try await site.leaderIndex() != leader)
-            #expect(site.cluster.nodes[leader].errors.contains("leadership is transferred to a node that can read from the primary"))
+            #expect(site.cluster.nodes[leader].errors.contains("transferring leadership to a node that can read from the primary"))
         }
 
         @Test("a replica of a node acknowledges what it has received", arguments: ["uncompressed", "zlib", "zstd"])
@@ -179,7 +179,7 @@ extension IntegrationTests {
             try await replica.waitToApply(try await primary.executedGTIDSet())
             #expect(try await replica.query("SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_replica_status'").first?.last == "ON")
             // A replica that gets a packet with a wrong number connects again.
-            #expect(node.errors.ranges(of: "a replica's dump begins").count == 1)
+            #expect(node.errors.ranges(of: "a replica's binlog dump begins").count == 1)
         }
     }
 }

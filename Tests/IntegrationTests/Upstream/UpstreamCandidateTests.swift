@@ -130,14 +130,15 @@ extension IntegrationTests {
                     environment: ["MYSQL_PWD": account.password])
             }
             let refused = try await read(head.file, head.position)
-            #expect(refused.status == .code(1) && refused.errors.contains("read by GTID"), "\(refused)")
+            #expect(refused.status == .code(1) && refused.errors.contains("replicate by GTID"), "\(refused)")
             let named = try await read("node:" + head.file, head.position)
             #expect(named.status == .code(0) && named.text.contains("@1=3"), "\(named)")
             let unique = try await read(middle.file, middle.position)
             #expect(unique.status == .code(0) && unique.text.contains("@1=4") && !unique.text.contains("@1=3"), "\(unique)")
             await second.kill()
             let unchecked = try await read(head.file, head.position)
-            #expect(unchecked.status == .code(1) && unchecked.errors.contains("cannot ask the present one"), "\(unchecked)")
+            #expect(
+                unchecked.status == .code(1) && unchecked.errors.contains("cannot check whether the position refers to"), "\(unchecked)")
 
             // When the first server returns, its own positions have only one meaning.
             try await node.setUpstream(first)

@@ -30,7 +30,7 @@ extension IntegrationTests {
             #expect(try await control(node, "doctor", url(first), password: account.password).status == .code(0))
             try await first.execute("CREATE TABLE shop.search (id INT) ENGINE=MyISAM")
             let advice = try await control(node, "doctor", url(first, user: "root"))
-            #expect(advice.status == .code(0) && advice.text.contains("no transactions: shop.search (MyISAM)."), "\(advice)")
+            #expect(advice.status == .code(0) && advice.text.contains("non-transactional: shop.search (MyISAM)."), "\(advice)")
 
             let printed = try await control(node, "attach", url(second, user: "root"))
             #expect(printed.status == .code(0) && printed.text.contains("SOURCE_PASSWORD='…'"), "\(printed)")
@@ -80,7 +80,7 @@ extension IntegrationTests {
             // The same GTID stands for something else on the second server now.
             try await second.execute("SET GTID_NEXT = '\(last)'; CREATE DATABASE other; SET GTID_NEXT = 'AUTOMATIC'")
             let other = try await control(node, "upstream", "switch", url(second), "--force", password: account.password)
-            #expect(other.status == .code(1) && other.errors.contains("other transactions under the same GTIDs"), "\(other)")
+            #expect(other.status == .code(1) && other.errors.contains("different transactions under the same GTIDs"), "\(other)")
             try await node.waitToReport("a pull from the first") { $0.upstream.state == "running" && $0.upstream.port == first.port }
         }
     }

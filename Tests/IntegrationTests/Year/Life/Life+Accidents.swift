@@ -106,7 +106,7 @@ extension Life {
         let script = site.folder.path("script.sql")
         return Work { [site] _ in
             let printed = try await site.succeed("\(command) --into \(site.url(of: try await site.roles()[0], user: "admin"))", as: person)
-            let lines = printed.text.split(separator: "\n").drop { !$0.contains("this script") }.filter { $0.hasPrefix("  ") }
+            let lines = printed.text.split(separator: "\n").drop { !$0.contains(/this (recovery )?script/) }.filter { $0.hasPrefix("  ") }
             try lines.joined(separator: "\n").write(toFile: script, atomically: false, encoding: .utf8)
         } check: { [site, onCall] in
             try await site.roles()[0].query(contentsOf: script)

@@ -165,7 +165,7 @@ extension Life {
                 let command = "kingbus-ctl bypass --reason 'two nodes are down' --yes"
                 site.excuseUntilHealthy(primary)
                 // The manual: a replica has transactions of its own, as after a FLUSH.
-                if try await site.shell(command, as: person).errors.contains("A FLUSH at a replica"), !isDisturbed {
+                if try await site.shell(command, as: person).errors.contains(/A FLUSH (on|at) a replica/), !isDisturbed {
                     try await site.succeed(command + " --force", as: person)
                 }
                 let began = ContinuousClock.now
