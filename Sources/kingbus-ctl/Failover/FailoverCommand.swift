@@ -79,7 +79,7 @@ struct FailoverCommand: AsyncParsableCommand {
             abstract: "Enable or disable automatic failover.",
             discussion: """
                 Kingbus fails over when the primary has not responded to a quorum of the nodes for 3 seconds, and no other running \
-                node can reach it. After three primary changes within an hour, automatic failover pauses and an operator must decide. \
+                node can reach it. After three automatic failovers within an hour, automatic failover pauses and an operator must decide. \
                 kingbus-ctl failover settings changes both limits.
 
                 EXAMPLES

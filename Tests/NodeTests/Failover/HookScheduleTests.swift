@@ -208,7 +208,7 @@ import Testing
         try giveUp(failure: "exited with code 2")
         leader.commit { $0.setStanding(.held, of: "db3", reason: "r") }
         try leader.end("held")
-        #expect(leader.alerts == ["hook_failed: the failed hook for db1 at 1970-01-01T02:30:00Z exited with code 2"])
+        #expect(leader.alerts == ["hook_failed: the hook for the event 'failed' of db1 at 1970-01-01T02:30:00Z exited with code 2"])
         var later = ServerSamples.overview(seen: { $0.now = 9000 + 3600 })
         later.history = leader.settings.history
         #expect(later.alerts == [])

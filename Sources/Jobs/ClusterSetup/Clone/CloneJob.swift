@@ -8,7 +8,7 @@ import NodeBase
 
 /// `servers add --clone`: gives a server a copy of another one's data, and registers it.
 package struct CloneJob: PlannedJob {
-    private static let maintenanceReason = "it is being re-cloned"
+    private static let maintenanceReason = "it gets a copy of the data"
 
     private let join: ServerJoin
     private let copy: CloneCopy

@@ -351,7 +351,7 @@ struct Preflight: ~Copyable {
         let missing = try order.take(previous: set, isRelayLog: walk.reader.header?.flags.contains(.relayLog) == true)
         guard !missing.isEmpty else { return }
         planner.verdict.warn(
-            "\(Wording.shortened(missing)) was executed before \(input.path), and is in none of the inputs: its changes are not taken into "
+            "\(Wording.shortened(missing)) was executed before \(input.path), but is not in any input: its changes are not taken into "
                 + "account")
     }
 }

@@ -61,7 +61,8 @@ extension ServerOverview {
             guard case .failed(let failure) = event.hook, event.time / 1000 + Self.hookAlertSeconds > view.now else { return nil }
             return AlertAnswer(
                 code: .hookFailed, subject: event.subject,
-                message: "the \(event.kind.rawValue) hook for \(event.subject) at \(UnixTime.text(event.time / 1000)) \(failure)",
+                message: "the hook for the event '\(event.kind.rawValue)' of \(event.subject) at \(UnixTime.text(event.time / 1000)) "
+                    + failure,
                 hint: "Perform the hook's actions manually. Its output is in the log of the node that was the leader at the time.")
         }
     }
