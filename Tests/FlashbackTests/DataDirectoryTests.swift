@@ -69,7 +69,7 @@ import Testing
         }
         try old.write(commit: 3)
         let warnings = try UndoEngine(output: .binlog).examine([old.path]).verdict.warnings
-        let warning = try #require(warnings.first { $0.contains("none of the inputs") })
+        let warning = try #require(warnings.first { $0.contains("is not in any input") })
         #expect(warning.contains("… (100000 transactions of 100 servers)") && warning.count < 1000)
     }
 

@@ -19,7 +19,7 @@ adoption_part() {
 
     say "A second cluster on the same machines"
     run desk docs/guides/install.md "Several clusters" 1
-    with 's/db1/db5/; s/shop/blog/' run desk docs/guides/install.md "The short way" 1 '^mysql'
+    with 's/db1/db5/; s/shop/blog/' run desk docs/guides/install.md "Quick start" 1 '^mysql'
     start_nodes blog
     # It has only one server.
     on desk sed -i 's/^failover: auto/failover: manual/; s/^retain-bytes: .*/retain-bytes: 10GiB/; /^#  db1:/{s/^#//; s/db1/db5/g}' /home/admin/blog/blog.yaml
@@ -35,7 +35,7 @@ adoption_part() {
     start_durable_database db1
     with 's/db3/db1/g' run desk docs/guides/replace-server.md "Replace a server" 1
     check_adopted
-    run desk docs/guides/install.md "The short way" 4
+    run desk docs/guides/install.md "Quick start" 4
     prints 'nothing was changed'
 
     say "New certificates"
@@ -67,11 +67,11 @@ adoption_part() {
 }
 
 take_short_way() {
-    run desk docs/guides/install.md "The short way" 1
+    run desk docs/guides/install.md "Quick start" 1
     start_nodes shop
-    taken docs/guides/install.md "The short way" 3 | write desk /home/admin/next-edit
+    taken docs/guides/install.md "Quick start" 3 | write desk /home/admin/next-edit
     run_lines desk 'editor shop/shop.yaml'
-    run desk docs/guides/install.md "The short way" 4
+    run desk docs/guides/install.md "Quick start" 4
 }
 
 # at_desk COMMAND [NAME]: runs it as the administrator. After an error, the script shows the last output for each name.
@@ -104,7 +104,7 @@ start_nodes() {
     local machine
     for machine in "${nodes[@]}"; do
         on desk cat "/home/admin/$1/$machine.bundle" | write "$machine" "/home/admin/$machine.bundle"
-        with "s/kb1/$machine/; s/shop/$1/" run "$machine" docs/guides/install.md "The short way" 2
+        with "s/kb1/$machine/; s/shop/$1/" run "$machine" docs/guides/install.md "Quick start" 2
     done
 }
 

@@ -12,10 +12,10 @@ archive_part() {
     say "Archive the log in a folder"
     run desk "$page" Encryption 1
     for machine in "${nodes[@]}"; do
-        run "$machine" "$page" "Set up a folder" 1
+        run "$machine" "$page" "Set up a directory" 1
         wait_for 60 "the cluster to be healthy" is_healthy
     done
-    run desk "$page" "Set up a folder" 2
+    run desk "$page" "Set up a directory" 2
     wait_for_archive
     run desk "$page" Status 1
     prints '^state +writing'

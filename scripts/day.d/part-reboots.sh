@@ -6,11 +6,11 @@ reboots_part() {
     say "The short way, with the nodes on the database machines"
     start_plain_replication
     install_on desk "${nodes[@]}"
-    with 's/kb/db/g' run desk docs/guides/install.md "The short way" 1
+    with 's/kb/db/g' run desk docs/guides/install.md "Quick start" 1
     start_nodes shop
-    taken docs/guides/install.md "The short way" 3 | sed 's/kb/db/g' | write desk /home/admin/next-edit
+    taken docs/guides/install.md "Quick start" 3 | sed 's/kb/db/g' | write desk /home/admin/next-edit
     run_lines desk 'editor shop/shop.yaml'
-    run desk docs/guides/install.md "The short way" 4
+    run desk docs/guides/install.md "Quick start" 4
     follow_primary &
     check_adopted
 

@@ -17,10 +17,10 @@ recovery_part() {
     )'" | grep -B 1 'DROP TABLE .*coupons' | grep -oE '[0-9a-f-]{36}:[0-9]+')
     goes_on
     names="s/db9/kb4/; s/db1/$primary/; s/14:05/${time}Z/; s/UUID:8123/$drop/"
-    with "$names" run desk docs/guides/pitr.md "Bring it to the moment before" 1
+    with "$names" run desk docs/guides/pitr.md "Roll the backup forward" 1
     prints 'Nothing was changed'
-    with "$names" run desk docs/guides/pitr.md "Bring it to the moment before" 2
-    with "$names" run desk docs/guides/pitr.md "Bring it to the moment before" 3
+    with "$names" run desk docs/guides/pitr.md "Roll the backup forward" 2
+    with "$names" run desk docs/guides/pitr.md "Roll the backup forward" 3
     prints 'is at the end of the cluster log'
     with "$names" run desk docs/guides/recovery.md "Use a spare server"
     [ "$(sql "$primary" 'SELECT COUNT(*) FROM shop_restored.coupons')" -eq 3 ] || fail "the table is not back"

@@ -81,8 +81,8 @@ end_bypass() {
     # A node that is started alone may keep systemctl waiting for a leader.
     for machine in "${@:2}"; do on "$machine" systemctl start --no-block kingbus@shop; done
     for machine in "$@"; do
-        run "$machine" "$runbook" "The nodes have no majority" 1
-        run "$machine" "$runbook" "The nodes have no majority" 2
+        run "$machine" "$runbook" "The nodes have no quorum" 1
+        run "$machine" "$runbook" "The nodes have no quorum" 2
     done
     wait_for 60 "the leader to read" shop_reports '^upstream +running'
     run desk "$runbook" "Commits hang" 2
@@ -103,8 +103,8 @@ without_majority() {
 with_stopped_upstream() {
     at_desk 'kingbus-ctl -c shop upstream stop --yes'
     wake_up primary_stuck
-    run desk "$runbook" "Kingbus does not read" 1
-    run desk "$runbook" "Kingbus does not read" 2
+    run desk "$runbook" "Kingbus is not reading the binlog" 1
+    run desk "$runbook" "Kingbus is not reading the binlog" 2
 }
 
 blocks_logins() { ! on db1 timeout 3 mysql --execute='SELECT 1'; }
@@ -177,8 +177,8 @@ with_second_writer() {
 purge_and_restart_proxy() {
     run kb1 "$runbook" "A node's disk is full" 1
     run desk "$runbook" "A node's disk is full" 2
-    run desk "$runbook_servers" "A proxy is silent" 1
-    run desk "$runbook_servers" "A proxy is silent" 2
+    run desk "$runbook_servers" "A proxy has stopped polling" 1
+    run desk "$runbook_servers" "A proxy has stopped polling" 2
     restart_proxy_under_logins
 }
 

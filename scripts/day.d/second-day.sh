@@ -45,8 +45,8 @@ enter_at() {
 }
 
 enter_at_proxy() {
-    with 's/^sudo/cd shop; &/;' run desk docs/guides/install.md "The short way" 5 install
-    run desk docs/guides/install.md "The short way" 5 systemctl
+    with 's/^sudo/cd shop; &/;' run desk docs/guides/install.md "Quick start" 5 install
+    run desk docs/guides/install.md "Quick start" 5 systemctl
     enter_at --host=127.0.0.1 --port=6446
 }
 
@@ -56,7 +56,7 @@ install_bundle() {
     shift
     for machine in "$@"; do
         on desk cat "/home/admin/shop/$name.bundle" | write "$machine" "/home/admin/$name.bundle"
-        with "s/kb1/$name/" run "$machine" docs/guides/secrets.md "Change the tokens, the authority and the secret" 2
+        with "s/kb1/$name/" run "$machine" docs/guides/secrets.md "Replace the tokens, the CA and the secret" 2
     done
 }
 
@@ -92,7 +92,7 @@ install_bundles() {
 }
 
 change_bundles() {
-    local machine token heading="Change the tokens, the authority and the secret"
+    local machine token heading="Replace the tokens, the CA and the secret"
     run desk docs/guides/secrets.md "$heading" 1
     prints 'round 1 of 2'
     install_bundles
@@ -119,7 +119,7 @@ update_packages() {
     sql db1 "CREATE USER $account"
     for server in db2 db3 db1; do
         if [ "$server" = db1 ]; then
-            inline desk docs/guides/placement.md 'kingbus-ctl -c shop failover'
+            inline desk docs/guides/placement.md 'kingbus-ctl -c shop switchover'
             wait_for 30 "the clients to follow" grep -qx 'db[23]' "$folder/primary"
         fi
         wait_for 90 "the cluster to be healthy" at_desk 'kingbus-ctl -c shop status'
@@ -144,7 +144,7 @@ update_packages() {
 
 reboot_machines() {
     local machine
-    for machine in "${databases[@]}" "${nodes[@]}"; do run "$machine" docs/guides/placement.md "Reboot a machine" 2; done
+    for machine in "${databases[@]}" "${nodes[@]}"; do run "$machine" docs/guides/placement.md "Reboot a host" 2; done
     for machine in "${databases[@]}" "${nodes[@]}" desk; do
         wait_for 120 "the cluster to be healthy" at_desk 'kingbus-ctl status --all'
         note "$machine reboots"
@@ -163,7 +163,7 @@ replace_machine() {
     on desk sed -i '/^nodes:/s/kb3/kb4/' /home/admin/shop/shop.yaml
     run desk docs/guides/cluster.md Members 1
     on desk cat /home/admin/shop/kb4.bundle | write kb4 /home/admin/kb4.bundle
-    with s/kb1/kb4/ run kb4 docs/guides/install.md "The short way" 2
+    with s/kb1/kb4/ run kb4 docs/guides/install.md "Quick start" 2
     run desk docs/guides/cluster.md Members 2
     for server in "${databases[@]}"; do
         [ "$server" = "$(<"$folder/primary")" ] ||
