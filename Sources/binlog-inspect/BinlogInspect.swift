@@ -111,7 +111,7 @@ struct BinlogInspect: ParsableCommand {
     @Option(
         help: ArgumentHelp(
             "Mask the values of these columns (comma-separated), all values in statements that change rows, and the password hashes of "
-                + "database accounts. Specify passwords to mask only the last two. May be repeated.",
+                + "database accounts. With --redact passwords, only the last two are masked. May be repeated.",
             valueName: "columns"))
     var redact: [String] = []
 

@@ -98,7 +98,7 @@ struct Flashback: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Read column names, generated columns, triggers and foreign keys from a SQL dump, or from mysql://user@host:port.",
+            "Read column names, generated columns, triggers and foreign keys from an SQL dump, or from mysql://user@host:port.",
             valueName: "file or URL"))
     var schema: String?
 

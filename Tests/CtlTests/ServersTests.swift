@@ -79,7 +79,7 @@ import Testing
     @Test func `a switchover needs a primary that a node reaches`() {
         #expect(SwitchoverCommand.refusal(answer(.open, "db1", epoch: 1)) == nil)
         #expect(SwitchoverCommand.refusal(answer(.open, "db2", epoch: 1))?.message.hasSuffix("no node can reach db2") == true)
-        #expect(SwitchoverCommand.refusal(answer(.closed, nil, epoch: 2))?.message.hasSuffix("the cluster has none") == true)
+        #expect(SwitchoverCommand.refusal(answer(.closed, nil, epoch: 2))?.message.hasSuffix("is in progress") == true)
         for refused in [["--force"], ["--away", "--dry-run"]] { #expect(throws: (any Error).self) { try SwitchoverCommand.parse(refused) } }
     }
 

@@ -210,7 +210,8 @@ struct ClusterFolder {
         GRANT REPLICATION SLAVE, REPLICATION CLIENT, PROCESS, RELOAD, SYSTEM_VARIABLES_ADMIN, PERSIST_RO_VARIABLES_ADMIN, CONNECTION_ADMIN,
           REPLICATION_SLAVE_ADMIN, SYSTEM_USER ON *.* TO kingbus;
         -- To install plugins, to rotate this password, and to roll back errant transactions on a former primary. These grants allow
-        -- access to all rows and accounts. If you install the plugins yourself and re-clone former primaries, both can be replaced with:
+        -- access to all rows and accounts. If you install the plugins yourself and re-clone former primaries, the next two GRANT
+        -- statements can be replaced with:
         -- GRANT SELECT ON performance_schema.* TO kingbus;
         GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, DROP, TRIGGER, EVENT ON *.* TO kingbus;
         GRANT REPLICATION_APPLIER /*!80300 , TRANSACTION_GTID_TAG */ ON *.* TO kingbus;

@@ -10,7 +10,7 @@ extension PrimaryChangeCommand {
             throw ToolError(
                 .failure,
                 "cannot resolve \(address), so it is unknown whether \(primary.server ?? "the primary") runs on this host",
-                hint: "if it does, run kingbus-ctl switchover")
+                hint: "if it does, run kingbus-ctl switchover (or failover, if the primary is down)")
         }
         return isHere
     }

@@ -21,7 +21,7 @@ struct PrimaryChangeOptions: ParsableArguments {
     @Flag(help: "Change nothing. Show which server would be promoted, why the others would not, and which running writes are in the way.")
     var dryRun = false
 
-    @Flag(help: "Skip the confirmation prompt, which appears only on a terminal, and only if the change could harm the application.")
+    @Flag(help: "Skip the prompt. It appears only on a terminal: for a forced failover, or if the change could harm the application.")
     var yes = false
 
     @Flag(help: "Before a reboot: move the primary and the leader to other hosts if they run on this one.")
@@ -68,6 +68,8 @@ extension PrimaryChangeCommand {
             try await confirmRisks(at: former, lockouts: await lockouts(client, leaving: former), in: connection.dialogue) {
                 (try? await plan(client).writes) ?? []
             }
+            // The primary may have failed while the prompt was open.
+            if connection.dialogue.canAsk { try await checkPrimary(client) }
             begin = .now
         }
         var deadline = begin + (options.timeout?.duration ?? .seconds(60))

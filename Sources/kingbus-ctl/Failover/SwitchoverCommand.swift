@@ -47,9 +47,9 @@ struct SwitchoverCommand: PrimaryChangeCommand {
     static func refusal(_ answer: ServersAnswer) -> ToolError? {
         let primary = answer.servers.first { $0.name == answer.primary.server }
         guard !answer.servers.isEmpty, primary?.reachedBy.isEmpty != false else { return nil }
-        let reason = primary.map { "no node can reach \($0.name)" } ?? "the cluster has none"
+        let reason = primary.map { "no node can reach \($0.name)" } ?? "a failover or another switchover is in progress"
         return ToolError(
             .failure, "a switchover needs a running primary, and \(reason)",
-            hint: "check kingbus-ctl status; to replace a failed primary, run kingbus-ctl failover")
+            hint: primary == nil ? "kingbus-ctl status shows its progress" : "to replace a failed primary, run kingbus-ctl failover")
     }
 }

@@ -95,7 +95,7 @@ extension ApplyPlan {
         if prunes, let primary = others.first(where: { $0.name == present.primary.server }) {
             throw ToolError(
                 .failure, "\(primary.name) is the primary, but is not listed in the file",
-                hint: "run kingbus-ctl switchover first, or kingbus-ctl leave")
+                hint: "run kingbus-ctl switchover first (or failover, if \(primary.name) is down), or run kingbus-ctl leave")
         }
         for server in others {
             planRemoval(of: server.name) { [client, report] () throws(ToolError) in

@@ -60,7 +60,7 @@ struct PitrPlan {
         if server.hasDatabases, executed.intersection(log).isEmpty {
             throw .refusal(
                 "it has databases but none of the cluster's GTIDs, so Kingbus cannot tell which transactions its data contains",
-                "load a SQL dump that includes SET @@GLOBAL.gtid_purged (\(Self.dumpCommand)), or run that statement with the GTID set"
+                "load an SQL dump that includes SET @@GLOBAL.gtid_purged (\(Self.dumpCommand)), or run that statement with the GTID set"
                     + " that the backup tool recorded")
         }
         let later = executed.subtracting(goal).intersection(log)

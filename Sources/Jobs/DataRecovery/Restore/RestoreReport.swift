@@ -136,7 +136,7 @@ struct RestoreReport: Encodable {
         }
         if !leftOut.isEmpty { text += "Skipped, because the backup stores no rows for these tables: \(Wording.list(leftOut))\n" }
         text += SkippedStatement.text(of: skippedStatements) + (backup?.omissionText.map { $0 + "\n" } ?? "")
-        if let dump, server != nil { text += "\(dump) has the same tables as a SQL dump.\n" }
+        if let dump, server != nil { text += "The same tables were also written to the SQL dump \(dump).\n" }
         guard !script.isEmpty else { return TerminalText.lines(text + (explanation + shortfalls).map { $0 + "\n" }.joined()) }
         let tried =
             switch trial {

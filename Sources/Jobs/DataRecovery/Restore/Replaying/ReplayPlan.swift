@@ -95,7 +95,7 @@ struct ReplayPlan {
             }
             let hint =
                 !isSQL && absent.contains { contents.tables[$0] != nil }
-                ? "a clone has rows only for InnoDB tables, and no data directory has the rows of MEMORY tables; use a SQL dump"
+                ? "a clone has rows only for InnoDB tables, and no data directory has the rows of MEMORY tables; use an SQL dump"
                 : !absent.isDisjoint(with: selection.names)
                     ? "check the spelling, and use a backup of the whole database"
                     : "if the backup omits these tables intentionally, add \(excluding)"
