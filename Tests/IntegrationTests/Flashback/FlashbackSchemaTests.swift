@@ -72,7 +72,7 @@ extension IntegrationTests {
                 let refused = try await Self.flashback(["--schema", Self.url(server.port, user: user), file])
                 #expect(refused.status == .code(3) && refused.errors.contains("has triggers (`watch`)"), "\(refused.errors)")
                 let allowed = try await Self.flashback(["--schema", Self.url(server.port, user: user), free])
-                #expect(allowed.status == .code(0) && !allowed.text.contains(/[Uu]nknown whether/), "\(allowed.errors)")
+                #expect(allowed.status == .code(0) && !allowed.text.contains(/Unknown whether|is unknown/), "\(allowed.errors)")
             }
             let hidden = try await Self.flashback(["--schema", Self.url(server.port, user: "reader"), free])
             #expect(hidden.status == .code(4) && hidden.errors.contains("grant TRIGGER"), "\(hidden.errors)")

@@ -114,7 +114,7 @@ extension IntegrationTests {
             try await installation.setCertificate(new, key: newKey)
             for pod in 0..<3 { try await eventually("pod \(pod) to show the new certificate") { try await shows(new, pod) } }
             try await installation.settle(pods: 3)
-            #expect((0..<3).allSatisfy { !kubernetes.log($0).contains("other users") })
+            #expect((0..<3).allSatisfy { !kubernetes.log($0).contains(/other users|already has users/) })
 
             // A Job without a name service cannot know which pods run.
             try kubernetes.loseNames()

@@ -34,7 +34,8 @@ struct Hint: Hashable, Sendable {
     /// The beginnings of sentences whose command does not end the alert, or needs a decision that the hint does not make.
     private static let remarks = [
         "If the command was interrupted", "If the primary fails before", "If it should be the primary", "If it is meant to be the primary",
-        "If it is now the primary", "Run kingbus-ctl status",
+        "If it is now the primary", "Run kingbus-ctl status", "run kingbus-ctl archive verify;",
+        "run on the primary: SET GLOBAL rpl_semi_sync_source_enabled = OFF",
     ]
 
     init(_ message: String, _ hint: String) {

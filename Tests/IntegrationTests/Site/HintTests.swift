@@ -22,6 +22,14 @@ import Testing
             hint.alternatives == [.control("failover --force"), .sql("STOP REPLICA", on: .there), .control("servers add db2 URL --clone")])
     }
 
+    @Test(
+        "a command that does not end the refusal, or gives up semi-sync, is no step",
+        arguments: [
+            "run kingbus-ctl archive verify; a newer backup needs less of the cluster log",
+            "run on the primary: SET GLOBAL rpl_semi_sync_source_enabled = OFF",
+        ])
+    func remark(text: String) { #expect(Hint("", text) == Hint("", "")) }
+
     @Test("the hints of older releases have the same steps")
     func olderRelease() {
         let hint = Hint(

@@ -160,8 +160,8 @@ extension AlteredCase {
         else { return !named.isEmpty }
         let column = String(reason[reason.index(after: reason.startIndex)..<end.lowerBound])
         let numbers = namesakes[column, default: column == "k" ? [0] : []]
-        // Without names and a schema, a refusal has only the column's number. A column also moves if another one is added, moved or dropped.
-        if column.hasPrefix("@") || reason.contains(" has another position today") { return !named.isEmpty }
+        // Without names and a schema, a refusal has only the column's number.
+        if column.hasPrefix("@") { return !named.isEmpty }
         // A generated column may depend on any column that was altered.
         if reason.contains(" is a generated column, ") { return !named.isEmpty }
         return named.contains { !$0.edit.columns.isDisjoint(with: numbers) }

@@ -98,7 +98,7 @@ extension IntegrationTests {
                 let result = try await Command.run(
                     Repository.program("flashback"), ["--repair", server.url, "-c", "shop", "--table", "fb.t", "--yes"] + options,
                     environment: ["MYSQL_PWD": "", "XDG_CONFIG_HOME": folder.path])
-                let reportsMissing = result.errors.contains(/in any input|no input shows/)
+                let reportsMissing = result.errors.contains(/in any input|no input shows|none of the inputs/)
                 #expect(result.status == .code(0) && !reportsMissing, "\(result.text)\(result.errors)")
                 if options.first == "--gtid" { #expect(result.text.contains("thread 70000, in fb.role"), "\(result.text)") }
                 try await server.expect("SELECT price FROM t WHERE stock=4", prices)
