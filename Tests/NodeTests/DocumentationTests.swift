@@ -136,7 +136,8 @@ import Testing
 
     @Test(arguments: ["Sources", "packaging"]) func `today's files do not send users to such a path`(folder: String) throws {
         let former = "after-failover|install|kubernetes|library|operating|pitr|placement|recovery|rejoin|servers"
-        for file in try Self.files(in: folder, suffix: "") {
+        // The options file must stay as it was released; see PackagingTests.
+        for file in try Self.files(in: folder, suffix: "") where file != "packaging/kingbus.yaml" {
             guard let text = try? Self.read(file), text.contains("docs/") else { continue }
             #expect(try Self.matches(#"docs/(\#(former))\.md"#, in: text) == [], "\(file)")
         }

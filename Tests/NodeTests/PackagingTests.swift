@@ -29,6 +29,12 @@ import Yams
         #expect(sources.value("name") == "n1" && sources.value("log-format") == "json")
     }
 
+    /// If this file changes, even in a comment, dpkg stops the upgrade with a prompt on each host that has edited it.
+    @Test func `the options file is that of the released packages`() throws {
+        let hash: UInt32 = try read("packaging/kingbus.yaml").utf8.reduce(0) { $0 &* 31 &+ UInt32($1) }
+        #expect(hash == 1_358_392_645)
+    }
+
     @Test func `both services have the same limits and the same sandbox`() throws {
         let rests = try ["kingbus", "kingbus@"].map { try read("packaging/\($0).service").split(separator: "TimeoutStopSec").last }
         #expect(rests[0] == rests[1] && rests[0]?.contains("ProtectSystem") == true)

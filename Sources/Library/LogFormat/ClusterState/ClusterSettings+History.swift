@@ -111,7 +111,7 @@ extension FailoverSettings {
             guard last.standing != server.standing else { continue }
             switch server.standing {
             case .held: add(.held, "is held until an operator acts: \(server.reason)")
-            case .undone: add(.undone, "had its unacknowledged transactions rolled back: \(server.surplus)")
+            case .undone: add(.undone, "had its errant transactions rolled back: \(server.surplus)")
             case .member where openPrimary?.name != server.name: add(.rejoined, "is replicating again")
             case .fenced where last.standing == .held: add(.server, "is no longer held and may rejoin")
             default: break

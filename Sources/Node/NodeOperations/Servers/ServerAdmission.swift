@@ -119,10 +119,10 @@ struct ServerAdmission: Sendable {
         throw .notAdded(
             .ownTransactions, "it has transactions that are not in the cluster log: \(surplus.brief)",
             hint: isOwn
-                ? "If it were promoted, these errant transactions would reach all servers. Re-clone it from the primary with --clone. "
+                ? "If it were promoted, these errant transactions would reach all servers. Re-clone it with --clone. "
                     + "If they change no data, it is enough to inject an empty transaction for each of these GTIDs on the primary."
                 : "The cluster may be lagging, or may not be replicating from the primary: check kingbus-ctl status, and try again. "
-                    + "If the primary does not have these transactions either, re-clone this server from the primary.")
+                    + "If the primary does not have these transactions either, re-clone this server with --clone.")
     }
 
     /// Checks whether the server's settings fit its role.

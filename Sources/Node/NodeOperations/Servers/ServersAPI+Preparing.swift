@@ -169,7 +169,7 @@ extension ServersAPI: HandoverBackend {
             } catch {
                 throw AdminError.notAdded(
                     .serverUnreachable, "failed to read the errant transactions \(own.brief) from \(server.name): \(error)",
-                    hint: "Try again. If the error persists, re-clone it from the primary with --clone.")
+                    hint: "Try again. If the error persists, re-clone it with --clone.")
             }
         }
     }
@@ -204,7 +204,7 @@ extension ServersAPI: HandoverBackend {
         }
         try admission.check(facts, settings, log: executed, serverIDs: serverIDs.filter { settings.failover[$0.key] != nil })
         guard isNewReplica else { return harmless }
-        let copy = "Re-clone it from the primary with --clone."
+        let copy = "Re-clone it with --clone."
         let purged = snapshot.purged.subtracting(facts.executed)
         // A replica of the cluster has its own alert, and may still have them in its relay log.
         guard purged.isEmpty || inventory.facts.channel?.sourceUUID == "\(snapshot.state.serverUUID)" else {

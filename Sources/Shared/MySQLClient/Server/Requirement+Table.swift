@@ -23,7 +23,7 @@ extension Requirement {
             let release = ServerVersion(parsing: version)
             if facts.isKingbus { return Remedy(remark: "This is a Kingbus node. Specify a MySQL server.") }
             if release.isMariaDB { return Remedy(remark: "MariaDB uses a different GTID format. Use a MySQL server.") }
-            return release < ServerVersion(5, 6, 5) ? Remedy(remark: "GTIDs require MySQL 5.6.5. Use a newer server.") : nil
+            return release < ServerVersion(5, 6, 5) ? Remedy(remark: "GTIDs require MySQL 5.6.5 or newer. Use a newer server.") : nil
         },
         Requirement(
             name: "version for failover", wanted: "MySQL 8.0.26 or newer", levels: obstacleForRegistered,
