@@ -33,7 +33,8 @@ package final class ReachedLimits: Sendable {
             case .adminConnections: "Find the clients with ss -tn, and restrict the port to operators, monitoring and load balancers."
             case .peerConnections: "Find the clients in the node's log messages, and restrict the port to the other nodes."
             case .openFiles:
-                "Raise the limit (LimitNOFILE, ulimit -n) and restart the node. Each segment needs one file, so a lower retention helps, too."
+                "Raise the limit (LimitNOFILE, ulimit -n) and restart the node. "
+                    + "Each segment of the cluster log needs one open file, so a lower retention limit helps, too."
             case .readerMemory: "kingbus-ctl replicas shows which binlog clients are lagging. Check them, or move some to another node."
             }
         }

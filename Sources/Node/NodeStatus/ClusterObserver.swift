@@ -272,7 +272,8 @@ package struct ClusterObserver: Sendable {
             alerts.append(
                 AlertAnswer(
                     code: .definitionsUnavailable, message: "cannot query the upstream for table definitions: \(reason)",
-                    hint: "Check that this node can reach the upstream and log in. Until then, tools that need definitions wait or fail."))
+                    hint: "Check that this node can reach the upstream and log in. "
+                        + "Until then, clients that query this node for table definitions wait or fail."))
         }
         alerts += repairStatus().damaged.map {
             AlertAnswer($0, directory: log.directory, isAlone: isOnlyVoter, hasArchive: state.settings.archive != nil)
@@ -344,7 +345,8 @@ package struct ClusterObserver: Sendable {
                     + "it lagged by more than the \(consumer.holdBytes) bytes retained for it, or a purge was forced",
                 hint:
                     "Reinitialize the consumer and reconnect it, or remove it with "
-                    + "kingbus-ctl consumers remove \(ShellText.word(consumer.name)). Raise --hold-bytes to retain more."
+                    + "kingbus-ctl consumers remove \(ShellText.word(consumer.name)). "
+                    + "To retain more in the future, raise --hold-bytes with kingbus-ctl consumers add."
             )
         }
     }
@@ -398,7 +400,7 @@ extension AlertAnswer {
             code: .memberRemoved, subject: name, message: "\(name) was removed from the cluster and receives no new transactions",
             hint:
                 "Stop kingbus-node on that host. To add the node again, start it with an empty data directory and --join. "
-                + "If it runs with --rejoin, restart it twice."
+                + "If it runs with --rejoin, restart it twice instead: the first start renames its data directory, and the second joins."
         )
     }
 

@@ -260,7 +260,7 @@ struct DumpAssembler {
                 .upstreamSameServerUUID, message,
                 hint:
                     "Another cluster or replica uses this cluster's server_uuid, possibly from a copied data directory. "
-                    + "Stop it, or restart it with an empty data directory."
+                    + "Stop that cluster or replica, or restart it with an empty data directory."
             )
         }
         if error.message.contains("max_allowed_packet") {
@@ -490,8 +490,9 @@ struct DumpAssembler {
         .barred(
             .upstreamAnonymousTransaction, message,
             hint:
-                "Set gtid_mode=ON on the upstream and rebuild the replicas. Then start after that transaction: "
-                + "use --start-gtid-set with an empty data directory, or run kingbus-ctl upstream start, which skips the transaction."
+                "Set gtid_mode=ON on the upstream, and rebuild the replicas, because Kingbus cannot send them that transaction. "
+                + "Then skip the transaction with kingbus-ctl upstream start. "
+                + "Or start a new cluster after it, with --start-gtid-set and empty data directories on the Kingbus nodes."
         )
     }
 

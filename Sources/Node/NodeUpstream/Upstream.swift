@@ -480,7 +480,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         let report: @Sendable (Bool) -> Void = { [logger, isBlocked = choice.isBlocked] isLeader in
             guard isLeader else { return }
             if isBlocked {
-                logger.error("reading from the upstream is blocked: \(failure.message)", metadata: metadata)
+                logger.error("Kingbus cannot read from the upstream (state: blocked): \(failure.message)", metadata: metadata)
             } else {
                 logger.warning("\(failure.message)", metadata: metadata)
             }

@@ -85,8 +85,8 @@ extension UpstreamFailure {
 
     /// For each hint to change Kingbus's account at a primary. A statement that waits for its ACK holds MySQL's lock of the accounts.
     package static let accountCaution =
-        "If commits are blocked, run SET sql_log_bin = 0 first: otherwise the account statement also waits for an ACK, and blocks "
-        + "all logins. If the server is read-only after a restart, see runbook-risks.md for the statements."
+        "If commits are blocked, run SET sql_log_bin = 0 before any ALTER USER or GRANT: otherwise that statement also waits for an ACK, "
+        + "and blocks all logins. To change the account on a server that is read-only after a restart, see runbook-risks.md."
 
     /// The same for a wrong password, which an operator may want to set back.
     package static let passwordCaution: String =
@@ -99,8 +99,9 @@ extension UpstreamFailure {
     static func stalledLogin(_ message: String) -> UpstreamFailure {
         var failure = retry(
             .upstreamSilent, message,
-            hint: "\(lockOut) If it is still the primary, its commits are blocked and nobody can log in, disable and re-enable semi-sync "
-                + "from an existing session. The blocked commits are then confirmed to clients before the cluster has stored them.")
+            hint: "\(lockOut) Act only if all of this holds: the server is still the primary, its commits are blocked, and nobody can "
+                + "log in. In that case, disable and re-enable semi-sync from an existing session. "
+                + "The blocked commits are then confirmed to clients before the cluster has stored them.")
         failure.isLoginStalled = true
         return failure
     }
@@ -159,7 +160,7 @@ extension UpstreamFailure {
     package func hint(forPrimary primary: String) -> String {
         guard !isLoginStalled else {
             return "\(Self.lockOut) If commits are blocked and must resume now, run kingbus-ctl bypass. "
-                + "If they are blocked and neither you nor that command can log in, kill \(primary) with SIGKILL and restart it."
+                + "If commits are blocked and neither you nor the bypass command can log in, kill \(primary) with SIGKILL and restart it."
         }
         guard advisesUpstreamSet else { return hint }
         guard errant.isEmpty else {

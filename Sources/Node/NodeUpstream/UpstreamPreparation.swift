@@ -343,7 +343,7 @@ package struct UpstreamPreparation {
             }
             throw .blocked(
                 .upstreamServerID, "the upstream has the same server_id (\(facts.serverID)) as Kingbus",
-                hint: "Change server_id on the upstream, or start Kingbus with a different --server-id and a new data directory.")
+                hint: "Change server_id on the upstream, or start the Kingbus nodes with empty data directories and another --server-id.")
         }
         facts.checksum = result.text(row: 0, column: 5)?.uppercased() == "CRC32" ? .crc32 : .none
         facts.purged = try set(result.text(row: 0, column: 6) ?? "", of: "gtid_purged")

@@ -31,7 +31,7 @@ extension IntegrationTests {
             try await archived.waitUntilCommitted()
             #expect(try await archived.waitForAlert("archive_unreachable").message.contains("timeline.json"))
             let behind = try await archived.waitForAlert("archive_behind")
-            #expect(behind.message.contains("is full in about") && behind.hint.contains("--when-full purge"), "\(behind)")
+            #expect(behind.message.contains("will be full in about") && behind.hint.contains("--when-full purge"), "\(behind)")
             #expect(try await archived.cluster.tryControl(["archive", "status"]).status == .code(2))
             let executed = try await archived.primary.executedGTIDSet()
             #expect(

@@ -64,14 +64,15 @@ import Testing
         var test = self
         (test.writer.lagSeconds, test.writer.pendingBytes, test.writer.bytesPerSecond) = (600, 600_000, 1000)
         var alert = try #require(try test.overview().alerts.first)
-        #expect(alert.message.hasSuffix("at this rate, the disk of n3 is full in about 5 hours"))
+        #expect(alert.message.hasSuffix("at this rate, the disk of n3 will be full in about 5 hours"))
         #expect(alert.hint.hasSuffix("run kingbus-ctl archive set --when-full purge."))
         test.settings.archive?.whenFull = .purge
         alert = try #require(try test.overview().alerts.first)
-        #expect(alert.message.hasSuffix("is so full that the archive gets a gap in about 4 hours") && !alert.hint.contains("--when-full"))
+        #expect(alert.message.hasSuffix("will be nearly full in about 4 hours, so --when-full purge will leave a gap in the archive"))
+        #expect(!alert.hint.contains("--when-full"))
         test.settings.retainBytes = nil
         alert = try #require(try test.overview().alerts.first)
-        #expect(alert.message.hasSuffix("is full in about 5 hours") && alert.hint.contains("run kingbus-ctl retention set"))
+        #expect(alert.message.hasSuffix("will be full in about 5 hours") && alert.hint.contains("run kingbus-ctl retention set"))
     }
 
     @Test func `nodes with the same failure share an alert, and a leader that only cannot write has one`() throws {

@@ -114,7 +114,7 @@ import Testing
             ([.file(after: 5), .statement(11, thread: 1, insert), .statement(12, thread: 1, insert), .file(after: 12)], "committed again"),
             (
                 [.file(after: 10), .statement(11, thread: 1, insert), .statement(12, thread: 2, insert), .file(after: 12)],
-                "since it started"
+                "since the server started"
             ),
             ([.file(after: 5), .payload(11, thread: 1), .payload(12, thread: 2), .file(after: 12)], nil),
             ([.file(after: 5), .payload(11, thread: 1), .payload(12, thread: 1), .file(after: 12)], "committed again"),

@@ -109,7 +109,7 @@ import Testing
         var inventory = taken("db2", isPrimary: false)
         inventory.replica.facts.grants = Grants(["GRANT \(privilege) ON *.* TO `kingbus`@`%`"])
         let warnings = handback("db2", inventory, settings([plain("db1"), plain("db2")]), keeps: false).warnings
-        #expect(warnings.contains { $0.contains("cannot see its scheduled events") } == (privilege != "EVENT"))
+        #expect(warnings.contains { $0.contains("cannot see this server's scheduled events") } == (privilege != "EVENT"))
     }
 
     @Test func `a missing plugin needs no restart`() {

@@ -242,7 +242,7 @@ import Testing
             })
         func hint(_ code: String) -> String { overview.alerts.first { $0.code == code }?.hint ?? "" }
         #expect(hint("server_returning").hasPrefix("Run on db2: START REPLICA SQL_THREAD."))
-        #expect(hint("primary_gone").hasSuffix("First fix the problems that the alerts report for that server."))
+        #expect(hint("primary_gone").hasSuffix("first resolve the alerts of the server that you want to promote."))
     }
 
     @Test func `only a former primary that greets nobody is to be killed`() {

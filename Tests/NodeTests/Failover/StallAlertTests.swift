@@ -80,7 +80,8 @@ import Testing
 
     @Test func `the log's hint for a lock-out names its condition and its risk`() {
         let hint = UpstreamFailure.stalledLogin("no answer").hint
-        #expect(hint.contains("If it is still the primary") && hint.contains("confirmed to clients before the cluster has stored them"))
+        #expect(hint.contains("only if all of this holds: the server is still the primary"))
+        #expect(hint.contains("confirmed to clients before the cluster has stored them"))
     }
 
     @Test func `without a majority, the hint has the bypass if that would help, and no failover is promised`() throws {

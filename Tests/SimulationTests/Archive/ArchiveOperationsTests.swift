@@ -169,7 +169,7 @@ import Testing
         try begin()
         try operations(first).off()
         for limited in [try order { $0.retainAge = 1 }, try order { $0.retainBytes = 1 }] {
-            #expect(try refusal { try operations(first).set(limited) }.hint.contains("then the limits") && first.record.archive == nil)
+            #expect(try refusal { try operations(first).set(limited) }.hint.contains("Then set the limits") && first.record.archive == nil)
         }
         try operations(first).set(order { $0.retainAge = .some(nil) })
     }

@@ -99,7 +99,7 @@ package final class ArchiveOpener: Sendable {
         let lines = try settings.sealedKeys.map { key throws(ArchiveError) in try unseal(key, Sealer.archiveKeyLabel, "the keys", settings)
         }
         do { return try ArchiveKeys(keyFile: Array(lines.joined(separator: [UInt8(ascii: "\n")]))) } catch {
-            throw ArchiveError(.refused, settings.url, "the stored keys cannot be used: \(error)")
+            throw ArchiveError(.refused, settings.url, "the archive's encryption keys cannot be used: \(error)")
         }
     }
 

@@ -150,7 +150,9 @@ final class ArchiveSession: Sendable {
         try change(seen) { $0.pause = .conflict }
         logger.error(
             "the archive is paused because another cluster with the same cluster ID has written to it: \(conflict)",
-            metadata: ["hint": "Stop the other cluster, or turn its archive off. Then run kingbus-ctl archive resume on the right one."])
+            metadata: [
+                "hint": "Stop the other cluster, or disable its archive. Then run kingbus-ctl archive resume on the cluster that you keep."
+            ])
     }
 
     /// Logs the first failure of some work, and each change of its cause.

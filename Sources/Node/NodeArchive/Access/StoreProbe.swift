@@ -65,7 +65,8 @@ struct StoreProbe {
             guard error.code == .denied else { throw error }
             throw ArchiveRefusal(
                 .store, "the archive cannot be used: \(error)",
-                hint: "The leader deletes partial segments once a segment is complete. Allow s3:DeleteObject at least for PREFIX/*/tail/*.")
+                hint: "Allow s3:DeleteObject at least for PREFIX/*/tail/*. "
+                    + "The leader uploads the newest segment there in parts, and deletes the parts once the segment is complete.")
         }
     }
 }

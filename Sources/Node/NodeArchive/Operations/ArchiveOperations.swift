@@ -112,11 +112,13 @@ package final class ArchiveOperations: Sendable {
         if timeline.hasAncestors, (order.retainAge ?? nil) != nil || (order.retainBytes ?? nil) != nil {
             throw ArchiveRefusal(
                 .invalid, "the store already has this cluster's archive, and a retention limit could delete old segments immediately",
-                hint: "Set the URL first, and then the limits.")
+                hint: "Set the URL first, without limits. Then set the limits with a second command.")
         }
         if !order.isNew || order.isDryRun {
             try timeline.checkHidesNothing(
-                leaving: seen, hint: "Add --new to start over from the log on the nodes. The tools can still read the former timelines."
+                leaving: seen,
+                hint: "Add --new to start over from the log on the nodes. "
+                    + "The command-line tools can still read the former timelines directly from the store."
             )
         }
         if !order.isDryRun { try timeline.markEmptyStore() }
@@ -210,7 +212,7 @@ package final class ArchiveOperations: Sendable {
         if let lack = try ArchiveCopy(catalog: catalog, settings: settings).lack() {
             throw ArchiveRefusal(
                 .incomplete, "the store does not contain the cluster's archive: \(lack)",
-                hint: "Mount or restore the store, or add --force to start over with what is left.")
+                hint: "Mount or restore the store, or add --force to start over with the data that remains.")
         }
         guard settings.pause != nil else {
             throw ArchiveRefusal(.notPaused, "the archive is not paused", hint: "Nothing needs to be done.")
@@ -236,7 +238,7 @@ package final class ArchiveOperations: Sendable {
                 .otherCluster, "another cluster is still writing to the timeline \(id)",
                 hint:
                     "If this cluster is a copy, run kingbus-ctl archive off. Otherwise stop the other cluster, "
-                        + "or add --force to pause its archive."
+                        + "or add --force, which pauses the other cluster's archiving."
             )
         }
         guard now >= began.beganAt + duration else {

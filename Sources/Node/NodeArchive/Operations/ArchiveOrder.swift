@@ -49,7 +49,9 @@ package struct ArchiveOrder: Sendable {
                 hint: "Use https, or add --insecure.")
         }
         if url?.usesInstanceRole == true, case .some(.some) = credentials {
-            throw ArchiveRefusal(.invalid, "the URL has auth=instance, so no access key would be used", hint: "Specify only one of them.")
+            throw ArchiveRefusal(
+                .invalid, "the URL has auth=instance, so no access key would be used",
+                hint: "Specify either auth=instance or an access key, not both.")
         }
     }
 
@@ -62,7 +64,7 @@ package struct ArchiveOrder: Sendable {
         }
         guard case .folder(let folder) = url?.place, resolved(folder).hasPrefix(resolved(dataDirectory)) else { return }
         throw ArchiveRefusal(
-            .invalid, "\(folder) is inside the data directory \(dataDirectory), and would be lost with it",
+            .invalid, "\(folder) is inside the node's data directory \(dataDirectory), and would be lost with it",
             hint: "Use a directory on another disk that all nodes share.")
     }
 
@@ -92,7 +94,7 @@ package struct ArchiveOrder: Sendable {
             throw ArchiveRefusal(
                 .invalid, "an archive can have at most \(ArchiveKeys.maxCount) keys, and its objects would need \(all.count)",
                 hint: "Purge the oldest segments, or add --forget-key \(stored.last?.recipients.first ?? "KEY"), after which only the "
-                    + "tools can read the objects encrypted with that oldest key.")
+                    + "command-line tools, not the nodes, can read the objects encrypted with that oldest key.")
         }
         settings.sealedKeys = try all.map { key in
             try sealer.seal(key.keyFile.withBytes { Array($0.dropLast()) }, label: Sealer.archiveKeyLabel)

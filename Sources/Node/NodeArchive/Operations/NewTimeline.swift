@@ -127,7 +127,8 @@ struct NewTimeline {
         guard next.timelines.count <= ArchiveSettings.maxTimelines else {
             throw ArchiveRefusal(
                 .invalid, "the archive has reached the maximum of \(ArchiveSettings.maxTimelines) timelines",
-                hint: "Start over with kingbus-ctl archive set --new. The tools can still read the former timelines.")
+                hint: "Start over with kingbus-ctl archive set --new. "
+                    + "The command-line tools can still read the former timelines directly from the store.")
         }
         continued = next
     }
@@ -152,7 +153,9 @@ struct NewTimeline {
         }
         guard !hidden.isEmpty else { return }
         let list = hidden.map(\.description).joined(separator: ", and ")
-        throw ArchiveRefusal(.incomplete, "a new timeline would hide transactions that the nodes do not have: \(list)", hint: hint)
+        throw ArchiveRefusal(
+            .incomplete, "a new timeline would hide transactions from binlog clients, because the nodes do not have them: \(list)",
+            hint: hint)
     }
 
     /// Writes a first description into a store that has none. The writer begins no timeline in an empty store, so without this the command

@@ -110,7 +110,8 @@ struct RejoinRules: ServerRuleList {
     private var reasonToDoubtCrash: String? {
         if !server.reason.isEmpty { return server.reason }
         if facts.wasBypassed { return ObservedServer.bypassRisk }
-        return facts.hasReportedWithoutACK ? "it was shut down while commits waited for an ACK, or its commits stopped waiting" : nil
+        return facts.hasReportedWithoutACK
+            ? "it was shut down while commits waited for an ACK, or it confirmed commits without waiting for an ACK" : nil
     }
 
     /// The proof is only in this leader's memory. The log gets the set that may be rolled back.

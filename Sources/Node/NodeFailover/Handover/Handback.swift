@@ -51,7 +51,8 @@ package struct Handback: Sendable {
                 isPrimary
                     ? "its commits still wait for an ACK from the cluster until it restarts. "
                         + "To disable semi-sync now, run on it: SET GLOBAL \(switchName) = OFF. "
-                        + "To keep it, run: SET PERSIST \(switchName) = ON, \(facts.name(of: "rpl_semi_sync_source_timeout")) = 4294967295"
+                        + "To keep semi-sync after a restart, run: "
+                        + "SET PERSIST \(switchName) = ON, \(facts.name(of: "rpl_semi_sync_source_timeout")) = 4294967295"
                     : "it still replicates from the Kingbus nodes, and stays read-only until it restarts")
         } else if isPrimary {
             endWaiting(&former, otherReplicas: inventory.acknowledgers.subtracting([clusterUUID]).count)
@@ -202,11 +203,13 @@ package struct Handback: Sendable {
         staysSuperReadOnly = former["super_read_only"]?.value != "OFF" || !inventory.enabledEvents.isEmpty
         if !staysSuperReadOnly, facts.grants?.has("EVENT") == false {
             warnings.append(
-                "the Kingbus account cannot see its scheduled events; if it was ever the primary, they may write without super_read_only")
+                "the Kingbus account cannot see this server's scheduled events; if the server was ever the primary, "
+                    + "events may still be enabled, and write once super_read_only is off")
         }
         if !staysSuperReadOnly, own?.wasPrimary == true {
             warnings.append(
-                "it was the primary and will have super_read_only=OFF; a client with ALL or SUPER that still connects to it can write")
+                "it was the primary before Kingbus took over, and will have super_read_only=OFF; "
+                    + "a client with ALL or SUPER that still connects to it can write")
         }
         guard !inventory.enabledEvents.isEmpty else { return }
         // Uninstalling switches super_read_only off for a moment.
@@ -216,7 +219,7 @@ package struct Handback: Sendable {
         warnings.append(
             "it keeps super_read_only=ON because these events are enabled and would write: "
                 + "\(inventory.enabledEvents.joined(separator: ", ")). "
-                + "Before you disable super_read_only, stop its event_scheduler and disable the events with sql_log_bin = 0")
+                + "Before you disable super_read_only, stop the event_scheduler, and disable the events in a session with sql_log_bin = 0")
     }
 
     private mutating func replicate(from primary: RegisteredServer, as user: String?, needsTLS: Bool) {

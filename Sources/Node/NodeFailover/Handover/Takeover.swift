@@ -86,7 +86,8 @@ package struct Takeover: Sendable {
             + (channel.tls.isOn && channel.tls.hasOptions && wanted.tls?.isVerified != true
                 ? ["it keeps its TLS options; if SOURCE_SSL_CA is set, it must also contain the CA of the Kingbus nodes"] : [])
             + (channel.isApplying ? [] : ["its replication is stopped and will be started"])
-            + (inventory.replica.sources.isEmpty ? [] : ["its source list will be replaced, and kingbus-ctl leave does not restore it"])
+            + (inventory.replica.sources.isEmpty
+                ? [] : ["its source list for asynchronous connection failover will be replaced, and kingbus-ctl leave does not restore it"])
     }
 
     /// Each change as a phrase, with those that the registration makes.

@@ -71,7 +71,7 @@ struct ServerSession {
             // The holder was there before this confirmation, so it does not belong to a later leader.
             try target.confirm()
             if holder == "0" { break }
-            guard .now < end else { throw ServerTaskError(reason: "session \(holder ?? "") of an earlier task is still running") }
+            guard .now < end else { throw ServerTaskError(reason: "session \(holder ?? "") of an earlier Kingbus task is still running") }
             if let holder { kill(holder) }
             seconds = 1
         }

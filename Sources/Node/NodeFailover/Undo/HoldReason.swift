@@ -15,7 +15,7 @@ struct HoldReason {
         case .transaction:
             hold(
                 refusal.reason.withoutValues, place,
-                "\(copy). After a crash, running kingbus-ctl servers trim before MySQL restarts avoids the re-clone")
+                "\(copy). Next time, you can avoid the re-clone: after a crash, run kingbus-ctl servers trim before MySQL restarts")
         case .data: needsCopy(refusal.reason.withoutValues, savedAt: place)
         case .other: failed(refusal.reason.withoutValues, savedAt: place)
         case .privilege:

@@ -69,7 +69,7 @@ struct SurplusExamination {
             guard let current else { return }
             let statement = try StatementHead(of: event, checksum: checksum)
             if let statement { order.take(statement, of: current) }
-            if order.reported != nil { object("a client committed again after one of them") }
+            if order.reported != nil { object("a client committed again after one of them, so its earlier commit had been confirmed") }
             if statement == nil { object("the session of a compressed transaction cannot be identified") }
             if header.type == .transactionPayload || statement?.isHarmless != true { noteChange() }
         default: noteChange()
@@ -83,7 +83,9 @@ struct SurplusExamination {
         changes.insert(current)
         hasLateChange = hasLateChange || isCurrentLate
         firstFile = firstFile ?? fileNumber
-        if firstFile != fileNumber || !fileHasShared { object("Kingbus had not seen its commits wait for an ACK since it started") }
+        if firstFile != fileNumber || !fileHasShared {
+            object("Kingbus had not seen the server's commits wait for an ACK since the server started")
+        }
     }
 
     /// Why a person has to decide about the transactions; nil if no client can miss them.

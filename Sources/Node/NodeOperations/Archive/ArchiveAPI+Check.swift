@@ -19,8 +19,9 @@ extension ArchiveAPI {
         try await proposer.change { settings in
             guard settings.archive?.accept(holeAt: index) == true else {
                 throw AdminError(
-                    .conflict, code: .archiveNoHole, message: "no recorded archive gap starts at entry \(index)",
-                    hint: "kingbus-ctl archive verify lists the gaps. All members must run \(FeatureLevel.six.release) or newer.")
+                    .conflict, code: .archiveNoHole, message: "no recorded archive gap starts at Raft log entry \(index)",
+                    hint: "kingbus-ctl archive verify lists the gaps. "
+                        + "Gaps are recorded only if all members run \(FeatureLevel.six.release) or newer.")
             }
         }
         logger.change("archive accept", from: "hole_at=\(index)", to: "loss of its transactions accepted")

@@ -34,7 +34,8 @@ extension LogAPI {
             archiveOpener.damage.note(error)
             throw AdminError(
                 .badGateway, code: .archiveUnreadable, message: "the archive cannot be searched: \(error)",
-                hint: "To search only the node's local log for a time, specify --after with the GTIDs that precede one of its segments.")
+                hint: "To skip the archive in a search by time, specify --after with a GTID set that includes all transactions before "
+                    + "the oldest segment on the node.")
         } catch {
             log.catalog.suspect(error)
             throw AdminError(

@@ -28,13 +28,13 @@ package enum MemberChange {
             }
             throw AdminError(
                 .conflict, code: .nameTaken, message: "'\(name)' is already a member, with a different data directory",
-                hint: "Remove it first: kingbus-ctl members remove \(name). Then add it again.")
+                hint: "Remove the existing member first: kingbus-ctl members remove \(name). Then add the new node again.")
         }
         // After --force-new-cluster, logs with one cluster id can have different entries with the same index and term. Raft cannot see that.
         guard hello.clusterID == nil else {
             throw AdminError(
                 .conflict, code: .notEmpty, message: "'\(name)' at \(peer) already belongs to a cluster",
-                hint: "Stop it, empty its data directory, and start it again.")
+                hint: "Stop that node, empty its data directory, and start it again.")
         }
         next.members.append(
             Member(
@@ -56,8 +56,9 @@ package enum MemberChange {
         else { return nil }
         guard !isReachable(member) else {
             throw AdminError(
-                .conflict, code: .nameTaken, message: "'\(member.name)' just reported to the leader with a different data directory",
-                hint: "That member is replaced once it has been unreachable for a few seconds.")
+                .conflict, code: .nameTaken,
+                message: "another node named '\(member.name)', with a different data directory, has just reported to the leader",
+                hint: "The new node can take its place once that node has been unreachable for a few seconds.")
         }
         return try removing(member.name, from: membership, isReachable: isReachable, hasCaughtUp: { _ in false })
     }

@@ -106,7 +106,8 @@ struct MembersAPI: MembersBackend {
             case .unreachable, .timeout, .foreign, .overload:
                 throw AdminError(
                     .serviceUnavailable, code: .nodeUnreachable, message: "'\(name)' does not respond at \(address): \(error.message)",
-                    hint: "Start kingbus-node --name \(name) on that host with an empty data directory. With --join it adds itself.")
+                    hint: "Start kingbus-node --name \(name) on that host with an empty data directory. "
+                        + "If you start it with --join, it adds itself to the cluster.")
             default:
                 throw AdminError(
                     .conflict, code: .nodeRefused, message: "'\(name)' at \(address) cannot be added: \(error.message)",

@@ -71,7 +71,9 @@ struct ErrantAPI: ErrantBackend {
         let settings = committed.snapshot.state.settings.failover
         guard let server = settings[name] else { throw .unknownServer(name) }
         guard settings.openPrimary?.name != name else {
-            throw AdminError(.conflict, code: .isPrimary, message: "'\(name)' is the primary, so its transactions replicate to all servers")
+            throw AdminError(
+                .conflict, code: .isPrimary,
+                message: "'\(name)' is the primary, so its transactions are not errant: they replicate to all servers")
         }
         return server
     }
@@ -96,7 +98,8 @@ struct ErrantAPI: ErrantBackend {
             .conflict, code: .changesData,
             message: "the data of \(name) may differ from that of the primary: \(reasons.joined(separator: "; "))",
             hint: "Add --force to accept the difference, even if \(name) later becomes the primary. "
-                + "If \(name) has applied nothing since, Kingbus can roll back the transactions: kingbus-ctl servers rejoin \(name).")
+                + "If \(name) has applied nothing after these transactions, Kingbus can roll them back: "
+                + "kingbus-ctl servers rejoin \(name).")
     }
 }
 

@@ -156,7 +156,7 @@ struct ServerAdmission: Sendable {
             throw .notAdded(
                 .serverExists, "the name '\(server.name)' belongs to a different server (server_uuid \(known.serverUUID))",
                 hint: "Choose another name, or remove the registered server first: kingbus-ctl servers remove \(server.name). "
-                    + "With --clone, this server replaces it.")
+                    + "With --clone, the new server replaces the registered one.")
         }
         for other in failover.servers where other.name != server.name {
             guard other.serverUUID != serverUUID, other.address != server.address else {

@@ -30,7 +30,8 @@ extension ServersAPI {
         if let objection = ReplicaPassword.objection(toByteCount: leaving.replicaPassword?.utf8.count ?? 0) { throw .badRequest(objection) }
         let inventory: ServerInventory
         do throws(NodeError) { inventory = try await failover.inventory(server) } catch {
-            throw .notGivenBack(name, "\(error)", code: .serverUnreachable, hint: Self.removeHint(name))
+            let hint = Self.hint("Check that the server is running and that Kingbus can log in, and try again.", orRemove: name)
+            throw .notGivenBack(name, "\(error)", code: .serverUnreachable, hint: hint)
         }
         try await check(server, inventory.facts, keepsReplication: keepsReplication, state)
         let handback = Handback(
@@ -62,8 +63,8 @@ extension ServersAPI {
         return answer
     }
 
-    private static func removeHint(_ name: String) -> String {
-        "Fix the problem and try again. To continue without this server, run kingbus-ctl servers remove \(name)."
+    private static func hint(_ remedy: String, orRemove name: String) -> String {
+        "\(remedy) To continue without this server, run kingbus-ctl servers remove \(name)."
     }
 
     private func check(_ server: RegisteredServer, _ facts: ObservedServer, keepsReplication: Bool, _ state: LogState)
@@ -73,7 +74,8 @@ extension ServersAPI {
         // It must go on starting read-only: it may have rows that no other server has, and clients that take it for the primary.
         guard server.standing == .member else {
             throw .notGivenBack(
-                name, "it has not rejoined as a replica (state: \(server.standing))", code: .notReplicating, hint: Self.removeHint(name))
+                name, "it has not rejoined as a replica (state: \(server.standing))", code: .notReplicating,
+                hint: Self.hint("Try again once it has rejoined; kingbus-ctl status shows what it needs.", orRemove: name))
         }
         // Nothing would keep its clients away afterwards.
         guard server.durability != .suspect else {
@@ -90,12 +92,14 @@ extension ServersAPI {
                 throw .notGivenBack(name, "it has lost transactions: \(lost.brief)", hint: "See kingbus-ctl status.")
             }
         } else if !server.isLeaving, facts.channel?.isApplying != true {
-            throw .notGivenBack(name, "its replication SQL thread is not running", code: .notReplicating, hint: Self.removeHint(name))
+            throw .notGivenBack(
+                name, "its replication SQL thread is not running", code: .notReplicating,
+                hint: Self.hint("Start its replication, and try again.", orRemove: name))
         } else if let purged = try? await failover.inventory(primary).facts.purged.subtracting(facts.executed), !purged.isEmpty {
             // It loses its relay log with its source.
             throw .notGivenBack(
                 name, "\(primary.name) has purged transactions that \(name) has not applied yet: \(purged.brief)", code: .lacksTransactions,
-                hint: Self.removeHint(name))
+                hint: Self.hint("Try again once \(name) has applied them.", orRemove: name))
         }
     }
 
@@ -132,7 +136,7 @@ extension AdminError {
     }
 
     fileprivate static func notGivenBack(
-        _ name: String, _ reason: String, code: APIErrorCode = .serverRefuses, hint: String = "Fix the problem and try again."
+        _ name: String, _ reason: String, code: APIErrorCode = .serverRefuses, hint: String = "Try again once this error is resolved."
     ) -> AdminError {
         AdminError(.conflict, code: code, message: "\(name) was not given back: \(reason)", hint: hint)
     }

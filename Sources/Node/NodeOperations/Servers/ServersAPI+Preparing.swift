@@ -100,8 +100,8 @@ extension ServersAPI: HandoverBackend {
         do throws(NodeError) { answer.failure = try await failover.perform(takeover, at: admission.server) } catch {
             throw .notAdded(
                 .serverRefuses, "\(error)",
-                hint: "If it cannot reach the Kingbus nodes, check the network and their --mysql-advertise. "
-                    + "Its SOURCE_SSL_CA must contain their CA.")
+                hint: "If the server cannot reach the Kingbus nodes, check the network and the nodes' --mysql-advertise. "
+                    + "If it uses SOURCE_SSL_CA, that file must contain the nodes' CA.")
         }
         if role == .copy { try await replace(with: admission.server) }
         // A dump that began without the plugin cannot acknowledge commits.
@@ -243,7 +243,9 @@ extension ServersAPI: HandoverBackend {
         var server = admission.server
         server.serverUUID = uuid
         do throws(NodeError) { try await failover.startSyncing(names, at: server) } catch {
-            throw .notAdded(.serverRefuses, "failed to enable durable settings: \(error)", hint: "Fix the problem and try again.")
+            throw .notAdded(
+                .serverRefuses, "failed to enable durable settings: \(error)",
+                hint: "Check that the server responds and that the Kingbus account may run SET PERSIST, and try again.")
         }
     }
 

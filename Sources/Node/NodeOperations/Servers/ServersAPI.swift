@@ -139,7 +139,7 @@ struct ServersAPI: ServersBackend {
         do throws(NodeError) { durability = try await failover.accept(suspect: server) } catch {
             throw AdminError(
                 .conflict, code: .serverRefuses, message: "\(server.name) remains suspect: \(error)",
-                hint: "Fix the problem and try again, or re-clone it with servers add --clone.")
+                hint: "Try again once this error is resolved, or re-clone the server with kingbus-ctl servers add --clone.")
         }
         try await proposer.commitStep(of: failover) { $0.changeDurability(of: server.name, from: .suspect, to: durability) }
     }

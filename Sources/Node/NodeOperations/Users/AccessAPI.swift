@@ -87,15 +87,18 @@ struct AccessAPI: AccessBackend {
             }
             return RotationAnswer(accounts: accounts, behind: behind)
         } catch {
-            throw Self.refusal("\(error)", hint: Self.advice(for: "\(error)") + "Run the command again.")
+            throw Self.refusal("\(error)", hint: Self.advice(for: "\(error)"))
         }
     }
 
     private static func advice(for reason: String) -> String {
         if reason.contains("password history") {
-            return "Kingbus sets its password twice, so its account requires PASSWORD HISTORY 0 PASSWORD REUSE INTERVAL 0 DAY. "
+            return "A rotation sets the current password a second time, which the password reuse policy forbids. On the primary, alter "
+                + "the Kingbus account with PASSWORD HISTORY 0 PASSWORD REUSE INTERVAL 0 DAY. Then run the command again."
         }
-        return reason.contains("denied") ? "The Kingbus account requires SELECT and UPDATE on mysql.*. " : ""
+        return reason.contains("denied")
+            ? "The Kingbus account requires SELECT and UPDATE on mysql.*. Grant them on the primary, and run the command again."
+            : "Run the command again."
     }
 
     /// Nobody can log in while an ALTER USER waits for its ACK, so a dump that does not run by then never would.
@@ -193,6 +196,7 @@ extension ClusterSettings {
             try sealer.register(server, in: &self, at: now)
         }
         let list = servers.map(\.name).joined(separator: ", ")
-        note(HistoryEvent(.settings, "the Kingbus account password on \(list) was rotated; a bypass without nodes requires the new one"))
+        let text = "the Kingbus account password on \(list) was rotated; if no node is reachable, a bypass requires the new password"
+        note(HistoryEvent(.settings, text))
     }
 }

@@ -175,7 +175,7 @@ extension ClusterSettings {
         }
         guard users.map(\.name) != [name] else {
             throw AdminError(
-                .conflict, code: .lastUser, message: "'\(name)' is the only user",
+                .conflict, code: .lastUser, message: "'\(name)' is the only user, so it cannot be removed",
                 hint: "Add another one first: kingbus-ctl users add NAME.")
         }
         users.removeAll { $0.name == name }

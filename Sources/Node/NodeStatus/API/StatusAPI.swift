@@ -45,7 +45,8 @@ package struct StatusAPI: StatusBackend {
                 view.pairWarning, view.zoneWarning(serverZones: failover.servers.map(\.zone)),
                 suspension.map { "automatic failover is paused, because \($0.subject) is in maintenance" },
                 state.settings.upstream.acknowledging == .off
-                    ? "the cluster only listens (no semi-sync ACKs); to change that, run kingbus-ctl servers add or upstream acknowledge on"
+                    ? "the cluster only listens: it reads the binlog, but sends no semi-sync ACKs; "
+                        + "to enable them, run kingbus-ctl servers add, or kingbus-ctl upstream acknowledge on"
                     : nil,
                 failover.primary == nil ? nil : state.settings.retentionWarning,
             ]

@@ -79,7 +79,7 @@ struct ArchiveOverview {
     }
 
     private var pauseReason: String? {
-        guard !settings.isDetached else { return "this cluster is a detached copy with read-only access to the archive" }
+        guard !settings.isDetached else { return "this cluster is a detached copy (recover --detached), which only reads the archive" }
         return settings.pause.map { $0.reason + (writer?.conflict.map { " (\($0))" } ?? "") }
     }
 
@@ -105,17 +105,20 @@ struct ArchiveOverview {
         message += ", and the nodes do not purge unarchived segments"
         let purges = settings.whenFull == .purge && hasLocalLimits
         if let (name, seconds) = firstFullDisk(writer, minimums: purges ? 2 : 1) {
-            let time = seconds < 1 ? "now" : "in about \(Self.text(seconds: seconds))"
-            message += "; at this rate, the disk of \(name) is \(purges ? "so full that the archive gets a gap" : "full") \(time)"
+            let state = purges ? "nearly full" : "full"
+            let forecast = "at this rate, the disk of \(name) will be \(state) in about \(Self.text(seconds: seconds))"
+            message += seconds < 1 ? "; the disk of \(name) is \(state) now" : "; \(forecast)"
+            if purges { message += ", so --when-full purge will leave a gap in the archive" }
         }
         let commands = [
             settings.whenFull == .purge ? nil : "kingbus-ctl archive set --when-full purge",
-            hasLocalLimits ? nil : "kingbus-ctl retention set, because --when-full purge only purges what exceeds its limits",
+            hasLocalLimits ? nil : "kingbus-ctl retention set",
         ].compactMap(\.self)
-        let advice = purges ? "" : " If a gap in the archive is better than a full disk, run \(commands.joined(separator: ", and "))."
+        let advice = purges ? "" : " If a gap in the archive is better than a full disk, run \(commands.joined(separator: " and "))."
+        let why = hasLocalLimits ? "" : " The cluster log has no retention limit, and --when-full purge deletes only what exceeds one."
         return AlertAnswer(
             code: .archiveBehind, subject: AlertSubject.archive, message: message,
-            hint: "kingbus-ctl archive status shows the reason." + advice)
+            hint: "kingbus-ctl archive status shows the reason." + advice + why)
     }
 
     /// The member whose free space first falls to a multiple of its `--min-free`, and the seconds until then. Nil if the log does not grow.
@@ -133,7 +136,8 @@ struct ArchiveOverview {
                 code: .archiveUnreachable, subject: AlertSubject.archive, message: "\(names) cannot use the archive: \(failure)",
                 hint: "Start or mount the store, or correct the settings with kingbus-ctl archive set."
                     + (settings.isDetached
-                        ? "" : " If the objects are lost, kingbus-ctl archive resume --force restarts the archive from the cluster log."))
+                        ? ""
+                        : " If the archived data is lost, kingbus-ctl archive resume --force restarts the archive from the cluster log."))
         }
     }
 
@@ -143,8 +147,8 @@ struct ArchiveOverview {
             return AlertAnswer(
                 code: .archiveDamaged, subject: AlertSubject.archive, message: "the archive is missing \(lacking): \(hole.reason)",
                 hint:
-                    "The leader re-uploads the segments that the nodes still have. Restore other objects from a copy or from their storage "
-                    + "class, or pass a missing key to kingbus-ctl archive set. "
+                    "The leader re-uploads the segments that the nodes still have. Restore any other segment from a copy of the store, or "
+                    + "from cold storage. If an encryption key is missing, pass it to kingbus-ctl archive set --old-key-file. "
                     + "To accept the loss, run kingbus-ctl archive accept \(hole.indexes.lowerBound).")
         }
     }
@@ -154,8 +158,8 @@ struct ArchiveOverview {
             AlertAnswer(
                 code: .archiveDamaged, subject: AlertSubject.archive, message: "\(names) cannot read part of the archive: \(damage)",
                 hint:
-                    "Restore the object from a copy, or pass a missing key to kingbus-ctl archive set --old-key-file. Binlog clients "
-                    + "cannot read past this object. The leader re-uploads it if the nodes still have the segment.")
+                    "Binlog clients cannot read past this object. The leader re-uploads it if the nodes still have the segment. Otherwise "
+                    + "restore the object from a copy. If an encryption key is missing, pass it to kingbus-ctl archive set --old-key-file.")
         }
     }
 

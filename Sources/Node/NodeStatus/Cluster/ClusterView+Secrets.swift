@@ -46,7 +46,7 @@ extension ClusterView {
 
     private static let bundleHint =
         "Install the newest bundle on each node that does not have it yet: sudo kingbus-node install NAME.bundle. "
-        + "If you do not use bundles, copy the same file to all nodes."
+        + "If the nodes were not installed from bundles, copy the same secret, token and CA files to all nodes."
 
     /// What is wrong with the secret files, or whether the secret or a ``SharedFile`` is being changed.
     package var secretAlerts: [AlertAnswer] {

@@ -9,10 +9,11 @@ extension AlertAnswer {
         self.init(
             code: .segmentDamaged, message: "\(damage.path) is damaged\(reason)\(obstacle)",
             hint: isAlone && hasArchive
-                ? "The file is restored from the archive automatically. If it is not archived, stop the node and restore it from a backup."
+                ? "The file is restored from the archive automatically. If it is not archived, stop the node and restore the file from "
+                    + "a backup."
                 : isAlone
                     ? "All other segments are still served. Stop the node, restore the file from a backup, and start the node. Or start "
-                        + "with an empty data directory, if the upstream still has all binlogs that the replicas need."
+                        + "the node with an empty data directory, if the upstream still has all binlogs that the replicas need."
                     : "The file is replaced automatically with another member's copy. Until then, the other members elect a leader "
                         + "without this node if they can.")
     }

@@ -105,7 +105,7 @@ package final class KnownProxies: Sendable {
             AlertAnswer(
                 code: .proxySilent, subject: proxy.name,
                 message: "the proxy \(proxy.name) has not polled any node for \(proxy.silentSeconds) s; if it is still running, it keeps "
-                    + "routing clients to the primary of epoch \(proxy.epoch)",
+                    + "routing clients to the last primary that it knew of (epoch \(proxy.epoch))",
                 hint:
                     "Check that the proxy is running and can reach the nodes' admin ports. If the tokens or the CA have changed, install "
                     + "the new client.bundle on its host. If the host is gone, this alert clears after an hour.")

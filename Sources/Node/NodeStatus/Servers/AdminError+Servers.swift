@@ -26,7 +26,8 @@ extension AdminError {
         switch refusal {
         case .notPromoted:
             self.init(
-                .conflict, code: .notPromoted, message: "\(name) was not promoted manually: it is read-only, or still an ordinary replica",
+                .conflict, code: .notPromoted,
+                message: "\(name) cannot be adopted, because it was not promoted manually: it is read-only, or still an ordinary replica",
                 hint: "Make it the primary with kingbus-ctl failover --to \(name).")
         case .lacks(let gtids):
             self.init(

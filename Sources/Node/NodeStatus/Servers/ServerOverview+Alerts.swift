@@ -157,7 +157,7 @@ extension ServerOverview {
         let others = settings.servers.filter { !isPrimary($0) && $0.priority > 0 && view[$0.name].facts != nil }
         guard !others.isEmpty, others.allSatisfy({ decision.reasonNotToChoose($0, isNamed: true) != nil }) else { return "" }
         let held = others.first { $0.isHeldForOwnTransactions && $0.surplus.isEmpty }
-        return " First fix the problems that the alerts report for that server."
+        return " No server can be promoted yet: first resolve the alerts of the server that you want to promote."
             + (held.map { " If only \($0.name) is left, see rejoin.md for how to promote it with its errant transactions." } ?? "")
     }
 
@@ -169,7 +169,7 @@ extension ServerOverview {
         let reason =
             decision.reasonOfLoss ?? decision.reasonNotToReplace ?? leaders
             ?? (decision.automaticCandidates.isEmpty ? Self.noCandidate(decision) : nil)
-        let other = view.lossRisk == nil ? "Or promote" : "If you accept that loss, promote"
+        let other = view.lossRisk == nil ? "Or promote" : "If you accept that confirmed commits may be lost, promote"
         let command = failoverCommand(isForced: view.lossRisk != nil)
         // A server that runs and lets nobody in looks the same. The leader's alert has the way out of that.
         let start = cluster.leaderReport?.alerts.contains { $0.has(.upstreamSilent) } == true ? "If it is down, start" : "Start"
@@ -247,7 +247,7 @@ extension ServerOverview {
         else { return nil }
         return Remedy(
             facts.despiteReadOnly([grant]),
-            remark: "Send these statements as one line: in between, commits by users with SUPER do not wait for a semi-sync ACK.")
+            remark: "Send these statements as one line, because between them commits by users with SUPER do not wait for a semi-sync ACK.")
     }
 
     /// Why commits at the primary do not wait for the cluster.
@@ -262,7 +262,7 @@ extension ServerOverview {
                 ? "Set rpl_semi_sync_replica_enabled = OFF on all other replicas of the primary."
                 : settings.maintenanceOfPrimary(at: view.now) != nil
                     ? "Kingbus corrects this automatically when maintenance ends."
-                    : "Kingbus corrects this automatically once it has caught up with the primary.")
+                    : "Kingbus corrects this automatically once the cluster has caught up with the primary.")
     }
 
     /// Why the primary would not be replaced within seconds, although a person expects that.
@@ -304,14 +304,15 @@ extension ServerOverview {
         let reason = server.reason.hasSuffix(".") ? String(server.reason.dropLast()) : server.reason
         // A person who lets it rejoin gives these up, whatever it was held for.
         let surplus = view[name].facts?.executed.subtracting(view.log).subtracting(server.surplus) ?? GTIDSet()
-        let first = surplus.isEmpty ? "" : "Before \(surplus.brief) is discarded on \(name), reapply what you need of it on the primary. "
+        let first =
+            surplus.isEmpty ? "" : "Rejoining discards \(surplus.brief) on \(name), so first reapply the changes you need on the primary. "
         // A stored reason may name this command already, and the alert should not repeat it.
         var steps = [reason.contains("servers rejoin") ? String(first.dropLast()) : first + "Run kingbus-ctl servers rejoin \(name)."]
         if server.isHeldForOwnTransactions {
             steps.insert("List the errant transactions with kingbus-ctl servers errant \(name).", at: 0)
             steps.append(
-                "To keep them on \(name) only, add --cover --force to servers errant: this injects empty transactions on the primary, "
-                    + "and needs no re-clone or rollback.")
+                "To keep the errant transactions on \(name) only, add --cover --force to servers errant: this injects empty transactions "
+                    + "on the primary, and needs no re-clone or rollback.")
         }
         // Otherwise its clients would commit more between the operator's look and the rollback.
         if view[name].facts?.isReadOnly == false { steps.insert(Remedy(["SET GLOBAL super_read_only = ON"]).hint(at: name), at: 0) }
@@ -343,7 +344,8 @@ extension ServerOverview {
                         ? " \(UpstreamFailure.passwordCaution)" : view[name].facts != nil ? "" : " \(Self.successor(server))")
             case .refused(.accountLocked) where isPrimary(server): accountHint(server, "ACCOUNT UNLOCK")
             case .refused(.passwordExpired) where isPrimary(server):
-                "Replace the dots with the account's current password. " + accountHint(server, "IDENTIFIED BY '…' PASSWORD EXPIRE NEVER")
+                "In the following statement, replace the dots with the account's current password. "
+                    + accountHint(server, "IDENTIFIED BY '…' PASSWORD EXPIRE NEVER")
             case .refused(.tooManyConnections): Self.fullHint(name)
             case .tls where error.hint != nil: error.remedy ?? ""
             case .refused(.hostBlocked): ConnectErrors.remedy.hint(at: name)
@@ -362,8 +364,8 @@ extension ServerOverview {
         let user = SQLText.quoted((try? MySQLURL(parsing: primary.url).user) ?? "")
         let account = view[primary.name].facts?.grants?.account ?? user
         return Remedy(["SET sql_log_bin = 0", "ALTER USER \(account) \(change)"]).hint(at: primary.name)
-            + " Kingbus logs in again within a minute. For the replicas, and for a server that is read-only after a restart, "
-            + "see runbook-risks.md."
+            + " Kingbus logs in again within a minute. To make this change on the replicas, or on a server that is read-only after a "
+            + "restart, see runbook-risks.md."
     }
 
     /// A sentence with a leading space for a former primary that may still be open; otherwise empty. Without a default role, Kingbus cannot end
@@ -512,7 +514,7 @@ extension ServerOverview {
         if decision.canRefetchRelayLog(facts) {
             return ServerAlert(
                 code: .serverReplication, predicate: "cannot read its relay log: \(channel.error)\(failure(at: server))",
-                hint: "Kingbus makes it fetch these transactions again, except during maintenance. "
+                hint: "Kingbus makes the server fetch the relay log's transactions again, except during maintenance. "
                     + "If the error persists, fix the cause and run START REPLICA on that server.")
         }
         guard channel.isConnected, channel.isApplying else {
