@@ -130,7 +130,7 @@ struct KingbusNode: AsyncParsableCommand {
     var failoverHook: String?
     @Option(help: "Kill the hook after this time, from 1s to 5m (default: 10s).")
     var failoverHookTimeout: String?
-    @Flag(help: "In an automatic failover, do not promote a server until the hook has succeeded for the event 'closed'.")
+    @Flag(help: "In an automatic failover, do not promote a server until the hook has succeeded for 'closed' (the old primary is cut off).")
     var failoverHookRequired = false
     @Option(help: "A file with the key that encrypts passwords in the cluster log (default: DATA-DIR/secret).", completion: .file())
     var secretFile: String?

@@ -29,7 +29,7 @@ import Testing
 
     @Test func `an alert needs attention, and the status shows it with the check and the keys`() {
         #expect(archive.needsAttention)
-        for part in ["the archive lacks 40-42 [archive_damaged]", "names and trailers 5 s ago", "age1new (encrypts)", "age1old\n"] {
+        for part in ["the archive lacks 40-42 [archive_damaged]", "names and metadata 5 s ago", "age1new (encrypts)", "age1old\n"] {
             #expect(archive.text.contains(part))
         }
         #expect(archive.text.split(separator: "\n").contains { $0.hasPrefix("access key") && $0.hasSuffix(" AKIAWRITER") })
@@ -58,7 +58,7 @@ import Testing
 
     @Test func `wait for archive trusts nothing while the store fails or the upstream is blocked`() throws {
         #expect(try obstacle("4") { $0.archive?.state = .failing } == "the archive's state is failing")
-        #expect(try obstacle("4") { $0.upstream.state = .blocked }?.hasPrefix("the upstream is blocked") == true)
+        #expect(try obstacle("4") { $0.upstream.state = .blocked }?.hasPrefix("Kingbus cannot read from the upstream") == true)
     }
 
     @Test func `verify lists the leader's holes once`() {

@@ -82,7 +82,7 @@ import Testing
     @Test("the help says which servers can replace the upstream")
     func help() {
         let help = KingbusCtl.helpMessage(for: UpstreamCommand.Set.self, columns: 1000)
-        #expect(help.contains("If none of them is usable or about to catch up, the upstream is left unchanged"))
+        #expect(help.contains("If no new server is usable or about to catch up, the upstream is left unchanged"))
     }
 
     @Test("a password in a URL is removed from it")

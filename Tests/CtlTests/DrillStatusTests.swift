@@ -23,7 +23,7 @@ import Testing
         let holds = [PurgeHold(kind: .backup, name: "sunday.sql", bytes: 2048)]
         let held = PurgeAnswer(dryRun: true, segments: 0, bytes: 0, firstIndex: nil, purgedGTIDSet: "", heldBy: holds, exceeded: [])
         #expect(held.text.contains("held back by the verified backup sunday.sql: 2.0 KiB\n"))
-        #expect(held.text.hasSuffix("use --force to abandon this one\n"))
+        #expect(held.text.hasSuffix("use --force; this backup can then no longer be rolled forward\n"))
         #expect(held.lossOfBackup.isEmpty)
         let forced = PurgeAnswer(dryRun: true, segments: 1, bytes: 1, firstIndex: 9, purgedGTIDSet: "", heldBy: [], exceeded: holds)
         #expect(forced.text.hasSuffix("the verified backup sunday.sql could no longer be rolled forward\n"))

@@ -96,7 +96,7 @@ import Testing
     @Test func `nothing is cut at a server with the mark of a bypass`() async throws {
         let server = try Server()
         _ = try server.folder.write(Array(#"{"init_replica": {"Value": "/* kingbus_bypass id=1 */"}}"#.utf8), "mysqld-auto.cnf")
-        #expect(try await Self.trim(server, log: "1-6").reason?.contains("a bypass marker") == true)
+        #expect(try await Self.trim(server, log: "1-6").reason?.contains("marked by kingbus-ctl bypass") == true)
         #expect(try server.current == server.binlog)
     }
 

@@ -84,7 +84,7 @@ package struct BypassPlan: Sendable {
         if case let lost = missing(known.required, at: facts), !lost.isEmpty {
             throw BypassRefusal(
                 .unsafe, "\(primary) is missing transactions that the nodes have, and would reuse their GTIDs: \(lost)",
-                hint: "Start enough nodes for a quorum. They restore these transactions, or promote another server.")
+                hint: "Start enough nodes for a quorum. The cluster then restores these transactions, or promotes another server.")
         }
         if facts.isReadOnly, facts.isUnsynced || known.unsyncedUUIDs.contains(facts.serverUUID) {
             let reason =
@@ -99,7 +99,8 @@ package struct BypassPlan: Sendable {
             guard case .failure(let error) = other.facts else { continue }
             let reason = "\(other.name) is a failover candidate, and cannot be queried: \(error.reason)"
             guard isForced else {
-                throw .unreachable(reason, causes: [error], among: servers, hint: "If it is down, and not the primary, add --force.")
+                throw .unreachable(
+                    reason, causes: [error], among: servers, hint: "If that server is down and is not the primary, add --force.")
             }
             warnings.append("\(reason); if it is made writable, two servers confirm commits (split brain)")
         }
@@ -152,7 +153,8 @@ package struct BypassPlan: Sendable {
         if isForced, let found = stopped.first(where: { $0.facts.serverUUID == uuid }) { return found }
         throw BypassRefusal(
             .unsafe, "cannot determine the primary: \(names(stopped)) are read-only and not replicating",
-            hint: "If you know that the other servers are replicas or held, specify only the URL of the primary, and add --force.")
+            hint: "If you know which one is the primary, and the others are replicas or held (excluded from failover), "
+                + "specify only the URL of the primary, and add --force.")
     }
 
     private mutating func describe() {
@@ -198,7 +200,7 @@ package struct BypassPlan: Sendable {
             .unsafe, "\(name) has transactions that \(primary) does not have: \(surplus)",
             hint: isOwn
                 ? "A FLUSH on a replica creates such errant GTIDs. If \(name) has not been the primary after \(primary), add --force."
-                : "If \(name) is held, specify only the URLs of the other servers, and add --force.")
+                : "If \(name) is held (excluded from failover), specify only the URLs of the other servers, and add --force.")
     }
 
     /// A primary that accepts writes has committed more since its answer.

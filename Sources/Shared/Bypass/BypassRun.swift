@@ -117,7 +117,7 @@ package final class BypassRun: @unchecked Sendable {  // Each thread of `plan` u
             throw BypassRefusal(
                 .unsafe,
                 "\(plan.primary) has lost transactions (for example by RESET BINARY LOGS AND GTIDS), and would reuse their GTIDs: \(lost)",
-                hint: "Start enough nodes for a quorum. They promote another server. "
+                hint: "Start enough nodes for a quorum. The cluster then promotes another server. "
                     + "If only a held replica has these GTIDs, specify the URLs of the other servers, and add --force.")
         }
     }

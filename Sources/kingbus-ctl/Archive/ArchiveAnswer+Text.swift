@@ -27,10 +27,12 @@ extension ArchiveAnswer {
         table.add(["archived", archivedGTIDSet.map(Wording.briefSet) ?? "unknown"])
         table.add(["purged", purgedGTIDSet.map(Wording.briefSet) ?? "unknown"])
         for hole in holes ?? [] where hole.accepted {
-            table.add(["accepted gap", "\(hole.gtidSet.map(Wording.briefSet) ?? "unknown transactions"), from entry \(hole.firstIndex)"])
+            table.add([
+                "accepted gap", "\(hole.gtidSet.map(Wording.briefSet) ?? "unknown transactions"), from entry \(hole.firstIndex)",
+            ])
         }
         if let checkRate {
-            table.add(["checked", "names and trailers " + (checkAgeSeconds.map { "\(Wording.seconds(Double($0))) ago" } ?? "not yet")])
+            table.add(["checked", "names and metadata " + (checkAgeSeconds.map { "\(Wording.seconds(Double($0))) ago" } ?? "not yet")])
             let rate = checkRate == 0 ? "disabled" : "\(Wording.bytes(checkRate)) per second"
             table.add(["all bytes read", "\(readTime ?? "not yet") (\(rate))"])
         }

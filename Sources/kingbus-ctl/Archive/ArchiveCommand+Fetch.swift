@@ -13,10 +13,11 @@ extension ArchiveCommand {
         static let configuration = CommandConfiguration(
             abstract: "Download an archive as plain binlog files.",
             discussion: """
-                No running cluster is required. Each file is a complete segment, so the first and last files can contain transactions \
-                outside the time range. The partial segments after the last closed segment are combined into one more file. All data is \
-                verified. If you specify the same directory again, only new files and files that have grown are downloaded, and files of \
-                another timeline are rejected. Read the files with mysqlbinlog or binlog-inspect.
+                No running cluster is required. Each file is a complete segment of the cluster log, so the first and last files can \
+                contain transactions outside the time range. The newest segment, which is still being uploaded in parts, becomes one more \
+                file. All data is verified. If you specify the same directory again, only new files and files that have grown are \
+                downloaded. The directory must not contain files of another timeline (see archive list). Read the files with mysqlbinlog \
+                or binlog-inspect.
 
                 EXAMPLES
                   kingbus-ctl archive fetch s3://logs/shop ./binlogs --since -2h --key-file archive.key

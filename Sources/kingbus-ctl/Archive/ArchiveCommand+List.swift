@@ -12,9 +12,9 @@ extension ArchiveCommand {
             abstract: "List the timelines or segments of an archive.",
             discussion: """
                 A timeline is one history of the cluster log. Each restore of the cluster starts a new timeline that continues an earlier \
-                one. The times (UTC) are those of the first and last commit in the closed segments; later transactions are in partial \
-                segments (PIECES). The command reads only object names, so it requires neither a key nor a running cluster. To verify the \
-                objects, run kingbus-ctl archive verify URL.
+                one. A segment is one file of the log. The newest segment is uploaded in parts (PIECES) until it is complete. The times \
+                (UTC) are those of the first and last commit in the complete segments. The command reads only object names, so it requires \
+                neither a key nor a running cluster. To verify the objects, run kingbus-ctl archive verify URL.
 
                 EXAMPLES
                   kingbus-ctl archive list s3://logs/shop
@@ -25,7 +25,7 @@ extension ArchiveCommand {
         @Argument(help: ArgumentHelp("The archive: s3://BUCKET/PREFIX or file:///DIRECTORY.", valueName: "url"))
         var url: String
 
-        @Flag(help: "List each closed segment.")
+        @Flag(help: "List each complete segment (log file).")
         var segments = false
 
         @OptionGroup var access: ArchiveOptions

@@ -11,8 +11,8 @@ extension ArchiveCommand {
             discussion: """
                 The cluster stops writing and reading the archive, and discards its URL, credentials and keys. Replicas can then fetch \
                 only the binlog on the nodes. The nodes purge their logs according to the retention settings alone, including segments \
-                that are not archived yet. The command-line tools can still read the objects. A detached copy of a cluster rejects this \
-                command.
+                that are not archived yet. The command-line tools can still read the objects. A copy created with recover --detached \
+                rejects this command.
                 """
         )
 

@@ -95,8 +95,8 @@ extension ArchiveCommand {
         @Option(
             help: ArgumentHelp(
                 """
-                What to do if uploads fail until a node's disk is nearly full: keep everything (wait), or purge segments beyond the nodes' \
-                retention and accept a gap (purge). (default: wait)
+                What to do if uploads fail until a node's disk is nearly full: wait keeps all unarchived segments; purge deletes those \
+                that exceed the nodes' retention limits, which leaves a gap in the archive. (default: wait)
                 """,
                 valueName: "action"))
         var whenFull: WhenFull?

@@ -11,8 +11,9 @@ extension ArchiveCommand {
             abstract: "Verify the archive and list all gaps with their GTIDs.",
             discussion: """
                 With a URL, the command reads all data itself and requires no running cluster. It also verifies that the archive starts at \
-                the position that its cluster last recorded. Without a URL, the leader checks the object names and trailers now, and \
-                repairs what it can. The list then also includes corruption that the leader found earlier.
+                the position that its cluster last recorded. Without a URL, the leader checks the object names and metadata now, and \
+                uploads missing or damaged segments again if the nodes still have them. The list then also includes corruption that the \
+                leader found earlier.
 
                 EXAMPLES
                   kingbus-ctl archive verify
@@ -26,7 +27,7 @@ extension ArchiveCommand {
         @Argument(help: ArgumentHelp("The archive: s3://BUCKET/PREFIX or file:///DIRECTORY. (default: the cluster's)", valueName: "url"))
         var url: String?
 
-        @Flag(help: "With a URL, read only the beginning and the trailer of each closed segment.")
+        @Flag(help: "With a URL, read only the beginning and the metadata at the end of each complete segment.")
         var quick = false
 
         @OptionGroup var access: ArchiveOptions
@@ -80,7 +81,7 @@ extension ArchiveCommand {
                 """
         )
 
-        @Argument(help: ArgumentHelp("The first log entry of the gap, as shown by archive verify and the alert.", valueName: "entry"))
+        @Argument(help: ArgumentHelp("The number of the gap's first log entry, from archive verify or the alert.", valueName: "entry"))
         var firstIndex: UInt64
 
         @OptionGroup var connection: ConnectionOptions
@@ -89,7 +90,8 @@ extension ArchiveCommand {
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let holes = try await client.call(API.archive).holes ?? []
             let lacking = holes.first { $0.firstIndex == firstIndex }?.gtidSet.map(Wording.set) ?? "the transactions"
-            let change = "Accepts the loss of \(lacking) in the gap at entry \(firstIndex); the nodes no longer retain them for the archive"
+            let change = "Accepts the loss of \(lacking) in the gap at log entry \(firstIndex); "
+                + "the nodes no longer retain them for the archive"
             guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             return try printArchive(try await client.request(API.acceptArchiveHole, ArchiveAcceptance(firstIndex: firstIndex)))
         }

@@ -46,8 +46,8 @@ struct ArchiveCommand: AsyncParsableCommand {
             abstract: "Delete the oldest segments of the archive.",
             discussion: """
                 The cluster deletes whole segments, and never the last one. It keeps segments that registered consumers still need, up to \
-                their limits. Without --force, it also keeps segments that the verified backup needs. One command deletes fewer than 10000 \
-                segments.
+                each consumer's --hold-bytes. Without --force, it also keeps the segments needed to roll forward a backup that restore \
+                --drill has verified. One command deletes fewer than 10000 segments.
 
                 EXAMPLES
                   kingbus-ctl archive purge --keep-age 365d --dry-run
@@ -71,7 +71,7 @@ struct ArchiveCommand: AsyncParsableCommand {
             transform: AgeAmount.init(typed:))
         var keepAge: AgeAmount?
 
-        @Flag(help: "Also delete segments that the verified backup needs.")
+        @Flag(help: "Also delete segments that are needed to roll a verified backup forward.")
         var force: Bool = false
 
         func validate() throws {

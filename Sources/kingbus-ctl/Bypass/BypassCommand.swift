@@ -12,8 +12,8 @@ struct BypassCommand: CtlCommand {
         commandName: "bypass",
         abstract: "Let the primary commit without Kingbus, if the cluster is blocking commits.",
         discussion: """
-            During a bypass, the latest commits are lost if the primary is lost, there is no automatic failover, and replicas may stall. \
-            The bypass ends automatically when the cluster has caught up and has kept up for a minute.
+            During a bypass, semi-sync is off, so losing the primary loses its latest commits. There is no automatic failover, and \
+            replicas may stall. The bypass ends automatically when the cluster has caught up and has kept up for a minute.
 
             The command works without a leader, and even if all nodes are down. It uses a node's MySQL connections if it can; otherwise it \
             logs in to the servers listed in the cluster configuration file. If you specify server URLs, it logs in only to those servers. \

@@ -23,8 +23,8 @@ struct ApplyCommand: CtlCommand {
                 db2: {url: mysql://kingbus@db2, zone: east, priority: 50}
               failover: auto
 
-            A password is left unchanged if its file is missing or contains a previous password. For --dry-run, the read token is \
-            sufficient.
+            A password is left unchanged if its password-file is missing, or contains a password that the cluster has already replaced. \
+            For --dry-run, the read token is sufficient.
 
             See cluster-file.md in the manual for all keys. After apply, you can select the cluster with -c shop.
 
@@ -33,8 +33,8 @@ struct ApplyCommand: CtlCommand {
               kingbus-ctl apply shop/shop.yaml --yes
 
             EXIT CODES
-              0 the cluster matches the file, 2 with --dry-run: it does not match; or a node or a registered server could not be compared, \
-            64 the file is invalid
+              0 the cluster matches the file, 2 a node or a registered server could not be checked, or --dry-run found differences, 64 the \
+              file is invalid
             """
     )
 

@@ -39,7 +39,8 @@ struct ClusterFolder {
             else { throw ToolError(.usage, "'\(text.onOneLine)' is not a valid host", hint: "example: --nodes kb1,kb2,kb3") }
             guard address.port >= NodeAddress.lowestPort else {
                 throw ToolError(
-                    .usage, "the admin port must be at least \(NodeAddress.lowestPort), because the other ports are below it")
+                    .usage, "the admin port must be at least \(NodeAddress.lowestPort), "
+                        + "because the node's peer and MySQL ports are derived from it")
             }
             return address
         }
@@ -142,7 +143,8 @@ struct ClusterFolder {
         guard access(file, F_OK) == 0, !earlier.isEmpty, Set(earlier.flatMap(\.admin)).isDisjoint(with: endpoints) else { return }
         throw ToolError(
             .failure, "\(file) lists none of the previous nodes",
-            hint: "keep one of them in the file, and replace it after the others; if the cluster was never started, remove the bundles")
+            hint: "keep one previous node in the file, and replace it after the others; "
+                + "if the cluster was never started, remove the *.bundle files")
     }
 
     /// They have secrets, and only the old ones.

@@ -49,7 +49,7 @@ struct ExportCommand: CtlCommand {
         }
         // HAProxy lets two sections listen at one port without a warning, and would send writers to either cluster.
         guard prefix == nil || ports != nil else {
-            throw ValidationError("--prefix needs --ports, because each cluster needs its own three ports")
+            throw ValidationError("--prefix needs --ports, because each cluster needs its own ports for writes, reads and health checks")
         }
         guard !haproxy || name == nil else { throw ValidationError("--haproxy takes no name; select the cluster with -c NAME") }
         guard name.map(ClusterSettings.isName) != false else {

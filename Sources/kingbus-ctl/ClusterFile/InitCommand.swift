@@ -11,9 +11,9 @@ struct InitCommand: AsyncParsableCommand {
         commandName: "init",
         abstract: "Generate the configuration file, secrets, certificates and host bundles for a new cluster.",
         discussion: """
-            The files are written to a directory named after the cluster. Keep it safe: all files except NAME.yaml and ca.pem are secret, \
-            and the generated .gitignore excludes them. Without --replace, the command overwrites no secrets, so it is safe to repeat. It \
-            does not modify any server or node.
+            A bundle is one file with the configuration and credentials for one host. The files are written to a directory named after the \
+            cluster. Keep that directory safe: all files except NAME.yaml and ca.pem are secret, and the generated .gitignore excludes \
+            them. Without --replace, the command overwrites no secrets, so it is safe to repeat. It does not modify any server or node.
 
             EXAMPLES
               kingbus-ctl init shop --nodes kb1,kb2,kb3
@@ -28,7 +28,7 @@ struct InitCommand: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "The node hosts, by addresses that you and the MySQL servers can reach. Each may have its own admin port.",
+            "The nodes, each as HOST or HOST:ADMIN_PORT: kb1,kb2,kb3:8717. You and the MySQL servers must be able to reach them.",
             valueName: "host,…"))
     var nodes: String?
 
@@ -46,7 +46,8 @@ struct InitCommand: AsyncParsableCommand {
 
     @Option(
         parsing: .upToNextOption,
-        help: ArgumentHelp("With --renew: also regenerate these. Replacing the CA (authority) takes two rounds.", valueName: "what"))
+        help: ArgumentHelp(
+            "With --renew: also regenerate these secrets. Replacing the CA (authority) takes two rounds of --renew.", valueName: "what"))
     var replace: [ClusterFolder.Secret] = []
 
     func validate() throws {
@@ -99,7 +100,7 @@ struct InitCommand: AsyncParsableCommand {
         lines.append(
             "\(folder.clientBundle) is for the application hosts, and \(folder.databaseBundle) for MySQL hosts without a node")
         if replace.contains(.readToken) {
-            lines.append("start with one node, then the application hosts, so that each proxy can always reach a node")
+            lines.append("install on one node first, then on the application hosts, so that each proxy can always reach a node")
         }
         if replace.contains(.token) || replace.contains(.readToken) {
             lines.append("each node accepts only the old token until its new bundle is installed, and only the new token afterwards")
@@ -115,7 +116,8 @@ struct InitCommand: AsyncParsableCommand {
     /// What is left to do after a leak. A leaked secret decrypts the stored passwords.
     private func passwordSteps(_ file: ClusterFile) -> String {
         guard replace.contains(.secret) else { return "" }
-        let rotation = "no password was changed; after a leak, also run this, which lists all users too: kingbus-ctl -c \(name) rotate"
+        let rotation = "no password was changed; after a leak, also rotate the passwords (the command lists the users that it skips): "
+            + "kingbus-ctl -c \(name) rotate"
         return ([rotation] + RotateJob.notice(aboutUsers: file.readers, cluster: name)).map { $0 + "\n" }.joined()
     }
 

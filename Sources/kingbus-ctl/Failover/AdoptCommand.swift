@@ -24,7 +24,7 @@ struct AdoptCommand: CtlCommand {
 
     @OptionGroup var connection: ConnectionOptions
 
-    @Argument(help: "The server.")
+    @Argument(help: "The name of the manually promoted server.")
     var name: String
 
     @Option(

@@ -63,7 +63,7 @@ struct FailoverCommand: AsyncParsableCommand {
         @OptionGroup var connection: ConnectionOptions
         @OptionGroup var options: PrimaryChangeOptions
 
-        @Flag(help: "Do not make the primary read-only first, and do not wait for it. With --to, also continue if a required hook fails.")
+        @Flag(help: "Do not make the old primary read-only first, or wait for it. With --to, also continue if a required hook fails.")
         var force = false
 
         func validate() throws {

@@ -63,7 +63,7 @@ struct FailoverSettingsCommand: CtlCommand {
 
     @Flag(
         inversion: .prefixedNo,
-        help: "Whether an automatic failover may promote a server outside the primary's zone. Initially on. An operator always can.")
+        help: "Whether an automatic failover may promote a server outside the primary's zone; a manual one always may. Initially on.")
     var crossZones: Bool?
 
     private var change: FailoverSettingsChange {

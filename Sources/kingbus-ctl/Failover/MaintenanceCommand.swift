@@ -21,9 +21,9 @@ struct MaintenanceCommand: AsyncParsableCommand {
             abstract: "Start maintenance, or change its end time.",
             discussion: """
                 With a server name, Kingbus makes no changes to that server and does not select it for promotion. Only alerts about writes \
-                stay active. Load balancers send it no read connections. If it is the primary, there is no automatic failover. During \
-                maintenance, a replica installed from Debian's package starts with read_only instead of super_read_only, so that the \
-                package can be upgraded.
+                stay active for the server, and load balancers send it no read connections. If the server is the primary, there is no \
+                automatic failover. During maintenance, a replica installed from Debian's package starts with read_only instead of \
+                super_read_only, so that the package can be upgraded.
 
                 Without a server name, Kingbus makes no changes to any server and performs no automatic failover. A primary that restarts \
                 stays read-only. The cluster still stores and acknowledges commits, and kingbus-ctl switchover and kingbus-ctl failover \

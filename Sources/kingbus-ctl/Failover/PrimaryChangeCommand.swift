@@ -24,7 +24,7 @@ struct PrimaryChangeOptions: ParsableArguments {
     @Flag(help: "Skip the prompt. It appears only on a terminal: for a forced failover, or if the change could harm the application.")
     var yes = false
 
-    @Flag(help: "Before a reboot: move the primary and the leader to other hosts if they run on this one.")
+    @Flag(help: "Before a reboot: move the MySQL primary and the Kingbus leader to other hosts if they run on this host.")
     var away = false
 
     @Option(
@@ -109,7 +109,9 @@ extension PrimaryChangeCommand {
                         .timedOut, "the primary was not changed: \(error.message)",
                         hint: "retry with a longer --timeout, or under less load", apiCode: .serverBehind)
                 }
-                if exchange(&isFirst, with: false) { report("\(error.message); flow control throttles writes until it has caught up") }
+                if exchange(&isFirst, with: false) {
+                    report("\(error.message); flow control throttles writes until the candidate has caught up")
+                }
             }
         }
     }

@@ -28,7 +28,7 @@ struct PrimaryCommand: CtlCommand {
     @Option(
         name: .customLong("repeat"),
         help: ArgumentHelp(
-            "With --follow: also print the line at this interval if a node confirms it, so that a script can retry a failed step.",
+            "With --follow: repeat the line at this interval while a node confirms the primary, so that a script can retry a failed step.",
             valueName: "time"), transform: WaitTime.init(typed:))
     var repeatInterval: WaitTime?
 

@@ -66,7 +66,8 @@ struct TableSearch {
         if let oldest = answer.searchedFrom {
             return text + "The log was searched back to \(oldest.time). To continue, use --gtid \(oldest.gtid)\n"
         }
-        let purged = answer.purgedGTIDSet.isEmpty ? "" : " It no longer contains \(Wording.briefSet(answer.purgedGTIDSet))"
+        let purged =
+            answer.purgedGTIDSet.isEmpty ? "" : " Already purged, and not searched: \(Wording.briefSet(answer.purgedGTIDSet))"
         return text + "The log was searched back to its beginning.\(purged)\n"
     }
 }

@@ -13,7 +13,7 @@ struct LeaderCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Transfer leadership to another member.",
             discussion: """
-                The member first receives all committed entries. Replicas stay connected to their nodes, and the new leader takes over \
+                The member first catches up with the cluster log. Replicas stay connected to their nodes, and the new leader takes over \
                 reading from the upstream. If the member does not take over within an election timeout, the current leader stays the \
                 leader.
 

@@ -21,8 +21,8 @@ struct MembersCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Show the members and the state of their logs.",
             discussion: """
-                MATCH: the member's log matches the leader's at least up to this entry. APPLIED: the member can serve all entries up to \
-                this one.
+                MATCH and APPLIED are entry numbers in the cluster log (the Raft log). The member's log matches the leader's at least up \
+                to MATCH, and the member can serve it up to APPLIED.
 
                 EXAMPLES
                   kingbus-ctl members list
@@ -47,7 +47,8 @@ struct MembersCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Add a running node with an empty data directory.",
             discussion: """
-                The node joins as a learner and receives the log. It automatically becomes a voter once it has all committed entries.
+                The node joins as a learner (a member without a vote) and receives the cluster log. It automatically becomes a voter once \
+                it has caught up.
 
                 If a member has a new address and has kept its data directory, the same command updates the address.
 
@@ -88,7 +89,7 @@ struct MembersCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Promote a learner to a voter.",
             discussion: """
-                The learner must have all committed entries. Learners are also promoted automatically.
+                The learner (a member without a vote) must have caught up with the cluster log. Learners are also promoted automatically.
 
                 EXAMPLES
                   kingbus-ctl members promote n4

@@ -112,7 +112,8 @@ struct PitrCommand: LogCommand {
         guard !database.contains("") else { throw ValidationError("--database needs a name") }
         guard !(isRun && until.map(TimeText.isRelative) == true) else {
             throw ValidationError(
-                "a relative time moves with each run; omit --run to see the recovery point, then specify it with --before")
+                "a relative --until cannot be used with --run, because it moves with each run; "
+                    + "omit --run to see the GTID at the recovery point, then specify that GTID with --before")
         }
     }
 

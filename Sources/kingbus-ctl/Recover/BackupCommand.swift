@@ -20,8 +20,8 @@ struct BackupCommand: AsyncParsableCommand {
             The backup contains the cluster log with all settings, and the file named secret if it is in the data directory. Back up any \
             other files that the node's options refer to separately.
 
-            The backup cannot be restored into the original cluster. It starts a new cluster, after kingbus-ctl recover \
-            --force-new-cluster.
+            The backup cannot be restored into the original cluster. To start a new cluster from the backup, run kingbus-ctl recover \
+            --force-new-cluster on it.
 
             EXAMPLES
               sudo -u kingbus kingbus-ctl backup /var/lib/kingbus-shop /backup/kingbus

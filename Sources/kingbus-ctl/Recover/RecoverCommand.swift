@@ -13,8 +13,9 @@ struct RecoverCommand: AsyncParsableCommand, Sendable {
             becomes the only member of a new cluster. It keeps its entire log, the settings, users, consumers and registered servers. Then \
             start the node as usual, and add nodes with empty data directories.
 
-            If the data of several nodes has survived, run the command with --dry-run on each of them. Use the node whose last entry has \
-            the highest term; if the terms are equal, use the node whose last entry has the highest index.
+            If the data of several nodes has survived, run the command with --dry-run on each of them. It prints the term and the index of \
+            the node's last Raft log entry. Use the node with the highest term; if the terms are equal, use the one with the highest \
+            index.
 
             Never restart the other members with their old data: two of three members form a quorum and would continue the old cluster.
 
@@ -54,14 +55,16 @@ struct RecoverCommand: AsyncParsableCommand, Sendable {
 
     @Flag(
         help: """
-            With --from-archive: if the last closed segment is missing or corrupt, restore the partial segments after it and leave a gap.
+            With --from-archive: if the last complete segment (log file) in the archive is missing or corrupt, skip it and restore the \
+            newer data after it. This leaves a gap in the log.
             """)
     var afterHole = false
 
     @Option(
         help: ArgumentHelp(
             """
-            With --from-archive: the --secret-file of the new node. It encrypts the key from --credentials-file. (default: DATADIR/secret)
+            With --from-archive: the --secret-file of the new node. That secret encrypts the access key from --credentials-file. (default: \
+            DATADIR/secret)
             """,
             valueName: "file"), completion: .file())
     var secretFile: String?
@@ -73,7 +76,11 @@ struct RecoverCommand: AsyncParsableCommand, Sendable {
 
     func validate() throws {
         guard let fromArchive else {
-            guard forceNewCluster else { throw ValidationError("Add --force-new-cluster, or --from-archive URL if no node is left") }
+            guard forceNewCluster else {
+                throw ValidationError(
+                    "No recovery mode was specified. Add --force-new-cluster to recover from a surviving node's data, "
+                        + "or --from-archive URL if no node is left")
+            }
             guard name == nil, !detached, !afterHole, secretFile == nil, !access.isGiven else {
                 throw ValidationError(
                     "--name, --detached, --after-hole, --secret-file, --credentials-file, --key-file and --insecure need --from-archive")

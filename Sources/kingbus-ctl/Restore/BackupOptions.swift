@@ -23,7 +23,7 @@ struct BackupOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Override this backup check, as named in the error message. May be repeated.", valueName: "doubt"))
     var trust: [BackupDoubt] = []
 
-    @Flag(help: "Like --trust with every value except primary.")
+    @Flag(help: "Override all checks that --trust can override, except the check named primary.")
     var trustBackup = false
 
     @Option(

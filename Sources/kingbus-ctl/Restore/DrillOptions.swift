@@ -23,7 +23,7 @@ struct DrillOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Retain the log for verified backups that cover this recovery window, such as 7d; 0s disables this.", valueName: "time"),
+            "Keep enough log to restore from verified backups to any time this far back, such as 7d; 0s disables this.", valueName: "time"),
         transform: AgeAmount.init(typed:))
     var window: AgeAmount?
 

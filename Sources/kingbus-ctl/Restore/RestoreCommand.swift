@@ -58,7 +58,8 @@ struct RestoreCommand: LogCommand {
     var keep = false
 
     @Option(
-        help: ArgumentHelp("Stop before this transaction instead of the last incident.", valueName: "gtid"), transform: GTID.init(typed:))
+        help: ArgumentHelp("Stop before this transaction. (default: before the last incident)", valueName: "gtid"),
+        transform: GTID.init(typed:))
     var before: GTID?
 
     @Option(parsing: .unconditional, help: ArgumentHelp("Stop at this time: '14:05 CET', '2026-11-21 14:05:00'.", valueName: "time"))

@@ -10,11 +10,12 @@ struct PurgeCommand: CtlCommand {
         abstract: "Delete the oldest log segments on all nodes.",
         discussion: """
             The cluster deletes whole segments, and never the last one. It keeps segments that connected replicas and registered consumers \
-            still need, up to a limit, and reports what it kept and for which client. A replica that requests purged transactions gets \
-            MySQL error 1236.
+            still need, up to each client's retention limit, and reports what it kept and for which client. A replica that requests purged \
+            transactions gets MySQL error 1236.
 
             If the cluster has an archive, only archived segments are purged, and replicas are served from the archive instead. Without \
-            --force, the purge also stops at the first segment that the verified backup needs, unless that segment is archived.
+            --force, the purge also stops at the first segment needed to roll forward a backup that restore --drill has verified, unless \
+            that segment is archived.
 
             EXAMPLES
               kingbus-ctl purge --keep-bytes 100GiB --dry-run
@@ -126,7 +127,7 @@ extension PurgeAnswer {
         lines.append("replicas \(isPlan ? "could no longer fetch" : "cannot fetch"): \(Wording.set(purgedGTIDSet))")
         for hold in heldBy { lines.append("held back by \(hold.owner): \(Wording.bytes(hold.bytes))") }
         if heldBy.contains(where: { $0.kind == .backup }) {
-            lines.append("verify a newer backup first, or use --force to abandon this one")
+            lines.append("verify a newer backup first (restore --drill), or use --force; this backup can then no longer be rolled forward")
         }
         for hold in exceeded {
             if hold.kind == .recovery {

@@ -73,7 +73,7 @@ extension ErrantAnswer {
         var lines = sets.filter { !$0.1.isEmpty }.map { "\($0): \(Wording.briefSet($1))" }
         let command = "kingbus-ctl servers errant \(server) --cover"
         if changingGTIDSet.isEmpty, unreadGTIDSet.isEmpty {
-            lines.append("they change no data; to inject empty transactions: \(command)")
+            lines.append("these transactions change no data; to inject empty transactions: \(command)")
         } else {
             if unreadGTIDSet.isEmpty {
                 lines.append("to roll them back, if \(server) has applied nothing since: kingbus-ctl servers rejoin \(server)")

@@ -22,8 +22,8 @@ extension ServersCommand {
                 to repoint a replica or to install the semi-sync plugin.
 
                 With --clone, the server is first cloned from a healthy replica, or from the primary if there is none. THIS DELETES ALL \
-                ITS DATA AND ACCOUNTS and restarts it. Use --clone for a new server, to replace a dead server, or to rebuild a held \
-                server.
+                ITS DATA AND ACCOUNTS and restarts it. Use --clone for a new server, to replace a dead server, or to rebuild a held server \
+                (one that Kingbus has excluded because its data may have diverged).
 
                 The password is read from the same sources as for upstream set, or from the cluster's password-file. A URL without TLS \
                 options inherits those of the server or the cluster.
@@ -64,7 +64,7 @@ extension ServersCommand {
         @Flag(help: "First replace all data on the server with a clone of another server.")
         var clone = false
 
-        @Flag(help: "With --clone: clone from the primary, because the replicas are missing rows.")
+        @Flag(help: "With --clone: clone from the primary instead of a replica. Use this if the replicas are missing rows.")
         var fromPrimary = false
 
         @Option(

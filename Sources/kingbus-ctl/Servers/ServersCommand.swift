@@ -75,7 +75,8 @@ struct ServersCommand: AsyncParsableCommand {
             if server.isSuspect == true {
                 var dialogue = connection.dialogue
                 dialogue.isConfirmed = yes
-                _ = try dialogue.allows("Discards the record that \(name) may be missing rows, so add it again only with --clone")
+                _ = try dialogue.allows(
+                    "\(name) may be missing rows, and Kingbus forgets this when it is removed; add it again only with --clone")
             }
             if servers.count == 1, !yes, StandardStreams.hasTerminal {
                 try connection.dialogue.confirm(
@@ -93,8 +94,8 @@ struct ServersCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Let a held server replicate again, or accept a suspect server.",
             discussion: """
-                A held server does not replicate until an operator acts; kingbus-ctl servers list shows why. The command saves the \
-                server's errant transactions to a file and rolls them back on that server.
+                A held server is one whose data may have diverged. It does not replicate until an operator acts; kingbus-ctl servers list \
+                shows why. The command saves the server's errant transactions to a file and rolls them back on that server.
 
                 A suspect server crashed while running with non-durable settings, and may be missing rows. With this command you accept \
                 that risk: the server receives read connections again and can be promoted. The safe alternative is to re-clone it with \
@@ -124,8 +125,9 @@ struct ServersCommand: AsyncParsableCommand {
             (dialogue.isDryRun, dialogue.isConfirmed) = (dryRun, yes)
             let change =
                 isSuspect
-                ? "Puts \(name) back in service, ALTHOUGH IT MAY BE MISSING ROWS. If it is also held, rolls back its errant transactions"
-                : "If \(name) is held, rolls back its errant transactions and resumes replication"
+                ? "Puts \(name) back in service, ALTHOUGH IT MAY BE MISSING ROWS. If it is also held (kept from replicating), "
+                    + "rolls back its errant transactions"
+                : "If \(name) is held (kept from replicating), rolls back its errant transactions and resumes replication"
             return try dialogue.allows(change, needsYes: false)
         }
 

@@ -39,7 +39,9 @@ struct WaitCondition {
         guard missing.isEmpty else { return "\(status.node) is missing \(Wording.shortened(missing))" }
         if goal == .archive {
             // After a reset of the primary, its new transactions have the GTIDs of archived ones.
-            guard status.upstream.state != .blocked else { return "the upstream is blocked: \(status.upstream.reason ?? "see the status")" }
+            guard status.upstream.state != .blocked else {
+                return "Kingbus cannot read from the upstream: \(status.upstream.reason ?? "see the status")"
+            }
             return try obstacle(in: status.archive, at: status.node)
         }
         guard goal == .replicas else { return nil }

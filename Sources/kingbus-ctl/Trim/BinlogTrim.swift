@@ -44,7 +44,8 @@ struct BinlogTrim {
         guard binlog.head.isInUse else { return Result(reason: "the server was shut down cleanly") }
         guard try !stopped.hasBypassMark else {
             return Result(
-                reason: "the server has a bypass marker, so its last commits may have been confirmed to clients", needsAttention: true)
+                reason: "the server was marked by kingbus-ctl bypass, so its last commits may have been confirmed to clients",
+                needsAttention: true)
         }
         guard let earlier = binlog.head.earlier else {
             return Result(reason: "\(binlog.path) does not list the GTIDs of earlier files", needsAttention: true)

@@ -17,9 +17,9 @@ struct TrimCommand: CtlCommand {
             were never confirmed to clients. The command removes them from the last binlog file and saves them in kingbus-cut-….binlog in \
             the data directory. MySQL then rolls them back during crash recovery, and the server can replicate immediately.
 
-            Nothing is changed if the server was shut down cleanly, is still the primary, or has accepted clients since it was replaced, \
-            or if the cluster does not respond. The server can start in any case. An encrypted binlog (binlog_encryption=ON) cannot be \
-            trimmed.
+            Nothing is changed in any of these cases: the server was shut down cleanly; it is still the primary; it has accepted clients \
+            since it was replaced; the cluster does not respond. The server can start in any case. An encrypted binlog \
+            (binlog_encryption=ON) cannot be trimmed.
 
             EXIT CODES
               0 the transactions were removed, or there was nothing to remove, 1 the server's files cannot be used
@@ -28,7 +28,7 @@ struct TrimCommand: CtlCommand {
 
     @OptionGroup var connection: ConnectionOptions
 
-    @Argument(help: ArgumentHelp("The server's data directory.", valueName: "datadir"))
+    @Argument(help: ArgumentHelp("The MySQL server's data directory.", valueName: "datadir"))
     var directory: String
 
     @Option(
@@ -48,7 +48,7 @@ struct TrimCommand: CtlCommand {
                 claim: { (name, content) async throws(ToolError) in
                     try await client.call(API.trimServer(name), content)
                 })
-        } catch { throw ToolError(.failure, "nothing was trimmed: \(error)") }
+        } catch { throw ToolError(.failure, "failed to trim the binlog: \(error)") }
         switch connection.output {
         case .json: StandardStreams.write(try JSON.encode(result) + [UInt8(ascii: "\n")])
         case .table:
@@ -58,7 +58,8 @@ struct TrimCommand: CtlCommand {
         }
         if let reason = result.reason {
             let level = result.needsAttention ? LogLevel.warning : .notice
-            level.logLine("nothing was trimmed: \(reason)", tool: "kingbus-ctl", threshold: connection.logLevel)
+            level.logLine(
+                "the binlog was left unchanged, and mysqld can start: \(reason)", tool: "kingbus-ctl", threshold: connection.logLevel)
         }
         return .success
     }

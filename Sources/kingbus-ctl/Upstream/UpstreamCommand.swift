@@ -35,8 +35,8 @@ struct UpstreamCommand: AsyncParsableCommand {
                 The password is read from --password-file, then from the environment (KINGBUS_UPSTREAM_PASSWORD or MYSQL_PWD); otherwise \
                 the command prompts for it. If an upstream is already set, the command asks for confirmation before replacing it.
 
-                If Kingbus is currently reading from a server, the command first tests the new servers. If none of them is usable or about \
-                to catch up, the upstream is left unchanged, and the error lists the reasons.
+                If Kingbus is currently reading from a server, the command first tests the new servers. If no new server is usable or \
+                about to catch up, the upstream is left unchanged, and the error lists the reasons.
 
                 EXAMPLES
                   kingbus-ctl upstream set mysql://repl@db1:3306
@@ -97,8 +97,8 @@ struct UpstreamCommand: AsyncParsableCommand {
             abstract: "Enable or disable sending semi-sync ACKs to the upstream.",
             discussion: """
                 If its upstream has other semi-sync replicas, a new cluster is listen-only: it reads the binlog but sends no ACKs. With \
-                on, the cluster's ACK alone is enough for a commit, so the other replicas may not have received it. servers add also \
-                enables ACKs.
+                ACKs on, the cluster's ACK alone is enough to confirm a commit, so the other replicas may not have received that commit. \
+                servers add also enables ACKs.
 
                 EXAMPLES
                   kingbus-ctl upstream acknowledge on

@@ -13,8 +13,8 @@ extension UpstreamCommand {
                 transactions, the command first gives it a few seconds to catch up. The new server replaces all configured upstream \
                 servers, and the command waits until the cluster reads from it.
 
-                Even with --force, a server is refused if it has different transactions under the same GTIDs, has lost its own \
-                transactions, or has purged transactions that Kingbus is missing, because replicas would miss transactions.
+                Even with --force, a server is refused if replicas would miss transactions. That is the case if the server has different \
+                transactions under the same GTIDs, has lost its own transactions, or has purged transactions that Kingbus is missing.
 
                 The password is taken from the same places as for upstream set.
 

@@ -9,10 +9,11 @@ struct RotateCommand: CtlCommand {
         commandName: "rotate",
         abstract: "Rotate the passwords that the cluster manages, without interrupting writes.",
         discussion: """
-            servers is the password of the Kingbus account on the MySQL servers. The command writes the new password to the cluster's \
-            password-file. The old password stays valid until all servers have the new one.
+            The argument 'servers' selects the password of the Kingbus account on the MySQL servers. The command writes the new password \
+            to the cluster's password-file. The old password stays valid until all servers have the new one.
 
-            replicas is the password that the registered servers use to log in to the nodes. Every copy of a server's data contains it.
+            The argument 'replicas' selects the password that the registered servers use to log in to the nodes. Every backup or clone of \
+            a server's data directory contains that password.
 
             For other users, see users passwd. For the tokens, the CA and the secret, see init --renew.
 

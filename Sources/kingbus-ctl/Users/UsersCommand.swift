@@ -140,7 +140,7 @@ struct UsersCommand: AsyncParsableCommand {
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let answer = try await client.request(API.setDefinitions(name), DefinitionsChange(enabled: state == .on))
-            try print(answer) { "definitions are \(state) for \(name)\n" }
+            try print(answer) { "queries of table definitions are \(state) for \(name)\n" }
             if let warning = try answer.decoded().warning { warn(warning) }
             return .success
         }

@@ -7,9 +7,9 @@ struct VerifyCommand: CtlCommand {
         commandName: "verify",
         abstract: "Verify that all nodes have the same log, and print the GTID set compared.",
         discussion: """
-            Every log entry has a SHA-256 checksum over all entries before it. This command compares the members' checksums. It connects \
-            to the admin addresses known to the cluster, and tries the addresses in --admin if a member does not respond. It does not read \
-            the log files; to check those, use binlog-inspect --verify.
+            Every entry of the cluster log has a SHA-256 checksum over all entries before it. This command compares the members' \
+            checksums. It connects to the admin addresses known to the cluster, and tries the addresses in --admin if a member does not \
+            respond. It does not read the log files; to check those, use binlog-inspect --verify.
 
             EXAMPLES
               kingbus-ctl verify

@@ -53,7 +53,7 @@ final class SecretRotation: Sendable {
                 logger.warning(
                     "passwords in the cluster log still need a secret that was removed from the secret file; the node keeps it in memory",
                     metadata: [
-                        "hint": "Add the secret to the file as another line until kingbus-ctl status no longer reports that it is needed."
+                        "hint": "Add the removed secret back as another line. Keep it while kingbus-ctl status reports that it is needed."
                     ])
             }
             let settings = consensus.committed.snapshot.state.settings

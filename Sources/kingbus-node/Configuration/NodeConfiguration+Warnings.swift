@@ -61,7 +61,7 @@ extension NodeConfiguration {
         guard failoverHook != nil, !inherited.isEmpty else { return [] }
         return [
             "the --failover-hook program inherits \(inherited.joined(separator: " and ")); "
-                + "to avoid that, store the archive credentials with kingbus-ctl archive set instead"
+                + "to keep them from the hook, store the archive credentials with kingbus-ctl archive set instead"
         ]
     }
 

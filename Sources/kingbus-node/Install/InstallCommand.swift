@@ -13,9 +13,10 @@ struct InstallCommand: ParsableCommand {
         abstract: "Install a node or proxy on this host from a bundle created by kingbus-ctl init.",
         discussion: """
             The files are installed in /etc/kingbus/CLUSTER/, and the node stores its data in /var/lib/kingbus-CLUSTER/. If the node is \
-            already installed, its certificate is updated, along with anything that init --renew has replaced. Its options are kept. \
-            Installed tokens and secrets that the bundle does not recognize are also kept, and the command lists them. In that case it \
-            exits with code 2 if init --renew has replaced any.
+            already installed, its certificate is updated, along with anything that init --renew has replaced. Its options are kept. An \
+            installed token or secret is kept if the bundle does not list it as an earlier version, because it may be newer than the \
+            bundle. The command lists such files. If the bundle comes from an init --renew that replaced something, the command then exits \
+            with code 2.
 
             client.bundle is for application hosts, and database.bundle is for MySQL hosts that run no node.
 
@@ -37,7 +38,7 @@ struct InstallCommand: ParsableCommand {
     @Option(help: ArgumentHelp("Install under this root directory, to run a node or proxy without systemd.", valueName: "directory"))
     var prefix: String?
 
-    @Flag(help: "Install the bundle's tokens and secret even if the bundle does not recognize the installed ones.")
+    @Flag(help: "Install the bundle's tokens and secret even if the installed ones may be newer, or were changed manually.")
     var replace = false
 
     func run() throws {
@@ -116,10 +117,10 @@ struct InstallCommand: ParsableCommand {
 
         var text: String {
             func names(_ files: [NodeBundle.File]) -> String { files.map(\.rawValue).joined(separator: ", ") }
+            let doubt = "the installed version may be newer than the bundle, or was changed manually"
             return (replaced.isEmpty ? "" : "replaced: \(names(replaced)); a running node or proxy reloads automatically\n")
                 + (hasNewNodes ? "the node list in ctl.yaml was updated\n" : "")
-                + (kept.isEmpty
-                    ? "" : "NOT replaced, because the bundle does not recognize the installed version: \(names(kept)); use --replace\n")
+                + (kept.isEmpty ? "" : "NOT replaced, because \(doubt): \(names(kept)); to overwrite it, use --replace\n")
         }
     }
 

@@ -100,7 +100,8 @@ final class Reloader: Sendable {
         let nextCertificates = try next.certificates()
         try CertificateDates.check(nextCertificates, inUse: observer.certificates.value, at: Int64(UnixTime.now.seconds))
         guard !credentials.tokens.isEmpty || admin.tokens.value.isEmpty else {
-            throw NodeError("without a token, any client that can reach the admin port could use it; restart the node to allow that")
+            throw NodeError(
+                "the admin tokens cannot be removed at runtime, because that would open the admin port to any client; restart the node")
         }
         guard (next.mysqlAuthority != nil) == hasMySQLAuthority else {
             throw NodeError("--mysql-tls-ca cannot be added or removed at runtime; restart the node")

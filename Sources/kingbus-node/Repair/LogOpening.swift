@@ -28,7 +28,7 @@ struct LogOpening: Sendable {
         }
     }
 
-    private static func unusable(_ error: LogError) -> NodeError { NodeError("the data directory cannot be used: \(error)") }
+    private static func unusable(_ error: LogError) -> NodeError { NodeError("the node cannot start: \(error)") }
 
     /// - Returns: nil if the process received SIGTERM or SIGINT while it repaired the log.
     /// - Throws: ``NodeError`` if the directory cannot be used. The message says how to bring the node back.
@@ -76,7 +76,7 @@ struct LogOpening: Sendable {
             ? "This node was the only member, so no other copy exists. To start over with the binlogs that the upstream still has, move "
                 + "the data directory away"
             : PeerAdmission.newBeginning(name: configuration.name, address: "\(configuration.peerAdvertise)")
-        return NodeError("the data directory cannot be used: \(error)\(reason). \(way)", exitCode: 65)
+        return NodeError("the node's data directory cannot be used: \(error)\(reason). \(way)", exitCode: 65)
     }
 
     // MARK: - Repairing
@@ -132,7 +132,8 @@ struct LogOpening: Sendable {
                 if failure.isPurged {
                     guard damage.mayBeLeftOut else {
                         throw refusal(
-                            damage.error, isAlone: false, "; the cluster has purged that segment, and its entries may have differed here")
+                            damage.error, isAlone: false,
+                            "; the cluster has purged that segment, and this node's copy may have differed from the cluster's")
                     }
                     logger.notice("skipping the damaged segment, because the cluster has already purged it: \(failure)")
                     return try damage.leaveOut()

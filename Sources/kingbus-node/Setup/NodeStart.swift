@@ -34,7 +34,7 @@ struct NodeStart {
         guard var log = try await opening.open() else { return nil }
         guard log.recovered.identity.name == configuration.name else {
             let name = log.recovered.identity.name
-            let way = log.recovered.state == nil ? "remove it, since it holds no events yet" : "start with --name \(name)"
+            let way = log.recovered.state == nil ? "remove the directory, since it holds no events yet" : "start with --name \(name)"
             throw NodeError("the data directory \(log.directory) belongs to the node '\(name)', not '\(configuration.name)'; \(way)")
         }
         if configuration.forcesNewCluster, try await ForcedCluster(configuration: configuration, logger: logger).carryOut(on: log) {

@@ -21,7 +21,7 @@ extension IntegrationTests {
             try scene.compareCatalog()
 
             try await scene.grant("SELECT")
-            #expect(try await scene.checkGrants() == "definitions are on for canal\n")
+            #expect(try await scene.checkGrants() == "queries of table definitions are on for canal\n")
             try scene.compareAllDefinitions(except: nil)
             try await scene.followGoMySQL()
             try scene.compareOtherForms()

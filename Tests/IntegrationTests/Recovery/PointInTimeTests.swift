@@ -71,7 +71,7 @@ extension IntegrationTests {
             try await site.expectPitrRefusal("no transaction at or after that time", ["--until", "2099-01-01"])
             try await site.expectPitrRefusal("already executed GTIDs listed in --skip", cut + ["--skip", site.gtid(afterBackup: -1)])
             try await site.expectPitrRefusal("not before the recovery point", cut + ["--skip", accident.drop])
-            try await site.expectPitrRefusal("a relative time moves with each run", ["--until", "-1s"], code: 64)
+            try await site.expectPitrRefusal("a relative --until cannot be used with --run", ["--until", "-1s"], code: 64)
             try await site.expectPitrRefusal("rejected the login", cut + ["--replica-user", "nobody"], code: 77)
 
             try await site.onSpare("CREATE USER weak@'127.0.0.1'; GRANT SELECT, REPLICATION CLIENT ON *.* TO weak@'127.0.0.1'")

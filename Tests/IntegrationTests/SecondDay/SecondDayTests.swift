@@ -99,7 +99,8 @@ extension IntegrationTests {
             try await site.servers[1].start()
             let colleague = try await site.control(["-c", "./old", "rotate", "servers", "--yes"], as: "bob")
             #expect(
-                colleague.status == .code(2) && colleague.text.contains("get it from the operator"), "\(colleague.text)\(colleague.errors)")
+                colleague.status == .code(2) && colleague.text.contains("get the password from the operator"),
+                "\(colleague.text)\(colleague.errors)")
             try await site.succeed("-c", "shop", "rotate", "servers", "--yes")
             #expect(site.secret("shop/kingbus.password") == new && site.folder.text("shop/user.sql").contains(new))
             #expect(try await site.reads(server, password: new))
@@ -163,7 +164,9 @@ extension IntegrationTests {
                 $0.text.contains("\(site.hosts[2]) does not have the same admin token as")
             }
             let plan = try await site.control(["apply", "shop/shop.yaml", "--dry-run"])
-            #expect(plan.status == .code(2) && plan.text.contains("node \(site.hosts[2]) rejects this token"), "\(plan.text)\(plan.errors)")
+            #expect(
+                plan.status == .code(2) && plan.text.contains("node \(site.hosts[2]) rejects the admin token"),
+                "\(plan.text)\(plan.errors)")
             try await site.install(on: site.hosts[2])
             try await site.waitUntilHealthy()
         }

@@ -44,7 +44,7 @@ extension IntegrationTests {
             let both = try site.folder.write(site.folder.text("ca.pem") + site.folder.text("shop/ca.pem"), to: "both.pem")
             try await reload(site, [site.servers[1]], days: 300, host: "127.0.0.9")
             let partial = try await apply(site, trusting: both)
-            #expect(partial.status == .code(2) && partial.errors.contains("failed or cannot be tested on db2"), "\(partial.errors)")
+            #expect(partial.status == .code(2) && partial.errors.contains("could not be tested successfully on db2"), "\(partial.errors)")
             try await expectFormerFileToWork()
 
             try await reload(site, [site.servers[1]], days: 300)
@@ -53,7 +53,7 @@ extension IntegrationTests {
             func expectNoUntestedRule(sourceLocation: SourceLocation = #_sourceLocation) async throws {
                 let untested = try await apply(site, trusting: site.folder.path("ca.pem"))
                 #expect(
-                    untested.status == .code(2) && untested.errors.contains("from the MySQL servers are not stored"), "\(untested.errors)",
+                    untested.status == .code(2) && untested.errors.contains("from the MySQL servers are not saved"), "\(untested.errors)",
                     sourceLocation: sourceLocation)
                 #expect(try await !site.succeed("-c", "shop", "export").contains("\ntls:"), sourceLocation: sourceLocation)
             }

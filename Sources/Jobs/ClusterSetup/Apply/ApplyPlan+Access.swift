@@ -35,7 +35,8 @@ extension ApplyPlan {
                     try await client.request(API.changePassword, PasswordChange(name: name, password: password.text))
                 }
             }
-            add(user.definitions == known?.definitions ?? false ? [] : ["user \(name): definitions \(user.definitions ? "on" : "off")"]) {
+            let change = "user \(name): \(user.definitions ? "allow" : "forbid") queries of table definitions"
+            add(user.definitions == known?.definitions ?? false ? [] : [change]) {
                 () throws(ToolError) in
                 try await client.request(API.setDefinitions(name), DefinitionsChange(enabled: user.definitions))
             }
@@ -77,7 +78,7 @@ extension ApplyPlan {
     mutating func password(in path: String?, of user: String, at server: String?, isNeeded: Bool) async throws(ToolError) -> Password? {
         guard let path, mayChange else { return nil }
         guard access(path, F_OK) == 0 || isNeeded && !isDryRun else {
-            warnOnce("\(path) does not exist, so that password is not compared")
+            warnOnce("\(path) does not exist, so the password was not compared with the cluster's")
             return nil
         }
         let text = try SecretFile.read(path)

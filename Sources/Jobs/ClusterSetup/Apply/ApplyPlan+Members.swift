@@ -30,12 +30,14 @@ extension ApplyPlan {
                     additions.append(MemberAddition(name: node.name, peer: "\(node.peer)"))
                 } else if member == nil {
                     warnings.append(
-                        "\(address) is not a member's address, and no node responds there; install the node's bundle, and start the node")
+                        "\(address) is not a member's address, and no node responds there; "
+                            + "on that host, run kingbus-node install with the node's bundle file, and start the node")
                 } else if let member, error.has(.unauthorized) {
-                    warnings.append("node \(member.name) rejects this token; install the node's latest bundle")
+                    warnings.append("node \(member.name) rejects the admin token; install the node's latest bundle from kingbus-ctl init")
                     isIncomplete = true
                 } else if let member, error.isTemporary || !member.reachable {
-                    warnings.append("node \(member.name) does not respond; if it has lost its data, start it, and run the command again")
+                    warnings.append(
+                        "node \(member.name) does not respond; if it has lost its data, start it anyway, and run the command again")
                     silentMembers.append(member.name)
                 }
                 guard member == nil, additions.last?.peer != NodeAddress(admin: address, among: addresses).map({ "\($0.peer)" }) else {
@@ -55,7 +57,8 @@ extension ApplyPlan {
         // Files of release 0.6.0 may name only some members, and are applied with --prune.
         let remaining = status.members.count + additions.count { $0.rejoin != true } - others.count
         if prunes, remaining < min(status.members.count, 3) {
-            warnings.append("the file lists only \(remaining) of the nodes, so none is removed; use kingbus-ctl members remove for that")
+            warnings.append("the file lists only \(remaining) of the nodes, so none is removed; "
+                + "to shrink the cluster, use kingbus-ctl members remove")
             others = []
         }
         func planNextRemoval(in plan: inout ApplyPlan) {
@@ -69,7 +72,7 @@ extension ApplyPlan {
         for addition in additions {
             let change =
                 addition.rejoin == true
-                ? "it has lost its data; copy the cluster log to it again" : "add it, and wait until it has copied the cluster log"
+                ? "it has lost its data, and will receive the cluster log again" : "add it, and wait until it has copied the cluster log"
             changesChannels = true
             add(["node \(addition.name): \(change)"]) { [client, report] () throws(ToolError) in
                 // The name is free when its former owner has been silent for some seconds.

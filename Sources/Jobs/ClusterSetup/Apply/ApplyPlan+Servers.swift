@@ -71,7 +71,7 @@ extension ApplyPlan {
             failure.message = "\(addition.name): \(error.message)"
             if error.has(.accessDenied), known != nil, addition.password != nil {
                 failure.message = "\(addition.name) rejects the password in the password file, so the cluster keeps the stored password"
-                failure.hint = "a delayed replica applies a password change late; run the command again when it has"
+                failure.hint = "if the server is a delayed replica, run the command again after it has applied the password change"
             } else if error.has(.accessDenied) {
                 failure.hint =
                     "run user.sql on the primary and wait until all replicas have applied it, or correct the password-file; "
@@ -113,7 +113,10 @@ extension ApplyPlan {
                 && (server.role != .replica || untestedReplicas.contains(server.name))
         }.map(\.name)
         untestedReplicas = away
-        warnings += away.map { "\($0) is not replicating; run the command again when it is" }
+        warnings += away.map { (name: String) -> String in
+            "\(name) is skipped when the replicas are reconfigured: it is not replicating, did not respond, or refused the check; "
+                + "run the command again when kingbus-ctl servers list shows it as a replica without problems"
+        }
         isIncomplete = isIncomplete || !away.isEmpty
         add(["replicas: apply the file's node list and TLS settings"]) { [client, report, replicationTLS] () throws(ToolError) in
             let answer = try await client.call(API.servers)
@@ -161,8 +164,8 @@ extension ApplyPlan {
         }
         throw ToolError(
             .failure, "\(replica.join.addition.name) has transactions that \(primary.join.addition.name) does not have: \(errant.brief)",
-            hint: "if it belongs to this replica set, omit it from the file, and add it later with servers add --clone; if these "
-                + "transactions change no data, it is enough to inject an empty transaction for each GTID on the primary",
+            hint: "if it belongs to this replica set, omit it from the file, and add it later with servers add --clone. If these "
+                + "transactions change no data, you can instead inject an empty transaction for each GTID on the primary",
             apiCode: .ownTransactions)
     }
 

@@ -30,7 +30,8 @@ extension ApplyPlan {
         }
         for path in [tls.servers, tls.replicas].compactMap({ $0?.authority }) where (try? TextFile.read(path))?.contains("\0-") == true {
             warnOnce(
-                "\(path) contains a NUL byte (MySQL's own ca.pem ends with one), which hides the next certificate; remove it: tr -d '\\0'")
+                "\(path) contains a NUL byte (MySQL's own ca.pem ends with one), so the certificate after it is ignored; "
+                    + "remove the byte with tr -d '\\0'")
         }
         let beginsToRequire = tls.isRequired && !present.isRequired
         changesChannels = changesChannels || beginsToRequire || tls.ofReplicas != nil && tls.ofReplicas != present.ofReplicas
@@ -65,8 +66,9 @@ extension ApplyPlan {
 
     private mutating func withhold(_ direction: String, untestedAt names: [String]) {
         warnings.append(
-            "the TLS settings for connections \(direction) the MySQL servers are not stored, because they failed or cannot be tested on "
-                + "\(Wording.list(names)); fix the problem, and run the command again")
+            "the new TLS settings for connections \(direction) the MySQL servers are not saved in the cluster, because they could not "
+                + "be tested successfully on \(Wording.list(names)); see the other warnings and kingbus-ctl servers list, "
+                + "then run the command again")
         isIncomplete = true
     }
 

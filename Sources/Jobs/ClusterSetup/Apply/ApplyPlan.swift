@@ -80,7 +80,7 @@ struct ApplyPlan {
 
     private mutating func planName(_ servers: ServersAnswer) throws(ToolError) {
         guard status.clusterName != file.name else { return }
-        let hint = "correct the keys cluster and nodes in the file"
+        let hint = "correct 'cluster' and 'nodes' in the configuration file"
         if let name = status.clusterName {
             throw ToolError(.failure, "the nodes belong to the cluster \(name), not \(file.name)", hint: hint, apiCode: .otherCluster)
         }
@@ -132,7 +132,7 @@ struct ApplyPlan {
         let present = try await client.call(API.archive)
         // A new archive must not begin without its key.
         if isDryRun || setup.isSamePlace(as: present.url) {
-            for path in setup.leaveOutMissingFiles(keeping: present.url) { warnOnce("\(path) does not exist, so it is not compared") }
+            for path in setup.leaveOutMissingFiles(keeping: present.url) { warnOnce("\(path) does not exist, so it is skipped") }
         }
         let (command, wanted) = (setup, try await setup.change(client))
         let url = wanted.url.flatMap { try? StoreURL(parsing: $0).description }

@@ -140,6 +140,6 @@ extension StoreCredentials {
     var warningIfStored: String? {
         guard sessionToken != nil else { return nil }
         return "the access key has a session token, so it is temporary: archiving stops when it expires. Only credentials that the nodes "
-            + "obtain themselves are renewed; use --no-credentials for that"
+            + "obtain from their own environment are renewed; to use those, specify --no-credentials"
     }
 }

@@ -125,8 +125,8 @@ struct Attachment {
                 + " re-clone the server from another replica only if the primary does not have these transactions either"
         }
         let advice =
-            "it has the errant transactions \(own); re-clone it from another replica; or, if they only created accounts, drop the accounts"
-            + " that also exist on the primary, and remove the transactions from gtid_executed: "
+            "it has the errant transactions \(own); re-clone it from another replica. Alternatively, if these transactions only created"
+                + " accounts, drop the accounts that also exist on the primary, and remove the transactions from gtid_executed: "
         // A server that applies transactions soon has more than this set, and would apply them a second time after the reset.
         guard replica.facts.channel?.isApplying != true else {
             let word = ReplicationWords(of: replica.facts.release).replica

@@ -35,7 +35,8 @@ struct CertificateDetour: Sendable {
             return command(["servers", "add", login.name, Self.unverified(login.url).withoutPassword, "--yes"] + (password ?? []))
         }
         let apply = "kingbus-ctl apply \(invocation.clusterFile.map(ShellText.word) ?? "FILE")"
-        return "A failover is blocked until then. Alternatively, let the leader connect without verifying the certificate of "
+        return "A failover is blocked until the certificate is accepted. "
+            + "Alternatively, let the leader connect without verifying the certificate of "
             + "\(Wording.list(failed.map(\.name))); after the renewal, you must run \(apply) to enable verification again. "
             + "To connect without verification, run: \(additions.joined(separator: " && "))"
     }

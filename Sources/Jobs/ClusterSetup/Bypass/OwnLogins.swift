@@ -31,7 +31,7 @@ struct OwnLogins: Sendable {
         if all.isEmpty {
             let reason =
                 "without a node or the cluster configuration file, it is unknown whether the URLs include all failover candidates"
-            guard isForced else { throw ToolError(BypassRefusal(.unsafe, reason, hint: "If they do, add --force.")) }
+            guard isForced else { throw ToolError(BypassRefusal(.unsafe, reason, hint: "If the URLs include all of them, add --force.")) }
             warnings.append(reason)
         }
         let named = servers.named.map { login in

@@ -204,7 +204,8 @@ package struct CloneCopy {
                 }
             } catch {
                 guard error.code != .unsupported else {
-                    throw ToolError(.failure, "the clone failed: \(error.reason)", hint: "fix the problem, and run the command again")
+                    throw ToolError(
+                        .failure, "the clone failed: \(error.reason)", hint: "correct the cause of this error, and run the command again")
                 }
                 reason = error.reason
             }
@@ -215,7 +216,7 @@ package struct CloneCopy {
     /// Sets the recipient back if it still has its data, and returns the error.
     private func failure(_ reason: String, of recipient: CloneSubject, behind barrier: WriteBarrier) -> ToolError {
         let facts = recipient.facts
-        let hint = "fix the problem, and run the command again"
+        let hint = "correct the cause of this error, and run the command again"
         endWaitingCommits(behind: barrier)
         guard let session = try? connect().session, let now = try? CloneSubject(of: session.connection),
             (try? session.query(

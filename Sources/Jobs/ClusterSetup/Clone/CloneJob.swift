@@ -171,7 +171,7 @@ package struct CloneJob: PlannedJob {
         let subject = try session.read(CloneSubject.init(of:))
         try subject.check(asDonor: donor.name, in: session)
         guard subject.facts.serverUUID == donor.serverUUID else {
-            throw ToolError(.failure, "this host and the nodes reach different servers at \(donor.address)")
+            throw ToolError(.failure, "the donor's address \(donor.address) leads to a different server from this host than from the nodes")
         }
         return (donor.name, login, replicaTLS?.atLeast(LinkTLS(of: url)) ?? LinkTLS(of: url), subject.plugins)
     }

@@ -43,13 +43,13 @@ struct CloneSubject {
             return refuse(.serverExists, "the name \(name) belongs to a running server at \(named.address)", "choose another name")
         }
         if let use = otherUse(among: servers.servers.map(\.serverUUID) + [status.serverUUID ?? ""], isRegistered: same != nil, status) {
-            return refuse(.inUse, use, "check the address; if the server is no longer needed for that purpose, stop that use first")
+            return refuse(.inUse, use, "check the address; to overwrite this server, first take it out of service")
         }
         // Its clients may connect only now and then.
         if !facts.isReadOnly, !databases.isEmpty, case let own = surplus(status), !own.isEmpty {
             return refuse(
                 .inUse, "it is writable, and has transactions that the cluster does not have: \(own.brief)",
-                "check the address; if its data is no longer needed, run on it: SET GLOBAL read_only = ON")
+                "check the address; if the server's data is no longer needed, run on it: SET GLOBAL read_only = ON")
         }
         let others = status.replicas.filter { $0.serverUUID != nil && $0.serverUUID != facts.serverUUID }.map(\.serverID)
         if (others + [status.serverID, status.upstream.serverID].compactMap(\.self)).contains(facts.serverID) {

@@ -30,7 +30,8 @@ extension AdminClient {
         try await request(API.removeServer(server.name))
         let reset = ["super_read_only", "skip_replica_start"].map { "RESET PERSIST IF EXISTS \($0)" }.joined(separator: "; ")
         return [
-            "it was left unchanged (\(reason)), so it starts read-only until you run on it: \(isLast ? "RESET REPLICA ALL; " : "")\(reset)"
+            "the server's settings were not reverted (\(reason)), "
+                + "so it starts read-only until you run on it: \(isLast ? "RESET REPLICA ALL; " : "")\(reset)"
         ]
             + (isLast
                 ? ["its commits wait for semi-sync ACKs until it restarts, or you run on it: SET GLOBAL rpl_semi_sync_source_enabled = OFF"]

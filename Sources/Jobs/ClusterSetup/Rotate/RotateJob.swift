@@ -76,7 +76,7 @@ package struct RotateJob: PlannedJob {
         if passwords.contains(.servers) {
             guard file != nil else {
                 throw ToolError(
-                    .usage, "there is no file to save the new password in, and a bypass needs that password",
+                    .usage, "there is no file to save the new password in, and kingbus-ctl bypass needs that password",
                     hint: "specify a file with --password-file")
             }
             try await planServers(servers)
@@ -87,7 +87,8 @@ package struct RotateJob: PlannedJob {
         }
         guard passwords.contains(.replicas) else { return }
         changes.append(
-            "\(ClusterSettings.serverUser): change the replicas' password for the nodes, and close all other sessions that used the old one"
+            "\(ClusterSettings.serverUser): change the password with which the replicas log in to the nodes, "
+                + "and close all other sessions that used the old one"
         )
         let registered = servers.servers.map(\.serverUUID)
         let others = status.replicas.filter { $0.user == ClusterSettings.serverUser && !registered.contains($0.serverUUID ?? "") }
@@ -128,11 +129,11 @@ package struct RotateJob: PlannedJob {
             let advice =
                 hasPassword
                 ? "share \(file) with the other operators"
-                : "get it from the operator who started the change, or run: kingbus-ctl rotate servers"
+                : "get the password from the operator who started the change, or run: kingbus-ctl rotate servers"
             if behind.isEmpty { changed.append(.servers) }
             lines.append(
                 behind.isEmpty
-                    ? "the Kingbus account has a new password on all servers; a bypass needs it, so \(advice)"
+                    ? "the Kingbus account has a new password on all servers; kingbus-ctl bypass needs it, so \(advice)"
                     : "the old password still works, because the new one has not reached \(Wording.list(behind)); "
                         + "when it has, run: kingbus-ctl rotate servers")
         }
