@@ -111,7 +111,7 @@ struct BinlogInspect: ParsableCommand {
     @Option(
         help: ArgumentHelp(
             "Mask the values of these columns (comma-separated), all values in statements that change rows, and the password hashes of "
-                + "database accounts. With --redact passwords, only the last two are masked. May be repeated.",
+                + "database accounts. --redact passwords masks only the statement values and the hashes. May be repeated.",
             valueName: "columns"))
     var redact: [String] = []
 
@@ -134,12 +134,12 @@ struct BinlogInspect: ParsableCommand {
     @Flag(
         name: [.long, .customLong("verify-binlog-checksum")],
         help: """
-            Verify checksums, positions, structure, log entries and their chain, and that no transaction is duplicated or missing between \
+            Verify checksums, positions, structure and a node's Raft log entries, and that no transaction is duplicated or missing between \
             two files. Gaps in a server's GTIDs are reported. With --since or --until, the inputs must cover the entire time range.
             """)
     var verify = false
 
-    @Flag(help: "Also print a data directory's entries after its last known commit, marked as uncommitted.")
+    @Flag(help: "From a node's data directory, also print the events that the cluster is not known to have committed, marked as such.")
     var uncommitted = false
 
     @Option(
@@ -236,7 +236,7 @@ struct BinlogInspect: ParsableCommand {
         }
         guard cluster == nil || inputs.isEmpty else { throw ValidationError("--cluster finds the log automatically; omit the inputs") }
         guard cluster != nil || !inputs.isEmpty else {
-            throw ValidationError("no input; specify a file, a data directory, - for stdin, or a cluster with -c")
+            throw ValidationError("no input; specify a file, a node's data directory, - for stdin, or a cluster with -c")
         }
         for input in inputs + [schema].compactMap(\.self) where MySQLURL.isURL(input) {
             do { _ = try MySQLURL(parsing: input) } catch { throw ValidationError(error.reason) }
@@ -253,7 +253,7 @@ struct BinlogInspect: ParsableCommand {
             throw ValidationError("unknown --statement-charset '\(statementCharset)'; use MySQL's name, such as latin1 or cp1251")
         }
         if follow, uncommitted {
-            throw ValidationError("--follow prints only committed entries, because others may still be removed; omit --uncommitted")
+            throw ValidationError("--follow prints only committed events, because uncommitted ones may be discarded; omit --uncommitted")
         }
     }
 

@@ -196,7 +196,7 @@ struct Inspection: ~Copyable {
             } catch {
                 guard files.isUnfinishedEnd(error, of: file) else { throw error }
                 guard options.showsUncommitted else { return }
-                return note(.logEnd, "the last log entry is still being written, or was never finished: \(error)")
+                return note(.logEnd, "the last Raft log entry is still being written, or was never finished: \(error)")
             }
         }
         if !writer.isDone { try files.finish() }
@@ -334,7 +334,7 @@ struct Inspection: ~Copyable {
 
     private mutating func end(_ walk: inout FileWalk) throws(ToolError) {
         if walk.payloadLeft > 0, let entry = walk.entry {
-            throw walk.reader.damage("the file ends inside entry \(entry.header.index)")
+            throw walk.reader.damage("the file ends inside Raft log entry \(entry.header.index)")
         }
         if walk.eventCount == 0 { throw walk.reader.damage("the file ends before its FORMAT_DESCRIPTION event") }
         split = walk.splitTransaction

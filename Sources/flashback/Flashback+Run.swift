@@ -89,7 +89,7 @@ extension Flashback {
         let held = try access.ask(as: "flashback", for: "--not-in", logLevel: logLevel) { client async throws(ToolError) in
             try await client.committedSet()
         }
-        notice("\(held.leader), the leader of term \(held.term), has committed \(held.gtidSet), up to entry \(held.index)")
+        notice("\(held.leader), the leader of term \(held.term), has committed \(held.gtidSet), up to Raft log entry \(held.index)")
         guard let upstream = held.upstream else { return (held.gtidSet, []) }
         let warning =
             "the cluster still replicates from \(upstream): if that server wrote the input, the cluster may soon receive the missing "

@@ -11,7 +11,8 @@ extension Flashback {
         let engine = try engine()
         let hasOnlyGTIDFilter = engine.rows.isEmpty && engine.transactions.excluded == nil && !engine.selectsPartOfLog
         guard !inputs.isEmpty || mode == .repair || target.wholeRows else {
-            throw ValidationError("specify a binlog file, a data directory, - for stdin, or a server with --repair mysql://user@host")
+            throw ValidationError(
+                "specify a binlog file, a node's data directory, - for stdin, or a server with --repair mysql://user@host")
         }
         if mode == .repair || target.wholeRows, let url = target.url { try validateRepair(engine, at: url) }
         guard mode == .repair || position == nil && cluster == nil else {

@@ -78,8 +78,8 @@ struct Flashback: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Undo the transactions that are missing from the cluster with these admin addresses. They must be the last transactions in "
-                + "the binlog.",
+            "Undo a former primary's transactions that are missing from the cluster at these admin addresses. They must be the last "
+                + "transactions in the binlog.",
             valueName: "url,…"))
     var notIn: String?
 
@@ -92,7 +92,7 @@ struct Flashback: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Memory to use in addition to the largest event and its reversal. Larger compressed transactions use a temporary file.",
+            "Memory to use in addition to the largest event and its reversal. Compressed transactions that exceed it use a temporary file.",
             valueName: "size"))
     var maxMemory = ByteCount(64 << 20)
 
@@ -107,7 +107,7 @@ struct Flashback: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "A SQL dump with the table definitions at the start of the inputs, if the binlog does not show them before an ALTER TABLE.",
+            "An SQL dump with the table definitions at the start of the inputs, if the binlog does not show them before an ALTER TABLE.",
             valueName: "file or URL"))
     var oldSchema: String?
 

@@ -12,7 +12,7 @@ enum HelpText {
         Later changes are kept. Rows that cannot be reverted safely are skipped and listed in a file.
 
           --repair URL          The primary: mysql://user@host:port. Its binlog is read, unless you also
-                                specify files, a data directory, an archive, or a cluster with -c NAME.
+                                specify files, a node's data directory, an archive, or a cluster (-c NAME).
           --since, --until TIME -15m, 14:05 or '2026-11-21 08:00:00'; in UTC without --time-zone.
           --table DB.TABLE      Only changes to this table.
           --became CONDITION    Only rows that match after an UPDATE but not before, such as 'price=0'.
@@ -54,7 +54,7 @@ enum HelpText {
         names. A binlog has them only with binlog_row_metadata=FULL (MySQL's default is MINIMAL); otherwise add --schema. Triggers \
         fire again when the SQL runs, although the binlog already contains their effects. A binlog file does not fire triggers.
 
-        Only the committed transactions of a data directory are undone. For XA transactions, --since and --until compare the time of \
+        From a node's data directory, only committed transactions are undone. For XA transactions, --since and --until use the time of \
         the XA COMMIT; --gtid and --exclude-gtid accept the GTID of the XA COMMIT or of the XA PREPARE. An XA transaction cannot be \
         undone if the inputs contain neither its XA COMMIT nor its XA ROLLBACK.
 

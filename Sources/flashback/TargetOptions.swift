@@ -38,14 +38,14 @@ struct TargetOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "With --repair: keep (keep rows that triggers added to an audit trail), undo (undo all trigger effects) or fire (fire "
-                + "triggers during the repair, and keep their earlier effects). (default: keep)", valueName: "action"))
+            "With --repair: how to treat triggers. keep: keep the rows that triggers added to an audit trail. undo: undo all trigger "
+                + "effects. fire: fire triggers during the repair, and keep their earlier effects. (default: keep)", valueName: "action"))
     var triggers: TriggerRule?
 
     @Flag(
         help: ArgumentHelp(
-            "Continue even if the binlog does not contain the child rows changed by ON DELETE CASCADE or SET NULL, or if SQL "
-                + "or binlog output may cascade to rows that are not selected."
+            "Continue even if the binlog does not contain the child rows changed by ON DELETE CASCADE or SET NULL, or if applying "
+                + "the SQL or binlog output may cascade to rows that are not selected."
         ))
     var ignoreCascades = false
 
@@ -78,8 +78,8 @@ struct TargetOptions: ParsableArguments {
 
     @Flag(
         help: ArgumentHelp(
-            "With --repair: continue even if the server's binlog does not show the later history of the rows, such as after a TRUNCATE or "
-                + "another statement without row images, or on a copy. Only the current values are then compared."))
+            "With --repair: continue even if the server's binlog does not show the later history of the rows, and compare only their "
+                + "current values. For example after a TRUNCATE or another statement without row images, or on a copy of the server."))
     var trustValues = false
 
     @Option(
@@ -99,8 +99,8 @@ struct TargetOptions: ParsableArguments {
 
     @Flag(
         help: ArgumentHelp(
-            "Print the plan; change no rows, and write no output. --whole-rows also undoes everything in one transaction, and "
-                + "rolls it back."))
+            "Print the plan; change no rows, and write no output. With --whole-rows, also test the undo in one transaction that is "
+                + "rolled back."))
     var dryRun = false
 
     @Flag(

@@ -58,7 +58,7 @@ import Testing
         try killed.write(commit: 1)
         let verdict = try UndoEngine(output: .binlog).examine(namesSegment ? try killed.segments : [killed.path]).verdict
         #expect(verdict.transactionCount == 0)
-        #expect(verdict.warnings.count { $0.contains("the events after entry 1 are skipped") } == 1)
+        #expect(verdict.warnings.count { $0.contains("the events after Raft log entry 1 are skipped") } == 1)
     }
 
     @Test func `a warning has only the beginning of a long GTID set`() throws {

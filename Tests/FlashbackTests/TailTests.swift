@@ -56,7 +56,9 @@ import Testing
         let verdict = try Self.verdict(Self.inserts("a", "a", "b", "a"), held: "1:3-4")
         #expect(verdict.outcome == .irreversible)
         #expect(verdict.blockers.map(\.gtid) == [Self.source + "4"])
-        #expect(verdict.blockers.map { $0.reason.contains("it changes `shop`.`a` after one that the cluster does not have") } == [true])
+        #expect(
+            verdict.blockers.map { $0.reason.contains("it changes `shop`.`a` after a transaction that the cluster does not have") }
+                == [true])
         #expect(try Self.verdict(Self.inserts("a", "a", "a"), held: "2-3").blockers.map(\.gtid) == [Self.source + "2", Self.source + "3"])
         // In another table, it is not known without a schema whether foreign keys connect them.
         let other = try Self.verdict(Self.inserts("a", "b"), held: "2")
@@ -70,7 +72,7 @@ import Testing
         let script = Self.inserts(first, first == "a" ? "b" : "a")
         let tied = try Self.verdict(script, held: "2", schema: tables + ", FOREIGN KEY (id) REFERENCES shop.a (id))")
         #expect(tied.blockers.map(\.gtid) == [Self.source + "2"])
-        #expect(tied.blockers.map { $0.reason.contains("by a foreign key) after one") } == [true])
+        #expect(tied.blockers.map { $0.reason.contains("by a foreign key) after a transaction") } == [true])
         let free = try Self.verdict(script, held: "2", schema: tables + ")")
         #expect(free.outcome == .reversible && Self.others(free).isEmpty)
     }

@@ -51,7 +51,7 @@ import Testing
             var (options, lines) = (options, [String]())
             options.logLine = { lines.append($0) }
             #expect(try Inspected([directory.path], options).error == nil)
-            return lines.filter { $0.contains("the events after entry 7 are skipped") }
+            return lines.filter { $0.contains("the events after Raft log entry 7 are skipped") }
         }
         #expect(try warnings(commit: 7).count == 1)
         #expect(try warnings(commit: 8).count == 1)
@@ -157,6 +157,6 @@ import Testing
         try FileManager.default.removeItem(atPath: "\(directory.path)/hardstate")
         let shown = try Inspected([directory.path], InspectOptions(showsUncommitted: true))
         #expect(shown.error == nil)
-        #expect(shown.comments.contains { $0.hasPrefix("# note: the last log entry is still being written, or was never finished") })
+        #expect(shown.comments.contains { $0.hasPrefix("# note: the last Raft log entry is still being written, or was never finished") })
     }
 }

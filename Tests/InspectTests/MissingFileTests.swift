@@ -123,7 +123,7 @@ import Testing
         file.progress.last = 4
         try remove(log, 0, 1)
         let error = #expect(throws: ToolError.self) { try files.next() }
-        #expect(error?.code == .failure && error?.reason == "entries 5 to 6 were purged before they could be read")
+        #expect(error?.code == .failure && error?.reason == "Raft log entries 5 to 6 were purged before they could be read")
     }
 
     @Test("a log that is followed must have its first file, too", arguments: [[0], [0, 1, 2, 3]])

@@ -40,6 +40,6 @@ import Testing
                 }
             }
         }
-        #expect(warning?.contains("retention may purge transactions") == true)
+        #expect(warning?.contains("retention may remove transactions") == true)
     }
 }

@@ -73,7 +73,7 @@ extension IntegrationTests {
             let refused = try await Self.flashback(["--check", "--output", "binlog", "--not-in", node.adminURL, file])
             #expect(refused.status == .code(3), "\(refused.errors)")
             #expect(refused.text.contains("the cluster still replicates from 127.0.0.1:\(upstream.port)"), "\(refused.text)")
-            let reason = "\(uuid):2: the cluster has this transaction, but it changes `fb`.`t` after one"
+            let reason = "\(uuid):2: the cluster has this transaction, but it changes `fb`.`t` after a transaction"
             #expect(refused.text.contains(reason), "\(refused.text)")
         }
 

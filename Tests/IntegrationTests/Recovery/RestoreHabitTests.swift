@@ -67,7 +67,7 @@ extension IntegrationTests {
             try await shop.waitUntilStored()
             let narrow = try await shop.restore(["shop.gifts", "--backup", dump] + shop.into).text
             let last = narrow.split(separator: "\n").suffix(8).joined(separator: "\n")
-            let notes = ["DROP TABLE `gift_tags`", "orders DROP gift", "shop.steps", "copies of shop.gifts do not include later row"]
+            let notes = ["DROP TABLE `gift_tags`", "orders DROP gift", "shop.steps", "copies of shop.gifts therefore lack later row"]
             #expect(notes.allSatisfy(last.contains), "\(narrow)")
 
             let words = try #require(narrow.split(separator: "\n").last).split(separator: " ").map { String($0.filter { $0 != "'" }) }

@@ -9,7 +9,7 @@ import ObjectStore
 
 /// The end of an archive, from which the data directory of a ``PrivateNode`` is made. All calls block.
 package struct ArchiveCopy: Sendable {
-    static let spaceHint: String = "use --temp-dir to specify a directory with space for three segments"
+    static let spaceHint: String = "use --temp-dir to specify a directory with space for three archived binlog files"
 
     let cluster: LostCluster
     private let keys: ArchiveKeys

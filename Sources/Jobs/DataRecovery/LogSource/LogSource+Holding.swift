@@ -18,7 +18,8 @@ extension LogSource {
         guard isCluster, !dialogue.isDryRun else { return try await body() }
         let request = HoldRequest(name: name, gtidSet: backup.compactText)
         let warn: @Sendable (ToolError) -> Void = {
-            dialogue.warn("failed to place a hold on the cluster log, so retention may purge transactions that this command needs: \($0)")
+            dialogue.warn(
+                "failed to suspend purging of the cluster log, so retention may remove transactions that this command needs: \($0)")
         }
         do throws(ToolError) { try await client.request(API.holdLog, request) } catch {
             if !error.has(.notFound, .membersTooOld, .leaderTooOld) { warn(error) }

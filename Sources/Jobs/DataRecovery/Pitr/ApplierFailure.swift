@@ -34,12 +34,14 @@ struct ApplierFailure {
         // An unknown account, role or grant.
         case 1133, 1141, 1147, 1396, 1410, 3162, 3523:
             return "the backup is missing the primary's accounts; specify its databases with --database, which skips account changes"
-        case 1298: return "the server's time zone tables are not loaded; load them with mysql_tzinfo_to_sql and sql_log_bin = 0" + again
-        case 1205: return "a client or a prepared XA transaction holds locks on the server" + again
+        case 1298:
+            return "the server's time zone tables are not loaded; load them with mysql_tzinfo_to_sql and sql_log_bin = 0, "
+                + "and run the command again"
+        case 1205: return "a client or a prepared XA transaction holds locks on the server; release them, and run the command again"
         // A duplicate or missing row, or a table or column that exists.
         case 1032, 1050, 1060, 1062:
             return "the backup does not match its GTID set, or is not fully loaded; take SQL dumps with \(PitrPlan.dumpCommand)" + again
-        default: return "fix the cause and run the command again"
+        default: return "fix the cause of this MySQL error, and run the command again"
         }
     }
 

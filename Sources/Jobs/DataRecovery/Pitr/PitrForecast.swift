@@ -40,8 +40,8 @@ struct PitrForecast {
             return []
         }
         return [
-            "the cluster log has statement-based changes, such as \(statement.shown); --database cannot detect what their triggers and"
-                + " functions change"
+            "the cluster log has statement-based changes, such as \(statement.shown); --database cannot detect which databases their"
+                + " triggers and stored functions change"
         ]
     }
 
@@ -135,7 +135,7 @@ struct PitrForecast {
         for statement in unknown { skip.insert(statement.gtid) }
         throw .refusal(
             "it is missing the XA transaction that \(rollback.shown) rolls back",
-            "the rollback changes no rows, so skip it with --skip \(skip.compactText)")
+            "the XA ROLLBACK changes no rows, so skip it with --skip \(skip.compactText)")
     }
 }
 

@@ -91,8 +91,8 @@ struct PitrPlan {
         guard lost.isEmpty else {
             throw .refusal(
                 "it is missing transactions that the cluster has purged: \(lost.briefText)",
-                "restore a newer backup; if they were skipped with kingbus-ctl upstream skip, choose a recovery point before them,"
-                    + " or accept their loss with --skip")
+                "restore a newer backup; if these transactions were skipped with kingbus-ctl upstream skip, choose a recovery point"
+                    + " before them, or accept their loss with --skip")
         }
     }
 
@@ -103,11 +103,11 @@ struct PitrPlan {
         let cause =
             errant.committed(at: server.facts.serverUUID).isEmpty
             ? "they came with the backup: another server committed them, for example a replica while mysqldump ran on it"
-            : "this server committed them; if a client or a scheduled event wrote to it, restore the backup again, and start the server"
-                + " with --super-read-only; MySQL itself commits a transaction on the first use of a MEMORY table"
+            : "this server committed them (MySQL itself commits one on the first use of a MEMORY table); if a client or a scheduled"
+                + " event wrote to the server, restore the backup again, and start the server with --super-read-only"
         throw .refusal(
             "it has errant transactions that the cluster does not have: \(errant.briefText)",
-            "\(cause); if they changed no data, continue with --accept-errant \(all.compactText)")
+            "\(cause); if the errant transactions changed no data, continue with --accept-errant \(all.compactText)")
     }
 
     /// The tables outside an earlier filter lack transactions that the server counts as executed.
@@ -115,7 +115,7 @@ struct PitrPlan {
         guard let used = server.usedFilter, used != filter else { return }
         throw .refusal(
             "it was recovered with \(used.optionText), so its other databases do not match its gtid_executed",
-            "continue with the same options; to recover other databases, restore the backup on an empty server")
+            "continue with the same --database options; to recover other databases, restore the backup on an empty server")
     }
 
     private func checkUnfinished() throws(ToolError) {

@@ -138,8 +138,8 @@ struct PitrReport: Encodable {
         if events.areDue { lines.append("Scheduled events will then run. To prevent that, first run: SET GLOBAL event_scheduler = OFF") }
         if !eventStatements.isEmpty {
             lines.append(
-                "Events that the recovery created or altered are disabled. If this server becomes the primary, enable the events"
-                    + " that were active:")
+                "Scheduled events that the recovery created or altered are disabled. If this server becomes the primary, enable"
+                    + " the events that were active:")
             lines.append(String(PastedSQL.text(of: eventStatements.map { $0 + ";" }).dropLast()))
         }
         return lines.map { $0 + "\n" }.joined() + tablesText

@@ -113,7 +113,7 @@ struct PitrRun {
     }
 
     private func interruption() -> ToolError {
-        dialogue.report("stopping: waiting for the server to finish the transactions in progress")
+        dialogue.report("stopping the recovery: waiting for the server to finish the transactions in progress")
         mysql.cancelBlockedAppliers()
         return ToolError(
             .failure, "the recovery was interrupted before \(mysql.endpoint) reached the recovery point",

@@ -26,8 +26,9 @@ extension RestoredServer {
         if let owner = ownerOfUUID(in: status, registered: registered, log: log) {
             throw .refusal(
                 "it has the same server_uuid as \(owner), so it may be that server",
-                "specify the server with the restored backup; only if you restored a copy of a data directory on this server, stop it,"
-                    + " remove auto.cnf, and start it with \(startOptions); if it has replicated since the restore, restore it again")
+                "specify the server with the restored backup; only if this is that server, restored from a copy of a MySQL data directory:"
+                    + " stop it, remove auto.cnf, and start it with \(startOptions); if it has replicated since the restore,"
+                    + " restore it again")
         }
         try checkPrivileges()
         try checkUse()

@@ -54,9 +54,9 @@ struct LostCluster: Sendable {
         guard let last = segments.last else {
             var error =
                 end.hole.map(ToolError.init)
-                ?? ToolError(.failure, file: store.location(of: "\(timeline)"), "the timeline has no entries yet")
+                ?? ToolError(.failure, file: store.location(of: "\(timeline)"), "this timeline of the archive is still empty")
             if hasLaterSegment {
-                error.hint = advisesRecover ? "to restore the partial segments after the gap, add --after-hole" : nil
+                error.hint = advisesRecover ? "to restore the newer transactions after the gap, add --after-hole" : nil
             } else if let other = (try? end.hiddenTransactions())?.last {
                 error.hint = "the archive has \(other); add timeline=\(other.timeline) to the URL"
             }
@@ -72,7 +72,7 @@ struct LostCluster: Sendable {
             }
         } catch { throw Self.withHint(error, isWanted: advisesRecover && error.code == .damaged) }
         guard (end.tails.last?.file.pieces.last?.chain ?? end.lastSegment?.name.chain) == ShortChain(state.chain) else {
-            throw ToolError(.damaged, file: last.path, "the last entry does not match the object's name")
+            throw ToolError(.damaged, file: last.path, "the object is corrupt: its last log entry does not match its name")
         }
         // The last closed segment may never have been read back, and the new cluster may append to it. So it is archived again, unless the
         // old cluster had recorded it: it was purged then, or is in an earlier timeline.
@@ -92,7 +92,7 @@ struct LostCluster: Sendable {
         guard isWanted, error.hint == nil else { return error }
         error.hint =
             "to restore up to the corrupt object, move that object out of the archive"
-            + (error.file.contains("/segments/") ? "; to restore the partial segments after it and leave a gap, add --after-hole" : "")
+            + (error.file.contains("/segments/") ? "; to restore the newer transactions and leave a gap, add --after-hole" : "")
         return error
     }
 

@@ -36,7 +36,8 @@ struct RecoverReport {
         let whole = "The archive has all of these transactions\(purged.isEmpty ? "" : " except the purged ones"). "
         let explanation =
             restored.isDetached
-            ? "The detached copy has no upstream and no registered servers. It serves these transactions, and never writes to the archive."
+            ? "With --detached, the new cluster has no upstream and no registered servers. It serves these transactions, and never "
+                + "writes to the archive."
             : (cluster.earlierHoles.isEmpty ? whole : "") + "Kingbus reads later transactions from the upstream, if its binlogs have them."
         return table.text + ([explanation] + warnings.map { "Warning: " + $0 }).map { "\n" + Wording.paragraph($0) }.joined()
     }
@@ -47,20 +48,24 @@ struct RecoverReport {
             warnings.append("the archive has a gap\(hole.withGTIDs), and no binlog client can read past it: \(hole.cause).")
         }
         if let hole = cluster.hole {
-            let later = cluster.hasLaterSegment ? " --after-hole restores the later partial segments instead." : ""
-            warnings.append("\(hole). The restore stops before this gap.\(later)")
+            let later: String =
+                cluster.hasLaterSegment
+                ? " To restore the newer transactions after the gap, add --after-hole. The gap then remains in the cluster log, and no "
+                    + "binlog client can read past it."
+                : ""
+            warnings.append("\(hole). The restore stops before this gap, and omits everything after it.\(later)")
         }
         warnings += cluster.hidden.map {
             "this timeline is missing \($0). To restore the other timeline, add timeline=\($0.timeline) to the URL."
         }
         if login.isTemporary {
-            warnings.append("the access key has a session token, so it is temporary. Replace it with kingbus-ctl archive set.")
+            warnings.append("the S3 access key has a session token, so it will expire. Set a permanent key with kingbus-ctl archive set.")
         }
         if !answering.isEmpty {
             warnings.append(
                 "something is listening at the addresses of \(answering.sorted().joined(separator: ", ")). If the old cluster is still "
-                    + "running, use --detached. Otherwise the primary disconnects the two clusters in turn, and each acknowledges commits "
-                    + "that the other does not have."
+                    + "running, use --detached. Without that option, the primary would disconnect the two clusters in turn, and each "
+                    + "cluster would acknowledge commits that the other does not have."
             )
         }
         guard !restored.isDetached else { return warnings }
@@ -96,13 +101,13 @@ struct RecoverReport {
         var steps = Self.startSteps(of: name, in: directory, secretFile: secretFile)
         if let step = login.nextStep { steps.append(step) }
         if case let commands = secretCommands, !commands.isEmpty {
-            steps.append((["Only if you created a new secret, set the stored credentials again:"] + commands).joined(separator: "\n"))
+            steps.append((["If you created a new secret file, set the stored credentials again:"] + commands).joined(separator: "\n"))
         }
         if hasKeys, settings.archive?.sealedKeys.isEmpty == true {
             steps.append("The archive ends before the encryption key was set. Set it again: kingbus-ctl archive set --key-file FILE.")
         }
         guard !restored.isDetached else {
-            return steps + ["Read from the detached copy, for example with kingbus-ctl pitr."]
+            return steps + ["Read from the new cluster, for example with kingbus-ctl pitr."]
         }
         if let primary = settings.failover.primary {
             let check: String =
@@ -112,7 +117,7 @@ struct RecoverReport {
                     + "should become the primary. Kingbus then completes the primary change; if that server is already writable, run "
                     + "kingbus-ctl servers adopt NAME."
             steps.append(
-                "The cluster is in maintenance for 7 days, so it makes no changes to any server. Check kingbus-ctl servers list. "
+                "The cluster is in maintenance for 7 days, so it makes no changes to any MySQL server. Check kingbus-ctl servers list. "
                     + "\(check) Then run kingbus-ctl maintenance off."
             )
         }

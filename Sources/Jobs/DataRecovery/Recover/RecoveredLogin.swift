@@ -46,7 +46,7 @@ struct RecoveredLogin {
             if isSame { sealed = nil }
             nextStep =
                 (isSame
-                    ? "The node uses the access key that the lost cluster had stored."
+                    ? "The node uses the S3 access key that the lost cluster had stored."
                     : "The node looks up its archive credentials in the same way as this command.")
                 + " To use a different access key:\nkingbus-ctl archive set --credentials-file FILE"
         }

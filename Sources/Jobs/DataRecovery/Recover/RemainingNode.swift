@@ -67,7 +67,8 @@ struct RemainingNode {
         guard !answering.isEmpty else { return nil }
         return
             "something is listening at the addresses of \(answering.sorted().joined(separator: ", ")). If these nodes are still running, "
-            + "continue only if this directory is a copy for another cluster. Otherwise two clusters can store different transactions."
+            + "continue only if this data directory is a copy for a separate cluster. If it is not, the old and the new cluster can "
+            + "store different transactions."
     }
 
     // MARK: - Changing
@@ -111,17 +112,17 @@ struct RemainingNode {
         guard !isDone else { return "\(name) is already the only member of its new cluster. Nothing was changed." }
         var text =
             "The node has all of these transactions. The other members may have stored and acknowledged later transactions. If the "
-            + "upstream still has them, Kingbus reads them from there. If not, they are lost. They can include commits that a semi-sync "
-            + "primary confirmed to its clients."
+            + "upstream still has them, Kingbus reads them from there. If not, they are lost, and the loss can include commits that "
+            + "a semi-sync primary confirmed to its clients."
         if isRunning { text += " kingbus-node is still running on this data directory; stop it first." }
-        if state.openRun != nil { text += " The incomplete transaction is aborted, and read again from its start." }
+        if state.openRun != nil { text += " The incomplete transaction will be discarded, and read again from its start." }
         if let url = state.settings.archive?.url { text += " The new cluster reads the archive \(url), but does not write to it yet." }
         return text
     }
 
     private static let archiveAdvice =
-        "Archiving is paused. If this cluster replaces the former cluster, run kingbus-ctl archive resume. If it is a copy, run "
-        + "kingbus-ctl archive off."
+        "Archiving is paused. If this cluster replaces the former cluster, run kingbus-ctl archive resume. If this cluster is only "
+            + "a copy, run kingbus-ctl archive off."
 
     var nextSteps: String {
         Wording.paragraph(

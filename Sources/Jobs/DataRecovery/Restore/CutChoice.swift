@@ -58,7 +58,8 @@ struct CutChoice {
             "nothing was changed: the cluster log has no DROP, TRUNCATE, dropped column or RENAME swap of \(selection.text)"
                 + " after this backup",
             hint: search.renaming.map { "\($0.text) renamed the table; to stop before that statement, add --before \($0.gtid)" }
-                ?? "check the spelling; if the incident was before the backup, use an older backup; or specify --before or --until")
+                ?? "check the table names, or specify the recovery point with --before or --until; if the incident was before the backup,"
+                    + " use an older backup")
     }
 
     /// Nil if there is none. Among several, only a person can choose.

@@ -132,7 +132,8 @@ struct RestoreReport: Encodable {
         text += (backup?.faultText ?? "") + TableShape.note(onRounded: roundedColumns)
         if !changedJSONColumns.isEmpty {
             text +=
-                "JSON is copied as text, so dates became strings, or long decimals became doubles: \(Wording.list(changedJSONColumns))\n"
+                "JSON is copied as text, so in these columns dates became strings, or long decimals became doubles: "
+                    + "\(Wording.list(changedJSONColumns))\n"
         }
         if !leftOut.isEmpty { text += "Skipped, because the backup stores no rows for these tables: \(Wording.list(leftOut))\n" }
         text += SkippedStatement.text(of: skippedStatements) + (backup?.omissionText.map { $0 + "\n" } ?? "")

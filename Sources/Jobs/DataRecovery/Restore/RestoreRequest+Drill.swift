@@ -74,13 +74,13 @@ extension RestoreRequest {
                 // Every reader of the status sees the record. MySQL's errors quote values of rows, and statements with password hashes.
                 _ = try await client?.request(API.recordDrill, report(path, reason.replacing(/(?s)\s'.*/, with: " …")))
             } catch {
-                dialogue.warn("the failed drill was not recorded: \(error)")
+                dialogue.warn("the cluster did not record the failed drill: \(error)")
             }
             throw ToolError(error.code, "the restore drill failed: \(reason)", hint: error.hint)
         }
         let summary = answer.map { $0.selections?.first { $0.selection == selection.recordName }?.summary ?? $0.summary }
         try dialogue.print(result: result) {
-            TerminalText.lines(result.text + (summary.map { "The cluster: \($0)\n" } ?? "With --from, no cluster records the result.\n"))
+            TerminalText.lines(result.text + (summary.map { "The cluster: \($0)\n" } ?? "With --from, the result is not recorded.\n"))
         }
     }
 

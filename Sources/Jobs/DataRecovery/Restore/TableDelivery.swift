@@ -155,8 +155,8 @@ struct TableDelivery {
         var notes: [String] = []
         if tables.contains(where: { $0.isSetAside }), grants?.has("REFERENCES") == false {
             notes.append(
-                "The --into account may not see the foreign keys of all tables. Foreign keys that the script does not list follow the"
-                    + " renamed table.")
+                "The --into account may not see the foreign keys of all tables. Any foreign key that the script does not list will"
+                    + " reference the renamed table, not the restored one.")
         }
         var (databases, objects) = ([String](), [(object: StoredObject, creating: [String])]())
         for database in (selection.databases ?? []).sorted() {

@@ -43,8 +43,8 @@ struct MovedRows {
         if let statement = rows.emptiedBy, keepsEmptying {
             ofDeletions.append(
                 Obstacle(
-                    reason: "without the DELETE, a later statement might have removed these rows of \(name): \(statement); to insert them "
-                        + "anyway, add --trust-values"))
+                    reason: "even without the DELETE, a later statement might have removed these rows of \(name): \(statement); to "
+                        + "insert them anyway, add --trust-values"))
         }
         if let statement = rows.nameReusedBy, let database = rows.database, let table = rows.table {
             warnings.append(

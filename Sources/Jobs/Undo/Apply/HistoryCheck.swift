@@ -51,7 +51,7 @@ struct HistoryCheck {
 
     private func unexecuted(_ name: String, way: String) -> String {
         "the binlog of \(target.name) does not show that the server executed \(name): run the command on the server that did, or "
-            + "exclude the transaction with --exclude-gtid; if this server is a copy that contains its changes, \(way)"
+            + "exclude the transaction with --exclude-gtid; if this server is a copy that contains the transaction's changes, \(way)"
     }
 
     /// Finds later transactions of other servers that have reversed a change in a table without a key. A run on a former primary leaves
@@ -91,7 +91,8 @@ struct HistoryCheck {
         return found.sorted { $0.key < $1.key }.map { name, numbers in
             let gtids = names[numbers.first] + (numbers.first == numbers.last ? "" : " up to \(names[numbers.last])")
             return "\(name.quoted) has no primary key, and another server already reverted selected changes to it in \(gtids): if an "
-                + "earlier run did that, also select its transactions, so that nothing is undone twice; if the application did, \(way)"
+                + "earlier flashback run reverted them, also select that run's transactions, so that nothing is undone twice; if the "
+                + "application reverted them, \(way)"
         }
     }
 }

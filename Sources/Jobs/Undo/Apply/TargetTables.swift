@@ -108,7 +108,7 @@ struct TargetTables {
     /// Queries the target for a plan that is undone while other sessions may write.
     init(_ summary: PlanSummary, of plan: Plan, on target: Target, _ rule: TriggerRule = .undo) throws(ToolError) {
         try self.init(summary, on: target, changes: true, rule)
-        if let reason = try runningSchemaChange() { block("\(reason): wait until it finishes, or use --repair with --triggers fire") }
+        if let reason = try runningSchemaChange() { block("\(reason): wait for the schema change, or use --repair with --triggers fire") }
         guardsForeignKeys = plan.keepsLaterRows || !summary.hasUncheckedRows
         let grants = try target.grants()
         if let name = triggered.first, let statement = grants.statementToApplyRowEvents(on: target) {
@@ -117,7 +117,7 @@ struct TargetTables {
                     + "run \(statement); or use --repair with --triggers fire")
         }
         if let name = inexact.first, let statement = grants.statementToApplyRowEvents(on: target) {
-            block("\(name.quoted) \(Self.inexactJSON). BINLOG statements can, but require a privilege: run \(statement)")
+            block("\(name.quoted) \(Self.inexactJSON). BINLOG statements can reproduce it, but require a privilege: run \(statement)")
         }
         let deletesRows = summary.statements.values.contains { $0.contains("DELETE") }
         // Some servers show the foreign keys of a table only to a user who may change its whole database.

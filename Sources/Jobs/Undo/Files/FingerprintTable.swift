@@ -68,7 +68,7 @@ struct FingerprintTable: ~Copyable {
     /// - Returns: The result of `body`, and the number of this mention.
     mutating func update<Result>(_ key: Chain, _ body: (inout Entry) -> Result) throws(ToolError) -> (result: Result, mention: UInt64) {
         guard let place = try seek(key) else {
-            throw ToolError(.failure, file: file.path, "found more changes than were counted earlier")
+            throw ToolError(.failure, file: file.path, "found more row changes than when the input was first read")
         }
         mentions += 1
         let bit = Self.bit(of: key)

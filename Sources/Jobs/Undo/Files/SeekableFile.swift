@@ -82,7 +82,7 @@ struct SeekableFile: ~Copyable {
             if result > 0 {
                 done += result
             } else if result == 0 {
-                throw ToolError(.damaged, file: path, offset: offset, "the file was truncated after it was checked")
+                throw ToolError(.damaged, file: path, offset: offset, "the file was truncated while flashback was using it")
             } else if errno != EINTR {
                 throw Self.systemError("cannot be read", path)
             }

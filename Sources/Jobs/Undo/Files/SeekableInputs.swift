@@ -175,7 +175,7 @@ extension FilePool {
         do { file = try RealFileSystem().open(path, .read) } catch { throw ToolError(.failure, file: path, error.reason) }
         return PooledFile(file, in: self) { () throws(LogError) in
             guard FileIdentity(path) == identity else {
-                throw LogError(.io, file: path, "the file was removed or replaced after it was checked", hint: "run the command again")
+                throw LogError(.io, file: path, "the file was removed or replaced while it was in use", hint: "run the command again")
             }
             return try RealFileSystem().open(path, .read)
         }

@@ -135,7 +135,7 @@ extension UndoEngine {
         let zoneAdvice =
             output == .sql || mode.comparesRows
             ? "the server's default time zone is used; specify another with --writer-time-zone"
-            : "set time_zone to that zone in the session that applies the output, for example with mysql --init-command"
+            : "set the same time_zone in the session that applies the output, for example with mysql --init-command"
         for table in findings.zonedTables.sorted() where writerZone == nil {
             verdict.warn(
                 "a generated column, index or CHECK constraint of \(table) depends on the time zone in which its rows were written, "

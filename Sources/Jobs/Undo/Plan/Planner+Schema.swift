@@ -21,7 +21,7 @@ extension Planner {
                 reason:
                     "SQL output requires the column names of \(name), which are not in the binlog (binlog_row_metadata was not FULL): "
                     + "add --schema",
-                needsSchema: true, table: TableName(table.map), outputAdvice: "; binlog output does not require them")
+                needsSchema: true, table: TableName(table.map), outputAdvice: "; binlog output does not require column names")
         }
         switch table.match {
         case .missing:

@@ -10,17 +10,17 @@ extension Planner {
         if undone.names.contains(table.name) {
             return refuseHeld(
                 at: offset, input,
-                "the cluster has this transaction, but it changes \(table.name) after one that the cluster does not have")
+                "the cluster has this transaction, but it changes \(table.name) after a transaction that the cluster does not have")
         }
         if let other = undone.relative(of: table) {
             return refuseHeld(
                 at: offset, input,
-                "the cluster has this transaction, but it changes \(table.name) (related to \(other) by a foreign key) after one that "
-                    + "the cluster does not have")
+                "the cluster has this transaction, but it changes \(table.name) (related to \(other) by a foreign key) after a "
+                    + "transaction that the cluster does not have")
         }
         if schema?.knowsForeignKeys != true {
             verdict.warn(
-                "transactions that the cluster has follow ones that it does not have, in other tables (first: \(table.name)): it is "
+                "later transactions, which are in the cluster log and are kept, changed other tables (first: \(table.name)): it is "
                     + "unknown whether foreign keys connect these tables (\(Cascades.advice(schema)))")
         }
     }

@@ -69,8 +69,8 @@ extension Preflight {
             Verdict.Blocker(
                 gtid: transaction.name, file: input.path, position: transaction.begin,
                 reason:
-                    "the server executed this transaction after the selected ones, and it may depend on them; select it too, or use "
-                    + "--apply --disable-log-bin if an earlier rewind already undid it"
+                    "this transaction was executed after the selected ones, and may depend on them; select it too, or use "
+                        + "--apply --disable-log-bin if an earlier rewind already undid it"
             ))
     }
 }

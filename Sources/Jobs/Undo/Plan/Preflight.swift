@@ -109,7 +109,8 @@ struct Preflight: ~Copyable {
         let path = file.path
         if file.isSingleSegment {
             planner.verdict.warn(
-                "\(path) is a segment outside of its data directory: it is read up to the last entry that it marks as committed")
+                "\(path) is a segment of the cluster log outside of its node's data directory: only the transactions that the file "
+                    + "itself marks as committed are read")
         } else if let omission = file.bounds?.omission {
             planner.verdict.warn(omission)
         }
@@ -133,7 +134,9 @@ struct Preflight: ~Copyable {
         if !isInLater, walk.reader.offset < start {
             throw ToolError(.usage, file: path, offset: walk.reader.offset, "the file ends before --start-position \(start)")
         }
-        if walk.payloadLeft > 0, let entry = walk.entry { throw walk.reader.damage("the file ends inside entry \(entry.header.index)") }
+        if walk.payloadLeft > 0, let entry = walk.entry {
+            throw walk.reader.damage("the file ends inside Raft log entry \(entry.header.index)")
+        }
         if walk.eventCount == 0 { throw walk.reader.damage("the file ends before its FORMAT_DESCRIPTION event") }
         if let transaction = walk.splitTransaction {
             suspend(transaction, at: walk.reader.offset, of: input)
@@ -341,8 +344,8 @@ struct Preflight: ~Copyable {
             case let lacking = set.subtracting(excluded), !lacking.isEmpty
         {
             planner.verdict.warn(
-                "\(Wording.shortened(lacking)) was executed before \(input.path), and the cluster does not have it: it is in none of the "
-                    + "inputs, and is not undone"
+                "\(Wording.shortened(lacking)) was executed before \(input.path), and is missing from the cluster, but it is in none "
+                    + "of the inputs, and is not undone"
             )
         }
         if order.previous == nil, planner.plan.inputs.count == 1, !set.isEmpty {

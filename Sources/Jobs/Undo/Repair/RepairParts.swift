@@ -223,7 +223,7 @@ final class RepairParts: UndoSchedule {
                 try rollBack(after: error)
                 guard middle == range.upperBound else { break }
                 if error.code == .conflict {
-                    let text = (range.count > 1 ? "its small transaction cannot be undone atomically: " : "") + error.conflictText
+                    let text = (range.count > 1 ? "the row's transaction cannot be undone atomically: " : "") + error.conflictText
                     for index in range { try list(index, .conflict(.refused(text)), writing) }
                     return
                 }
@@ -249,7 +249,7 @@ final class RepairParts: UndoSchedule {
             // After some errors the server has rolled back the whole transaction, with its savepoint.
             throw ToolError(
                 .failure, file: target.name, "the transaction was rolled back: \(cause.conflictText)",
-                hint: "nothing was changed; without --part-rows all, such rows are listed as conflicts")
+                hint: "nothing was changed; without --part-rows all, a row that fails is skipped and listed as a conflict")
         }
     }
 

@@ -27,7 +27,8 @@ enum RepairText {
     private static func cause(_ counts: RepairCounts) -> [String] {
         guard let (column, count) = counts.conflictingColumn else { return [] }
         return [
-            "In \(count.counting("row")), only \(column.onOneLine) conflicts. Add --exclude-column to keep it and repair the other columns."
+            "In \(count.counting("row")), only \(column.onOneLine) conflicts. Add --exclude-column to keep that column "
+                + "and repair the other columns."
         ]
     }
 
@@ -85,6 +86,7 @@ enum RepairText {
     }
 
     private static let backupAdvice =
-        "If that caused the incident, restore the table from a backup with kingbus-ctl restore TABLE --before GTID; see recovery.md."
+        "If a change listed above caused the incident, restore the table from a backup with kingbus-ctl restore TABLE "
+            + "--before GTID; see recovery.md."
     private static let maxStatements = 5
 }

@@ -50,7 +50,7 @@ struct RowJudge {
             case .generatedInRowEvent:
                 "other columns must be kept, but the table has generated columns and either a trigger or JSON that SQL cannot reproduce"
             case .parentConflict: "the change of its parent row is not undone"
-            case .restOfTransaction: "another change of its small transaction is not undone"
+            case .restOfTransaction: "another change in the same transaction is not undone, and small transactions are undone atomically"
             case .equalRow: "an identical row was inserted later, and the table has no primary key"
             case .columnsWithoutKey: "only whole rows can be reverted in a table without a primary key"
             case .columnsWithNewKey: "its key was changed, but the key is not among the selected columns"

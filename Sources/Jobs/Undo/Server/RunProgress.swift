@@ -132,8 +132,8 @@ struct RunProgress {
                 + "run<>'\(run)' ORDER BY begun_at")
         return rows.rows.indices.map { row in
             let values = (0..<5).map { rows.text(row: row, column: $0) ?? "" }
-            return "another run, started at \(values[4]) UTC (\(values[1])), has undone \(values[2]) of \(values[3]) transactions and is "
-                + "unfinished (\(target.progressTable), run \(values[0]))"
+            return "another flashback run, started at \(values[4]) UTC (\(values[1])), has undone \(values[2]) of \(values[3]) "
+                + "transactions and is unfinished (\(target.progressTable), run \(values[0]))"
         }
     }
 

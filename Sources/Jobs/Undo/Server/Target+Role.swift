@@ -25,7 +25,7 @@ extension Target {
                 "the server is a \(isReadOnly ? "read-only " : "")replica of \(field("Source_Host", "Master_Host")):"
                     + field("Source_Port", "Master_Port"),
                 hint: "run the same command on the primary (see kingbus-ctl primary); to change only this server, add "
-                    + "--disable-log-bin; if the application writes here, stop its replication first"
+                    + "--disable-log-bin; if the application writes to this server, first stop replication on it"
                     + (isReadOnly ? ", and turn read_only off" : ""))
         }
         if !isMariaDB, flags.text(row: 0, column: 1) == "1" {

@@ -75,7 +75,7 @@ extension Target {
         let holder = try query("SELECT IS_USED_LOCK('\(Self.runLock)')").text(row: 0, column: 0) ?? "0"
         throw ToolError(
             .failure, file: session.endpoint, "another process is undoing changes on this server, in session \(holder)",
-            hint: "wait until it finishes; if its host is down, run KILL \(holder)")
+            hint: "wait until that process finishes; if its host is down, run KILL \(holder)")
     }
 
     /// The sessions that may hold a lock for which a statement has waited, as text for the user.

@@ -85,7 +85,7 @@ final class SegmentSeries {
         guard place == 0 ? segment.firstIndex > beginning : base.previousIndex != log.segments[place - 1].firstIndex else { return }
         var error = ToolError(
             .damaged, file: log.path,
-            "the file with entries \(base.previousIndex) to \(segment.firstIndex - 1) is missing, although it was not purged")
+            "the file with Raft log entries \(base.previousIndex) to \(segment.firstIndex - 1) is missing, although it was not purged")
         // If an exact log is needed to undo transactions, the missing file matters even if all selected transactions are in earlier files:
         // later changes of the same rows may be in it.
         guard !base.follows(selectedBy: options.selection, since: options.needsExactLog ? nil : earlier) else {
@@ -110,10 +110,10 @@ final class SegmentSeries {
         // this is an error.
         guard isShort(bounds), case let now = try Self.list(log.path, options).1, isShort(now) else { return }
         guard let last = log.segments.last else {
-            throw ToolError(.damaged, file: log.path, "all log files are missing, but the log had entries up to \(now.durable)")
+            throw ToolError(.damaged, file: log.path, "all log files are missing, but the node had Raft log entries up to \(now.durable)")
         }
         let error = ToolError(
-            .damaged, file: last.path, "the log ends with entry \(end(now)), but it had entries up to \(needed(now))",
+            .damaged, file: last.path, "the log ends with Raft log entry \(end(now)), but it had entries up to \(needed(now))",
             hint:
                 "if the directory was copied while the node was running, copy it again, starting with the file hardstate; otherwise the "
                 + "node cannot start from it and must rejoin with an empty data directory")
@@ -150,10 +150,10 @@ extension ToolError {
     /// The error for an entry that is not in any segment of the log any more.
     static func loss(of index: UInt64, in directory: String, _ segments: [StoredLog.SegmentFile]) -> ToolError {
         guard let first = segments.first, first.firstIndex > index else {
-            return ToolError(.damaged, file: directory, "entry \(index) is committed, but was not found in any segment")
+            return ToolError(.damaged, file: directory, "Raft log entry \(index) is committed, but was not found in any segment")
         }
         return ToolError(
-            .failure, file: directory, "entries \(index) to \(first.firstIndex - 1) were purged before they could be read",
+            .failure, file: directory, "Raft log entries \(index) to \(first.firstIndex - 1) were purged before they could be read",
             hint: "run the command again, and select the transactions that you need with --gtid or --since")
     }
 }

@@ -52,8 +52,8 @@ package struct LogBounds: Sendable {
             }
             if awaited > bounds.visible, !showsRest {
                 bounds.omission =
-                    "\(directory): the events after entry \(bounds.visible) are skipped, because they are not marked as committed; "
-                    + "to mark them, the node must be running and have a leader (if this is a backup, take it again)"
+                    "\(directory): the events after Raft log entry \(bounds.visible) are skipped, because they are not marked as "
+                        + "committed; the node marks them only while it is running and has a leader (if this is a backup, take it again)"
             }
             return (log, bounds)
         }

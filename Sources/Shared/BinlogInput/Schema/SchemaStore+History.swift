@@ -38,7 +38,7 @@ extension SchemaStore {
     ) {
         let (log, gap) = DefinitionWalk.read(sources, into: firstLog, maxLaterBytes: maxLaterBytes, meter: meter)
         if let gap {
-            logLine("\(gap): if tables were altered there, values may get the wrong columns; put the file in the input's directory")
+            logLine("\(gap): if tables were altered there, values may get the wrong columns; put that binlog file in the input's directory")
         }
         monitor.locked { self.log = log }
     }

@@ -117,16 +117,16 @@ package struct FileWalk: ~Copyable {
         }
         if payloadLeft > 0 {
             guard UInt64(header.eventLength) <= payloadLeft else {
-                throw CodecError(.invalid, at: 0, "an event of \(header.eventLength) bytes is longer than the rest of its entry")
+                throw CodecError(.invalid, at: 0, "an event of \(header.eventLength) bytes is longer than the rest of its Raft log entry")
             }
             payloadLeft -= UInt64(header.eventLength)
         } else if StoredHeader.matches(header, head: reader.head) {
             guard isBehindEntry || eventCount == Self.firstEntryNumber else {
-                throw CodecError(.invalid, at: 0, "an entry follows other events: the segment's first entry is damaged")
+                throw CodecError(.invalid, at: 0, "a Raft log entry follows other events: the segment's first entry is damaged")
             }
             return .entry
         } else if isBehindEntry {
-            throw CodecError(.invalid, at: 0, "expected an entry header, but found a \(header.type) event")
+            throw CodecError(.invalid, at: 0, "expected a Raft log entry header, but found a \(header.type) event")
         }
         switch header.type {
         case .formatDescription, .startV3: try adopt(header)
@@ -148,7 +148,7 @@ package struct FileWalk: ~Copyable {
             isUncommitted = index > bounds.visible
         }
         guard progress.last == 0 || index == progress.last &+ 1 else {
-            throw CodecError(.invalid, at: 0, "entry \(index) follows entry \(progress.last)")
+            throw CodecError(.invalid, at: 0, "Raft log entry \(index) follows entry \(progress.last)")
         }
         return next
     }

@@ -66,8 +66,8 @@ struct ActionReport: Encodable {
         }
         if !writtenSince.isEmpty {
             lines.append(
-                "The following command stops before the first of these statements. Its copies of \(Wording.list(writtenSince)) do not "
-                    + "include later row changes, so restore these tables separately.")
+                "The command below restores to the point before the first of these statements. Its copies of "
+                    + "\(Wording.list(writtenSince)) therefore lack later row changes, so restore these tables separately.")
         }
         return lines + (widerCommand.map { ["To also restore the rows that these statements removed, run this instead:", $0] } ?? [])
     }

@@ -72,8 +72,8 @@ final class DataDirectory: Backup {
         // From 8.0.17 on, InnoDB itself stores the GTID of each transaction. XtraBackup's note can be behind the data on a busy server.
         let storesGTIDs = session.release >= ServerVersion(8, 0, 17)
         let inconsistency = (
-            reason: "it has no binlog, so its GTID set may be older than its data; put its last binlog and the index file in the directory",
-            condition: "its server was shut down before the copy"
+            reason: "it has no binlog, so its GTID set may be older than its data; add the server's last binlog and binlog index file",
+            condition: "MySQL was shut down before the directory was copied"
         )
         place = BackupPlace(
             gtids: storesGTIDs ? recovered.union(noted ?? recovered) : noted ?? recovered,

@@ -129,7 +129,7 @@ struct DrillJob: PlannedJob {
         if let snapshot, !missing.isEmpty {
             try replay.choices.claims.require(
                 .objects, of: replay.path, "is missing objects that \(snapshot.name) has: \(Wording.list(missing.map(\.text)))",
-                if: "this is intentional",
+                if: "the backup omits them intentionally",
                 or: "otherwise take backups with --triggers, --routines and --events")
         }
         let tables = try session.tables().keys.filter(replay.selection.contains)
@@ -161,7 +161,7 @@ struct DrillJob: PlannedJob {
                 throw ToolError(
                     .failure,
                     "\(snapshot.name) has transactions that are not in the cluster log: \(snapshot.final.subtracting(log).briefText)",
-                    hint: "check kingbus-ctl status; with --from, the archive may be lagging")
+                    hint: "check kingbus-ctl status; if you use --from, the archive may not have these transactions yet")
             }
         }
     }

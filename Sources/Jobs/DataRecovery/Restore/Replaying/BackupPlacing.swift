@@ -66,7 +66,7 @@ struct BackupPlacing {
         guard claims.position == nil else { return }
         assumed = (position, cut.answer)
         // The end of a transaction is hardly at the same byte of another server's file.
-        if cut.answer.previous?.file != position.file { try requirePrimary(position, "which is the start of a binlog on any server") }
+        if cut.answer.previous?.file != position.file { try requirePrimary(position, "which could be the start of any server's binlog") }
     }
 
     private func requirePrimary(_ position: BinlogPosition, _ reason: String) throws(ToolError) {
@@ -87,7 +87,7 @@ struct BackupPlacing {
             throw .unusable(
                 path, "has transactions that are not in the cluster log: \(unknown.briefText)",
                 (isLater ? "the backup may be ahead of the cluster log" : "a replica committed them, which can happen during mysqldump")
-                    + "; if they changed no data, add --accept-errant \(unknown.compactText)")
+                    + "; if these transactions changed no data, add --accept-errant \(unknown.compactText)")
         }
     }
 
@@ -115,8 +115,8 @@ struct BackupPlacing {
         if hasRows || gaps.entries.contains(where: { "\($0.source)" != uuid }) {
             try claims.require(
                 .gaps, of: path, "has no binlog, and its GTID set has gaps: \(gaps.briefText)",
-                if: "its server commits in order (binlog_order_commits, replica_preserve_commit_order)",
-                or: "or put its last binlog and the index file in the backup directory")
+                if: "the backed-up server commits in order (binlog_order_commits, replica_preserve_commit_order)",
+                or: "or put that server's last binlog and binlog index file in the backup directory")
         }
         gtids.formUnion(gaps)
         note = "The gaps in the backup's GTID set are treated as executed: \(gaps.briefText)"

@@ -47,7 +47,8 @@ struct BackupReplay {
         guard lost.isEmpty else {
             throw .unusable(
                 path, "is too old: transactions that follow it are neither on the nodes nor in an archive: \(lost.briefText)",
-                "use a newer backup; if they were skipped with kingbus-ctl upstream skip, choose an earlier recovery point with --before")
+                "use a newer backup; if these transactions were skipped with kingbus-ctl upstream skip, choose an earlier recovery point"
+                    + " with --before")
         }
         try log.checkReplay(after: gtids, to: cut)
     }

@@ -58,7 +58,7 @@ struct BackupReport: Codable, Hashable {
         let all = Wording.count(UInt64(tables ?? 0), "table", "tables")
         let needed =
             loadedTables.count == tables
-            ? "All are needed" + (isAllNeeded ? ", because the cluster log has statement-based changes." : ".")
+            ? "The restore needs all of them" + (isAllNeeded ? ", because the cluster log has statement-based changes." : ".")
             : "The restore needs \(loadedTables.isEmpty ? "none of them" : Wording.list(loadedTables))."
         let zone = timeZone.flatMap { $0 == "+00:00" ? nil : "Its TIMESTAMP values are interpreted in time zone \($0)." }
         return ["The backup has \(all). \(needed)", placing, zone, omissionText].compactMap(\.self)

@@ -171,7 +171,7 @@ struct WayBack {
         }
         if case let guessed = tables.filter({ !$0.isKnown && $0.isChanged }), !guessed.isEmpty {
             lines.append(
-                "Production was not checked for \(names(guessed)). The script assumes the definitions that the cluster log implies.")
+                "Production was not checked for \(names(guessed)). The script assumes the table definitions that the cluster log implies.")
         }
         return lines + notes
     }
@@ -193,11 +193,12 @@ struct WayBack {
             if !columns.readded.isEmpty {
                 lines.append(
                     "Re-added since the incident: \(Wording.list(columns.readded)). Only rows that have the column's most common value"
-                        + " get the restored value."
+                        + " (presumably the default) get the restored value."
                 )
             }
             lines += columns.unfit.map {
-                "A column now has a different type, so its values are not restored. Change it to this, and run the command again: \($0)"
+                "A column now has a different type, so its values are not restored. Change the column to this definition,"
+                    + " and run the command again: \($0)"
             }
         }
         switch table.way {
@@ -211,7 +212,7 @@ struct WayBack {
                 lines.append("The copy does not have the triggers \(Wording.list(others)). They stay on their current tables.")
             }
         case .merge where present.uniqueKeys.isEmpty:
-            lines.append("\(exists) The script adds all restored rows. The table has no unique key, so run it only once.")
+            lines.append("\(exists) The script adds all restored rows. The table has no unique key, so run the script only once.")
         case .merge:
             lines.append("\(exists) The script adds the restored rows\(facts?.collidingRows == 0 ? "" : " that have no key conflict").")
             guard let count = facts?.collidingRows, count > 0, let collisions = facts?.collisions else { break }

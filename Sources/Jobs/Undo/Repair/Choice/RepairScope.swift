@@ -149,7 +149,7 @@ struct RepairScope {
         guard !dialogue.isConfirmed else {
             throw ToolError(
                 .usage, file: "--yes", "the selected transactions also changed \(also), which may be legitimate writes",
-                hint: "add \(options.map(ShellText.word).joined(separator: " ")) to revert only that, or --column '*' for all columns")
+                hint: "add \(options.map(ShellText.word).joined(separator: " ")) to revert only those columns, or --column '*' for all")
         }
         let question = "These transactions also changed \(also). Revert only \(Wording.list(limited.included))?"
         guard try agrees(to: question, usually: isOfFilter || choice.lines.contains { $0.first.changes.isEmpty } ? true : nil) else {
