@@ -103,7 +103,7 @@ package final class SimulatedFileSystem: FileSystem {
     package func lock(_ path: String) throws(LogError) -> any File {
         let (inode, generation) = try perform(.open, path) { (state) throws(LogError) in
             guard state.locks.insert(path).inserted else {
-                throw LogError(.locked, file: path, "the data directory is in use by process 1")
+                throw LogError(.locked, file: path, "already in use by process 1")
             }
             return (state.makeInode(), state.generation)
         }

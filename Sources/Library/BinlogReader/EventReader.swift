@@ -212,7 +212,7 @@ package struct EventReader: ~Copyable {
         try finish(verifying: true)
         while entries.isInsideEntry {
             let count = try input.fill(atLeast: 1)
-            guard count > 0 else { throw damage("the file ends in the middle of an entry") }
+            guard count > 0 else { throw damage("the file ends in the middle of a Raft log entry") }
             try pass(UInt64(try entries.takeNext(input.bytes(count))))
         }
     }
@@ -325,7 +325,7 @@ final class EntryCheck {
                 isActive = false
                 return bytes.byteCount
             }
-            let entry = error.index.map { "entry \($0): " } ?? ""
+            let entry = error.index.map { "Raft log entry \($0): " } ?? ""
             throw ToolError(error.kind == .newerVersion ? .failure : .damaged, file: path, offset: error.offset, entry + error.reason)
         }
     }

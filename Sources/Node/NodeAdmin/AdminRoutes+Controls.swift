@@ -18,13 +18,13 @@ extension AdminRoutes {
         [
             .read(API.failoverSettings, "The automatic failover settings.", node.failoverSettingsAnswer),
             .change(API.setFailoverSettings, "Changes the specified failover settings.", body: node.setFailoverSettings),
-            .change(API.testHook, "Runs this node's failover hook with the event test.", body: node.testHook).local,
+            .change(API.testHook, "Runs this node's failover hook with a test event.", body: node.testHook).local,
             .read(API.maintenance, "The active maintenance windows.", node.maintenanceAnswer),
             .change(
                 API.beginMaintenance, "Starts maintenance for a server or the cluster, or changes its end time.",
                 body: node.beginMaintenance),
             .change(API.endMaintenance, "Ends maintenance for a server or the cluster.", body: node.endMaintenance),
-            .change(API.beginBypass, "Lets the primary commit without the cluster. Requires no leader.", body: node.beginBypass).local,
+            .change(API.beginBypass, "Lets the primary commit without the cluster. Works without a leader.", body: node.beginBypass).local,
             .change(API.endBypass, "Ends a bypass as soon as the cluster has caught up.", node.endBypass),
             AdminRoute.json(
                 API.history, "Recent changes to the primary, the servers, the members and the upstream.",

@@ -18,7 +18,7 @@ extension AdminRoutes {
             .change(API.forgetDrills, "Clears all drills and their interval. The log is no longer kept for a backup.", node.forgetDrills),
             .change(API.forgetSelection, "Clears the drills of one selection of tables.", name: node.forgetSelection),
             .change(API.holdLog, "Retains the cluster log since a backup for ten minutes, for a running recovery.", body: node.holdLog),
-            .change(API.endHold, "Releases the hold of a recovery.", name: node.endHold),
+            .change(API.endHold, "Stops retaining the cluster log for a recovery.", name: node.endHold),
         ]
     }
 }

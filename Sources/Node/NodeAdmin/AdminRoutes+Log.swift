@@ -16,7 +16,7 @@ extension AdminRoutes {
             segments(node),
             locate(node),
             AdminRoute.json(
-                API.entry.template, "A committed entry of this node's log, without its events."
+                API.entry.template, "A committed Raft entry of this node's log, without its binlog events."
             ) { (request) async throws(AdminError) in
                 guard let index = UInt64(request["index"]) else { throw .badRequest("the entry index must be a non-negative integer") }
                 return try await node.entryAnswer(index)

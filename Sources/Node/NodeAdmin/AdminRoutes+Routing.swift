@@ -13,12 +13,12 @@ extension AdminRoutes {
             query: [
                 .init(name: "after", summary: "Waits up to 2 seconds for a response whose tag differs from this one."),
                 .init(name: "epoch", summary: "The highest epoch that the client knows.", type: "integer"),
-                .init(name: "index", summary: "The index of the response from which the client learned its primary.", type: "integer"),
+                .init(name: "index", summary: "The index field of the response that told the client its primary.", type: "integer"),
                 .init(name: "proxy", summary: "The name under which the status lists the client. Requires run and sequence."),
                 .init(name: "run", summary: "A random ID of the proxy process, below 2^32.", type: "integer"),
                 .init(name: "sequence", summary: "Increases with each request of that process.", type: "integer"),
                 .init(name: "stopping", summary: "Whether this is the last request of that process.", type: "boolean"),
-                .init(name: "drained", summary: "The last drain that the proxy has completed, or 0.", type: "integer"),
+                .init(name: "drained", summary: "The last connection drain that the proxy has completed, or 0.", type: "integer"),
                 .init(
                     name: "refusals", summary: "The servers that send the proxy an error instead of a greeting, as in db2:1129,db3:1040."),
             ]

@@ -21,7 +21,7 @@ extension AdminRoutes {
                 body: { (removal: ServerRemoval) async throws(AdminError) in try await node.removeServer(removal.name) }),
             .change(API.removeServer, "Unregisters a MySQL server.", name: node.removeServer),
             .change(
-                API.rejoinServer, "Lets a held server replicate again, or accepts a suspect server, which may be missing rows.",
+                API.rejoinServer, "Lets a server held for an operator replicate again, or accepts one that may be missing rows (suspect).",
                 name: node.rejoinServer),
             .change(
                 API.trimServer, "Reports what can be trimmed from the binlog of a crashed former primary before it is restarted.",

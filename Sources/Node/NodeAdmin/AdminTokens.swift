@@ -58,7 +58,7 @@ package struct AdminTokens: Sendable {
         guard isFull || isRead else {
             throw Self.unauthorized(
                 "the token is not valid for this node",
-                "if the token was rotated, get the new token or install the new bundle; "
+                "if the token was rotated, get the new token or install the new bundle file from kingbus-ctl init; "
                     + "the node reads its tokens from --admin-token-file and --admin-read-token-file")
         }
         guard isFull || !isChange else {

@@ -9,6 +9,6 @@ extension Consensus {
         loop.preconditionInEventLoop()
         guard raft.mayVote != mayVote else { return }
         raft.mayVote = mayVote
-        logger.notice(mayVote ? "this node votes again" : "this node does not vote until its log is repaired")
+        logger.notice(mayVote ? "this node votes in Raft elections again" : "this node does not vote until its log is repaired")
     }
 }

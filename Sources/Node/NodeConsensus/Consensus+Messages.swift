@@ -64,7 +64,7 @@ extension Consensus {
         case .contradictsCommitted(let position):
             fatal(
                 "the log of the leader '\(name(of: member) ?? "\(member)")' differs from this node's committed log at entry "
-                    + "\(position.index): one of them has lost or altered committed entries"
+                    + "\(position.index): one of the two nodes has lost or altered committed entries"
             )
         case .secondLeader(let other, let term):
             fatal("'\(name(of: other) ?? "\(other)")' claims to be the leader of term \(term), which has another leader: votes were lost")
@@ -93,7 +93,7 @@ extension Consensus {
     /// entries between this node's old log and the snapshot.
     private func installSnapshot(with entry: LogEntry, _ state: LogState) {
         logger.notice(
-            "the cluster has purged entries that this node is missing: its log restarts from a snapshot",
+            "the cluster has purged Raft log entries that this node is missing, so this node's log restarts from a snapshot",
             metadata: ["was_at": "\(factory.state.index)", "begins_at": "\(entry.header.index)"])
         // This node cannot find out any more whether its earlier proposals were committed.
         for completion in tail.takeCompletions() { completion(.unknown) }

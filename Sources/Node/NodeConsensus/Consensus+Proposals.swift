@@ -241,7 +241,7 @@ extension Consensus {
                 }
                 let term = raft.term
                 logger.notice(
-                    "aborted a transaction that its upstream connection left incomplete",
+                    "discarded a transaction that was only partly received from the upstream",
                     metadata: ["gtid": "\(run.gtid.map(String.init(describing:)) ?? "-")"])
                 try append(size: events.count, completion: nil) { factory, commitIndex throws(CodecError) in
                     try factory.abort(events: events, term: term, commitIndex: commitIndex)

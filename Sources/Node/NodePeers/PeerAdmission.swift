@@ -73,9 +73,9 @@ package struct PeerAdmission: Hashable, Sendable {
         let address = hello.peer.isEmpty ? "<peer address>" : hello.peer
         return PeerError(
             .olderCopy,
-            "the data directory of \(hello.name) is an outdated copy: it ends at entry \(hello.run.lastIndex) with "
+            "the data directory of \(hello.name) is an outdated copy: it ends at Raft log entry \(hello.run.lastIndex) with "
                 + "\(Self.shown(hello.run.ballot)), but \(hello.name) previously reported entry \(memory.keptIndex) and "
-                + "\(Self.shown(memory.ballot)) to \(local.name); it must not vote. "
+                + "\(Self.shown(memory.ballot)) to \(local.name), so \(hello.name) must not vote. "
                 + Self.newBeginning(name: hello.name, address: address))
     }
 
@@ -88,7 +88,7 @@ package struct PeerAdmission: Hashable, Sendable {
     }
 
     private static func wayBack(name: String, address: String) -> String {
-        "it has lost its vote and its log. To rejoin the node: run kingbus-ctl members remove \(name), "
+        "the node has lost its Raft vote and its log. To rejoin the node: run kingbus-ctl members remove \(name), "
             + "then kingbus-ctl members add \(name) \(address) while the node is running"
     }
 
@@ -117,8 +117,8 @@ package struct PeerAdmission: Hashable, Sendable {
     }
 
     private func otherMember(_ hello: PeerHello) -> PeerError {
-        let found = "\(local.name) with data directory \(Self.hexadecimal(local.incarnation))"
-        let wanted = hello.expected.map { "\($0.name) with data directory \(Self.hexadecimal($0.incarnation))" } ?? "a member"
+        let found = "\(local.name) with data directory ID \(Self.hexadecimal(local.incarnation))"
+        let wanted = hello.expected.map { "\($0.name) with data directory ID \(Self.hexadecimal($0.incarnation))" } ?? "a member"
         var message = "\(hello.name) expects \(wanted) at this address, but this is \(found)"
         if local.clusterID == nil {
             message += ", which is empty"

@@ -24,7 +24,7 @@ extension Peers {
             let (wanted, found) = (String(expecting.incarnation, radix: 16), String(hello.incarnation, radix: 16))
             throw PeerError(
                 .otherMember,
-                "the node at \(address) is \(hello.name) with data directory \(found), not \(expecting.name) with data directory \(wanted)")
+                "the node at \(address) is \(hello.name) with data directory ID \(found), not \(expecting.name) with ID \(wanted)")
         }
         return hello
     }

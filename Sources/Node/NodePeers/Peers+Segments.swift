@@ -13,9 +13,11 @@ extension Peers {
         guard members.contains(where: { memberID($0) == prober }) else {
             throw PeerError(.otherMember, "\(local.name) sends its log only to members")
         }
-        guard index >= handlers.purgeFloor() else { throw PeerError(.purged, "the cluster has purged the segment of entry \(index)") }
+        guard index >= handlers.purgeFloor() else {
+            throw PeerError(.purged, "the cluster has purged the segment that contains Raft log entry \(index)")
+        }
         guard let segment = handlers.segment(index), offset <= segment.byteCount else {
-            throw PeerError(.noSegment, "\(local.name) has no intact copy of the segment that contains entry \(index)")
+            throw PeerError(.noSegment, "\(local.name) has no intact copy of the segment that contains Raft log entry \(index)")
         }
         guard fetching < SegmentSender.maxFetching else {
             throw PeerError(.overload, "\(local.name) is already sending log segments to \(fetching) members")

@@ -57,7 +57,7 @@ package struct AdminClient: Sendable {
             do { return try JSON.decode(type, from: body) } catch {
                 throw ToolError(
                     .failure, "\(endpoint): this version cannot parse the response (\(error))",
-                    hint: "use the same version as the node"
+                    hint: "use the same Kingbus version as the node"
                 )
             }
         }

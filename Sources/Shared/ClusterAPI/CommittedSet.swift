@@ -56,18 +56,18 @@ package struct CommittedSet: Sendable {
         let term = found.map(\.status.term).max() ?? 0
         guard let (status, endpoint) = found.first(where: { $0.status.leader == $0.status.node && $0.status.term == term }) else {
             throw ToolError(
-                .unreachable, "no reachable node is the leader in term \(term)", hint: "specify all nodes, or wait for an election")
+                .unreachable, "no reachable node is the leader in Raft term \(term)", hint: "specify all nodes, or wait for an election")
         }
         let entry = try await API.entry(String(status.commitIndex)).read(from: endpoint, with: get)
         guard entry.term == term else {
-            throw ToolError(.timedOut, "\(status.node) has not committed anything in term \(term) yet")
+            throw ToolError(.timedOut, "the leader \(status.node) has not committed anything in Raft term \(term) yet; try again")
         }
         // The set must be read after that entry was.
         let leader = try await API.status.read(from: endpoint, with: get)
         // A follower with readers may know of a commit before the leader does.
         let commitIndex = found.reduce(leader.commitIndex) { max($0, $1.status.commitIndex) }
         guard leader.leader == leader.node, leader.term == term, leader.appliedIndex >= commitIndex else {
-            throw ToolError(.timedOut, "\(status.node) has not applied everything that it committed in term \(term)")
+            throw ToolError(.timedOut, "\(status.node) has not applied everything that it committed in Raft term \(term); try again")
         }
         let voters = leader.members.filter { $0.role != .learner }.map(\.name)
         let last = byName(try await answers(all, get), of: leader.clusterID)

@@ -59,7 +59,7 @@ package struct LogBackup: Sendable {
         func refuse(_ reason: String) -> LogError {
             LogError(.io, file: target.path, reason, hint: "specify another directory for the copy")
         }
-        guard try !fileSystem.exists(target.lock) else { throw refuse("this is a node's own data directory") }
+        guard try !fileSystem.exists(target.lock) else { throw refuse("the target is a Kingbus node's data directory") }
         if try fileSystem.exists(target.identity) {
             guard try MemberIdentity(opening: target.identity, fileSystem) == identity else {
                 throw refuse("the directory contains a copy of a different data directory")
@@ -129,7 +129,9 @@ package struct LogBackup: Sendable {
         while offset < byteCount {
             let bytes = try file.bytes(at: offset, count: Int(min(byteCount - offset, Self.copiedAtOnce)))
             guard !bytes.isEmpty else {
-                throw LogError(.io, file: file.path, offset: offset, "the file was truncated while it was being copied")
+                throw LogError(
+                    .io, file: file.path, offset: offset, "the file was truncated while it was being copied, so the copy is incomplete",
+                    hint: "a running node can rewrite the end of its log; run the command again")
             }
             try copy.writeFully(bytes, at: offset)
             offset += UInt64(bytes.count)

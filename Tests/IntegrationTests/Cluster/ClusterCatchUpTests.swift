@@ -62,7 +62,7 @@ extension IntegrationTests {
                 #expect(try await node.report().purgedGTIDSet == purged)
                 #expect(try await node.segments().map(\.firstIndex) == leader.segments().map(\.firstIndex))
             }
-            #expect(!away.errorLines(with: "its log restarts from a snapshot").isEmpty)
+            #expect(!away.errorLines(with: "this node's log restarts from a snapshot").isEmpty)
             #expect(try await cluster.control("verify").contains("n1, n2, n3, n4 agree up to entry"))
             try await joining.stop()
         }

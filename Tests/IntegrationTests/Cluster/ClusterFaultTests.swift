@@ -43,7 +43,7 @@ extension IntegrationTests {
                 #expect(try await rebuilt.executedGTIDSet() == primary.executedGTIDSet())
                 #expect(try await rebuilt.query("XA RECOVER") == [])
             }
-            let aborted = cluster.nodes.reduce(0) { $0 + $1.errorLines(with: "connection left incomplete").count }
+            let aborted = cluster.nodes.reduce(0) { $0 + $1.errorLines(with: "only partly received from the upstream").count }
             // The log may have the whole big transaction before the fault strikes. In the normal run, this can happen with each of the few
             // transactions.
             #expect(aborted > 0 || !isLongRun, "no fault hit a transaction that was half in the log")

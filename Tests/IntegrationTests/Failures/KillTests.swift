@@ -48,7 +48,7 @@ extension IntegrationTests {
             #expect(try await rebuilt.tableChecksums("kills") == checksums)
             #expect(try await rebuilt.executedGTIDSet() == executed)
 
-            let aborted = node.errors.split(separator: "\n").count { $0.contains("connection left incomplete") }
+            let aborted = node.errors.split(separator: "\n").count { $0.contains("only partly received from the upstream") }
             #expect(killsInside == 0 || aborted > 0, "no kill hit a transaction that was half in the log")
             let transactions = executed.split(separator: "-").last.map(String.init) ?? executed
             let rows = try await primary.query("SELECT COUNT(*) FROM kills.numbered UNION ALL SELECT COUNT(*) FROM kills.big").flatMap {

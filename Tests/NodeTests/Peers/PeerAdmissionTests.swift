@@ -26,7 +26,7 @@ import Testing
     private static let mine = PeerIdentity(name: "n1", incarnation: 1)
     private static let notMine = PeerIdentity(name: "n1", incarnation: 9)
     private static let wayBack =
-        "it has lost its vote and its log. To rejoin the node: run kingbus-ctl members remove n2, "
+        "the node has lost its Raft vote and its log. To rejoin the node: run kingbus-ctl members remove n2, "
         + "then kingbus-ctl members add n2 n2:7707 while the node is running"
 
     static let rows = [
@@ -37,7 +37,7 @@ import Testing
         Row(what: "one that is not known here yet", local: cluster, hello: cluster, name: "n7", verdict: "member"),
         Row(
             what: "a member that expects another", local: cluster, hello: cluster, expected: notMine, verdict: "other_member",
-            message: "n2 expects n1 with data directory 9 at this address, but this is n1 with data directory 1"),
+            message: "n2 expects n1 with data directory ID 9 at this address, but this is n1 with data directory ID 1"),
         Row(what: "another cluster", local: cluster, hello: other, verdict: "other_cluster", message: "\(other)"),
         Row(what: "an empty node that is a member", local: cluster, verdict: "wait", message: "the leader will send"),
         Row(

@@ -149,7 +149,7 @@ extension UpstreamSettings {
         var messages = blocks.filter { block in !old.blocks.contains { $0.serverUUID == block.serverUUID } }
             .map { "an upstream server is barred (not used until an operator allows it): \($0.message)" }
         if case let lost = acceptedLoss.subtracting(old.acceptedLoss), !lost.isEmpty {
-            messages.append("the upstream is now allowed to be missing these transactions: \(lost)")
+            messages.append("the cluster now accepts an upstream that is missing these transactions: \(lost)")
         }
         if (acknowledging == .off) != (old.acknowledging == .off) {
             messages.append(acknowledging == .off ? "the cluster no longer acknowledges commits" : "the cluster now acknowledges commits")

@@ -70,7 +70,7 @@ public struct SemiSyncSettings: Hashable, Sendable {
             add(wait, "ON", "While Kingbus is disconnected, the server confirms commits to clients without a semi-sync ACK.")
         }
         if let count = found(.waitCount), count.value != "1" {
-            add(count, "1", "The whole cluster counts as one replica. Commits also wait for other replicas, or only for them.")
+            add(count, "1", "The whole cluster counts as one replica. Commits would wait for other replicas as well, or instead.")
         }
         if let point = found(.waitPoint), point.value != "AFTER_SYNC" {
             add(point, "AFTER_SYNC", "Other clients can read changes that are not yet replicated.")

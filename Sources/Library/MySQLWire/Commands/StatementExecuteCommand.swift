@@ -69,7 +69,10 @@ public struct StatementExecuteCommand: Hashable, Sendable {
         case 0, 246: return .decimal(try reader.lengthEncodedBytes().string)
         case 15, 16, 245, 247...255: return .text(try reader.lengthEncodedBytes().string)
         // Dates and times are not supported, because no statement that Kingbus answers compares them.
-        default: throw CodecError(.unsupported, at: reader.offset, "parameters of type \(type.type)")
+        default:
+            throw CodecError(
+                .unsupported, at: reader.offset,
+                "date, time or unknown parameter types in prepared statements (MySQL type code \(type.type)); send the value as a string")
         }
     }
 }

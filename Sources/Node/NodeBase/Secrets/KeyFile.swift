@@ -21,8 +21,9 @@ package enum KeyFile {
             guard makesKey else {
                 throw NodeError(
                     """
-                    the secret file \(path) is missing, and all nodes of a cluster need the same one: copy it here, or specify it with \
-                    --secret-file; for a new cluster, or if no node has it any more, create it with: \(command(path))
+                    the secret file \(path) is missing, and all nodes of a cluster need the same one: copy it from another node, \
+                    or specify it with --secret-file; for a new cluster, or if no node has it any more, create it with: \
+                    \(command(path))
                     """)
             }
             try create(path, secret: try Sealer.randomBytes(SecretKey.byteCount))

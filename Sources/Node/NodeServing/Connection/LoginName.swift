@@ -37,7 +37,7 @@ struct LoginName {
             }
             let beforeEqualsSigns = user.lowercased().split(separator: "=", omittingEmptySubsequences: false).dropLast()
             guard !beforeEqualsSigns.contains(where: { Self.keys.contains(where: $0.hasSuffix) }) else {
-                throw Flaw(reason: "a bound must follow the user name and a plus sign, as in repl+until=20261225T103000Z")
+                throw Flaw(reason: "expected the user name, a plus sign and a bound, as in repl+until=20261225T103000Z")
             }
             return first == parts.count ? nil : try Self.bounds(of: parts[first...])
         }

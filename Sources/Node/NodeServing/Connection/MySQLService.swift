@@ -194,8 +194,8 @@ package final class MySQLService: Sendable {
                 guard !errant.isEmpty else { return }
                 logger.warning(
                     """
-                    a replica has transactions that the cluster does not have: either the cluster lags the primary, or they were \
-                    written on the replica or on a server that was lost
+                    a replica has transactions that the cluster does not have: either the cluster lags the primary, or the \
+                    transactions were written on the replica or on a server that was lost
                     """,
                     metadata: ["address": "\(address)", "gtids": "\(errant.text(upTo: GTIDSet.maxLoggedBytes))"])
             }

@@ -75,7 +75,7 @@ struct DefinitionSession {
         guard let references = grants.statement(for: ["REFERENCES"]) else {
             return "\(user) has REFERENCES, which \(enough); for go-mysql, run on that server: \(select)"
         }
-        return "\(user) cannot see all tables; on that server, run: \(select); \(references) \(enough)"
+        return "\(user) cannot see all tables; on that server, run: \(select); alternatively, \(references) \(enough)"
     }
 }
 

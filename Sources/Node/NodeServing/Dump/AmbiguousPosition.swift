@@ -108,8 +108,8 @@ struct AmbiguousPosition: Sendable {
     private func refusal(at server: String, whoseFileIs file: [UInt8]?) -> DumpFailure {
         let advice = file.map { "request '\(String(decoding: $0, as: UTF8.self))'" } ?? "replicate by GTID, or directly from that server"
         return .fatal(
-            "The primary has changed, and \(server) also has this position in its own binlog '\(name)'. If it came from there, \(advice). "
-                + nodeAdvice)
+            "The primary has changed, and \(server) also has this position in its own binlog '\(name)'. "
+                + "If the position came from that server, \(advice). \(nodeAdvice)")
     }
 
     /// The number of transactions before a position; nil if the segments do not have it, or it is inside a transaction.

@@ -57,7 +57,7 @@ struct DumpFailure: Error, CustomStringConvertible {
     /// - Parameter end: the transaction before which the dump ends.
     static func pastEnd(_ end: GTID) -> DumpFailure {
         fatal(
-            "The bound in the user name stops this binlog dump before \(end), but the client already has that GTID or starts after it.")
+            "The user name (+until or +before) stops this binlog dump before \(end), but the client already has or is past that GTID.")
     }
 
     /// The log's first file lacks the events that the reader asks for.

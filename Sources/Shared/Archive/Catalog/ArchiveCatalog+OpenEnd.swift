@@ -150,8 +150,8 @@ extension ArchiveCatalog {
         let index = tail?.segment.firstIndex ?? next
         return ArchiveError(
             .missing, archive.location(of: PieceName.key(before: index, in: timeline.id)),
-            "the data after byte \(tail?.file.size() ?? 0) of the segment starting at entry \(index) is missing, "
-                + "but later partial segments exist"
+            "the data after byte \(tail?.file.size() ?? 0) of the segment starting at Raft log entry \(index) is missing, "
+                + "but later uploads (partial segments) exist"
         )
     }
 }

@@ -128,7 +128,8 @@ package struct ArchiveCatalog: Sendable {
     func missing(_ index: UInt64) -> ArchiveError {
         let timeline = lineage.last { $0.firstIndex <= index } ?? lineage[0]
         let key = SegmentName.key(before: index, in: timeline.id)
-        return ArchiveError(.missing, archive.location(of: key), "the segment starting at entry \(index) is missing from the archive")
+        return ArchiveError(
+            .missing, archive.location(of: key), "the segment starting at Raft log entry \(index) is missing from the archive")
     }
 
     // MARK: - Objects with the same first index

@@ -30,7 +30,7 @@ extension ArchiveStore {
             // This timeline's cluster repairs the segments that it has from an ancestor.
             let end = zip(lineage, lineage.dropFirst()).first { $0.0.id == id }?.1.firstIndex ?? 0
             guard try lastObjectTimes(id, from: end).allSatisfy({ $0 <= began ?? .max }) else {
-                throw question("the timeline \(id) was still being written after \(timeline.id) started")
+                throw question("the timeline \(id) was still being written after \(timeline.id) started, so the choice is ambiguous")
             }
         }
         return timeline

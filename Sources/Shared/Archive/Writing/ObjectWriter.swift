@@ -152,7 +152,7 @@ package struct ObjectWriter {
             buffer.copyMemory(from: UnsafeRawBufferPointer(rebasing: buffer[frameEnd..<end]))
             filled = end - frameEnd
         }
-        guard checker.isAtEntryEnd else { throw damage(of: segment, at: offset, "no entry ends here") }
+        guard checker.isAtEntryEnd else { throw damage(of: segment, at: offset, "no Raft log entry ends at this offset") }
     }
 
     /// Reads headers to find the end of a piece, because its name is needed before the upload begins.

@@ -18,9 +18,9 @@ extension ToolError {
             case .cancelled: .interrupted
             case .newerFormat, .local: .failure
             }
-        // The store's own message may begin with the object, too.
+        // The store's own message may name the object, too: at its beginning, or as in "cannot list OBJECT: …".
         let reason = error.reason.hasPrefix("\(error.object): ") ? String(error.reason.dropFirst(error.object.count + 2)) : error.reason
-        self.init(code, file: error.object, reason)
+        self.init(code, file: error.object, reason.replacing(" \(error.object): ", with: ": "))
     }
 
     /// The error for a data directory, or for a file that is read from an archive.

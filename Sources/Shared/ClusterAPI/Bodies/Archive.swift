@@ -42,13 +42,13 @@ package struct ArchiveAnswer: APIObject {
     package var retainBytes: UInt64?
     @Field("Segments are deleted this many seconds after their last event arrived. Null for no limit.")
     package var retainAge: UInt64?
-    @Field("Whether unarchived segments are kept (wait) or purged when a disk is nearly full.")
+    @Field("Whether unarchived segments are kept (wait) or purged (purge) when a node's disk is nearly full.")
     package var whenFull: WhenFull?
     @Field("Whether credentials are stored in the cluster. If not, each node takes them from its environment.")
     package var hasCredentials: Bool = false
     @Field("The number of encryption keys. If 0, objects are not encrypted.")
     package var keys: UInt64 = 0
-    @Field("The timeline to which new objects are written.")
+    @Field("The timeline (one continuous history in the archive) to which new objects are written.")
     package var timeline: String?
     @Field("The time of the oldest archived transaction: RFC 3339, UTC. Null if unknown.")
     package var oldestTime: String?
@@ -80,9 +80,9 @@ package struct ArchiveAnswer: APIObject {
     package var expiry: String?
     @Field("The time since the leader last checked the names and trailers of all segments. Absent before the first check.", .newer)
     package var checkAgeSeconds: UInt64?
-    @Field("The read rate of the leader's full content check, in bytes per second; 0 if the check is disabled.", .newer)
+    @Field("The rate at which the leader reads and verifies all archived data, in bytes per second; 0 if this check is disabled.", .newer)
     package var checkRate: UInt64?
-    @Field("When the last full content check finished: RFC 3339, UTC. Absent if none has finished.", .newer)
+    @Field("When the last check of all archived data finished: RFC 3339, UTC. Absent if none has finished.", .newer)
     package var readTime: String?
     @Field("Whether the store denies the deletion of purged segments. Absent if unknown.", .newer)
     package var deletionDenied: Bool?
@@ -102,7 +102,7 @@ package struct ArchiveAnswer: APIObject {
 
 /// Archived segments in a row that cannot be read.
 package struct ArchiveHoleAnswer: APIObject {
-    @Field("The first entry of the gap's first segment. It identifies the gap.")
+    @Field("The index of the first Raft log entry in the gap. It identifies the gap.")
     package var firstIndex: UInt64
     @Field("The transactions in the gap. Null if unknown.")
     package var gtidSet: String?

@@ -20,7 +20,7 @@ package struct ArchiveChange: RequestParameters {
     package var keys: [String]?
     @Field("Secret keys in age format that are used only for decryption.")
     package var oldKeys: [String]?
-    @Field("The public key of a previous key to remove from the cluster, even if objects still need it.")
+    @Field("Removes a previous encryption key, specified by its public key, even if it is still needed to decrypt objects.")
     package var forgetKey: String?
     @Field("How often new transactions are uploaded: seconds, or a string like 5s.")
     package var interval: AgeAmount?
@@ -28,17 +28,17 @@ package struct ArchiveChange: RequestParameters {
     package var retainBytes: Limit<ByteAmount>?
     @Field("Segments are deleted this long after their last event arrived: seconds, or a string like 730d. Null for no limit.")
     package var retainAge: Limit<AgeAmount>?
-    @Field("Whether unarchived segments are kept (wait) or purged when a disk is nearly full.")
+    @Field("Whether unarchived segments are kept (wait) or purged (purge) when a node's disk is nearly full.")
     package var whenFull: ArchiveAnswer.WhenFull?
-    @Field("How much the leader reads per second for the full content check: bytes, or a string like 2MiB. 0 disables the check.")
+    @Field("How much the leader reads per second to verify all archived data: bytes, or a string like 2MiB. 0 disables this check.")
     package var checkRate: ByteAmount?
     @Field(
-        "Whether to start over from the cluster log if the URL does not hold the cluster's archive, or holds one that the log "
-            + "does not continue.")
+        "Whether to start a new archive timeline from the cluster log if the URL does not hold the cluster's archive, "
+            + "or holds an archive that the cluster log does not continue.")
     package var new: Bool?
     @Field("Whether an endpoint on another host may be used without TLS.")
     package var insecure: Bool?
-    @Field("If true, nothing is changed. The error archive_incomplete lists any transactions that a new timeline would hide.")
+    @Field("If true, nothing is changed. The error archive_incomplete lists archived transactions that a new timeline would omit.")
     package var dryRun: Bool?
 
     package init() {}
@@ -52,7 +52,7 @@ package struct ArchiveResumption: RequestParameters {
         "Whether to resume even if the last timeline is missing, is written by another cluster, or has transactions that the "
             + "nodes do not have.")
     package var force: Bool?
-    @Field("If true, nothing is changed. The error archive_incomplete lists any transactions that the new timeline would hide.")
+    @Field("If true, nothing is changed. The error archive_incomplete lists archived transactions that the new timeline would omit.")
     package var dryRun: Bool?
 
     package init() {}
@@ -71,10 +71,10 @@ package struct ArchivePurgeRequest: RequestParameters {
     @Field("If true, nothing is deleted, and the response shows what would be.")
     package var dryRun: Bool?
     /// Releases before 0.6.0 refuse the key.
-    @Field("Whether to also delete segments that the verified backup needs.")
+    @Field("Whether to also delete segments that are needed to roll forward the backup verified by a restore drill.")
     package var force: Bool?
     /// Releases before 0.8.0 refuse the key.
-    @Field("Keep all segments from this entry on. Pass the first_index of a dry run to delete no more than the dry run showed.")
+    @Field("The index of the first Raft log entry to keep. Pass a dry run's first_index to delete no more than the dry run showed.")
     package var belowIndex: UInt64?
 
     package init() {}

@@ -29,9 +29,9 @@ package struct ConsumerStatus: APIObject {
     package var connected: Bool
     @Field("The maximum size retained for the consumer in addition to normal retention.")
     package var holdBytes: UInt64
-    @Field("The first entry of the oldest segment that the consumer needs.")
+    @Field("The index of the first Raft log entry in the oldest segment that the consumer needs.")
     package var neededIndex: UInt64
-    @Field("The size of the cluster log from that segment on. It is retained for the consumer, which may already have read all of it.")
+    @Field("The size of the cluster log retained for the consumer, from the oldest segment it needs. It may already have read all of it.")
     package var behindBytes: UInt64
     /// Release 0.4.0 does not send it.
     @Field("The number of transactions by which the consumer lags. Null if unknown, for example while it is disconnected.")

@@ -24,8 +24,8 @@ package struct DrillReport: RequestParameters {
     @Field("The tables that were deliberately excluded.")
     package var excluded: String?
     @Field(
-        "The recovery window for which the cluster log is retained for verified backups: seconds, or a string like 7d. "
-            + "If 0, it is retained only for the last backup.")
+        "The recovery window: how far back the cluster log is retained for verified backups. Seconds, or a string like 7d. "
+            + "If 0, the cluster log is retained only for the last backup.")
     package var windowSeconds: AgeAmount?
     @Field("An alert is raised if the last verified backup is older than this: seconds, or a string like 26h. If 0, the default applies.")
     package var maxAgeSeconds: AgeAmount?
@@ -82,7 +82,7 @@ package struct DrillAnswer: APIObject {
         package static let allCases: [State] = [untried, recoverable, failed, broken, unknown]
     }
 
-    @Field("Only recoverable means that the last restore drill passed and that all binlogs since its backup are available.")
+    @Field("The state is recoverable only if the last restore drill passed and all binlogs since its backup are available.")
     package var state: State
     @Field("A one-line description of the state.")
     package var summary: String
@@ -92,7 +92,7 @@ package struct DrillAnswer: APIObject {
     package var failed: FailedDrill?
     @Field("The interval between drills, in seconds. Null if no drill is expected.")
     package var everySeconds: UInt64?
-    @Field("Until when the cluster log since the verified backup is kept beyond the retention limits: RFC 3339, UTC. Null if it is not.")
+    @Field("Until when the cluster log since the verified backup is exempt from the retention limits: RFC 3339, UTC. Null if not exempt.")
     package var heldUntil: String?
     @Field("Why the cluster cannot record a drill yet. Null if it can.")
     package var refusal: String?
@@ -111,7 +111,7 @@ package struct DrillAnswer: APIObject {
 package struct SelectionDrills: APIObject {
     @Field("The tables, or * for all.")
     package var selection: String
-    @Field("Only recoverable means that the last restore drill passed and that all binlogs since its backup are available.")
+    @Field("The state is recoverable only if the last restore drill passed and all binlogs since its backup are available.")
     package var state: DrillAnswer.State
     @Field("A one-line description of the state.")
     package var summary: String
@@ -185,7 +185,7 @@ package struct HoldRequest: RequestParameters {
 
 /// The answer to a change of a hold.
 package struct HoldAnswer: APIObject {
-    @Field("When the hold expires unless it is renewed: RFC 3339, UTC. Null if it was released.")
+    @Field("When the cluster log stops being retained for the recovery, unless renewed: RFC 3339, UTC. Null if the hold was released.")
     package var until: String?
 
     package init() {}

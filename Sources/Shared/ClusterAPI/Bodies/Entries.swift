@@ -14,7 +14,7 @@ package struct EntryAnswer: APIObject {
         package static let allCases = [segment, noop, membership, settings, purge, events, abort]
     }
 
-    @Field("The entry's index in the cluster log.")
+    @Field("The index (sequence number) of this Raft entry in the cluster log.")
     package var index: UInt64
     @Field("The Raft term.")
     package var term: UInt64

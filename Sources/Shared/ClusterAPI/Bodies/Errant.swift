@@ -43,7 +43,9 @@ package struct ErrantTransaction: APIObject {
 package struct CoverRequest: RequestParameters {
     @Field("Inject empty transactions only for these GTIDs. Defaults to all of the server's errant transactions.")
     package var gtidSet: String?
-    @Field("Also inject empty transactions for GTIDs that change data or cannot be read. The server's data then differs.")
+    @Field(
+        "Also inject empty transactions for GTIDs that change data or cannot be read. "
+            + "The server's data may then differ from the primary's.")
     package var force: Bool?
 
     package init() {}

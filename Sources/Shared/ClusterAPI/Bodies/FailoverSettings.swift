@@ -6,7 +6,7 @@ package struct FailoverSettingsAnswer: APIObject {
     package var detectAfter: UInt64
     @Field("Fail over after a responsive primary has been unable to commit for this many seconds: 5 to 3600. Null for never.")
     package var stuckAfter: UInt64?
-    @Field("After this many automatic failovers within an hour, an operator must decide: 1 to 60.")
+    @Field("The maximum number of automatic failovers within an hour: 1 to 60. Further failovers require an operator.")
     package var maxPerHour: UInt64
     @Field("Whether a new primary runs the scheduled events that were enabled on the former primary.")
     package var enableEvents: Bool
@@ -19,7 +19,7 @@ package struct FailoverSettingsAnswer: APIObject {
             + "to 3600. Null for never.")
     package var refusedAfter: Double?
     /// Release 0.7.0 does not send it, which means the same as null.
-    @Field("Flow control throttles writes so that a candidate can catch up within this many seconds: 1 to 3600. Null disables it.")
+    @Field("Flow control throttles writes so that a failover candidate can catch up within this many seconds: 1 to 3600. Null disables it.")
     package var targetLag: UInt64?
 
     package init() {}
@@ -49,7 +49,7 @@ package struct FailoverSettingsChange: RequestParameters {
     package var detectAfter: AgeAmount?
     @Field("Fail over after a responsive primary has been unable to commit for this many seconds: 5 to 3600. Null for never.")
     package var stuckAfter: Limit<AgeAmount>?
-    @Field("After this many automatic failovers within an hour, an operator must decide: 1 to 60.")
+    @Field("The maximum number of automatic failovers within an hour: 1 to 60. Further failovers require an operator.")
     package var maxPerHour: WholeNumber?
     @Field("Whether a new primary runs the scheduled events that were enabled on the former primary.")
     package var enableEvents: Bool?
@@ -60,7 +60,7 @@ package struct FailoverSettingsChange: RequestParameters {
             + "to 3600. Null for never.", .occasional)
     package var refusedAfter: Limit<ShortAgeAmount>?
     @Field(
-        "Flow control throttles writes so that a candidate can catch up within this many seconds: 1 to 3600. Null disables it.",
+        "Flow control throttles writes so that a failover candidate can catch up within this many seconds: 1 to 3600. Null disables it.",
         .occasional)
     package var targetLag: Limit<AgeAmount>?
 

@@ -30,7 +30,7 @@ package struct ServerPreparation: RequestParameters, CustomStringConvertible {
 /// The body of `POST /v1/servers/{name}/leave`: takes back what Kingbus has changed at a server, and removes it from the list.
 package struct ServerLeaving: RequestParameters, CustomStringConvertible {
     @Field(
-        "Whether to revert only the saved settings. "
+        "Whether to revert only the server's persisted settings. "
             + "A replica then keeps replicating from the nodes, and commits still wait for the cluster.")
     package var keepReplication: Bool?
     @Field("The user with which a replica connects to the primary. Defaults to the replica's previous replication user.")
@@ -77,7 +77,8 @@ package struct HandoverAnswer: APIObject {
     /// Releases before 0.7.0 do not send it.
     @Field("Only when preparing a server: its binlog clients, other than the nodes and the registered servers.", .occasional)
     package var readers: [ReaderAnswer]?
-    @Field("What is missing. Present only if a change failed that is not required to register the server.", .occasional)
+    @Field(
+        "What is missing because an optional change failed; the server can still be registered. Otherwise absent.", .occasional)
     package var failure: String?
 
     package init() {}

@@ -14,7 +14,7 @@ package struct HookTestAnswer: APIObject {
     package var node: String
     @Field("If true, there is no result yet. Repeat the request.")
     package var running: Bool
-    @Field("Why the hook failed, or that the node has no hook. Otherwise null.")
+    @Field("Why the hook failed, or a message that the node has no hook. Otherwise null.")
     package var failure: String?
     @Field("The last lines of the hook's output.")
     package var output: [String]

@@ -34,9 +34,9 @@ package struct MemberStatus: APIObject {
     package var role: Role
     @Field("Whether this node has heard from the member in the last three seconds.")
     package var reachable: Bool
-    @Field("The last entry up to which the member's log is known to match the leader's. Null if unknown.")
+    @Field("The index of the last Raft log entry up to which the member's log is known to match the leader's. Null if unknown.")
     package var matchIndex: UInt64?
-    @Field("The last entry that the member has applied. Null if unknown.")
+    @Field("The index of the last Raft log entry that the member has applied. Null if unknown.")
     package var appliedIndex: UInt64?
     @Field("The address of the member's peer port, as host:port.")
     package var peer: String

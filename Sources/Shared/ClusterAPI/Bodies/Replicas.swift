@@ -51,7 +51,7 @@ package struct ReplicaStatus: APIObject {
     /// Release 0.4.0 does not send it.
     @Field("The registered name of the replica, or else its report_host. Null if it has neither.")
     package var name: String?
-    @Field("True if the user name specifies bounds, such as repl+before=GTID. Such a client has no lag and no server_uuid.", .newer)
+    @Field("True if the user name limits the binlog dump, as in repl+before=GTID. No lag and no server_uuid are then reported.", .newer)
     package var bounded: Bool?
 
     package init() {}

@@ -47,10 +47,10 @@ package struct PurgeRequest: RequestParameters {
     @Field("If true, nothing is purged, and the response shows what would be.")
     package var dryRun: Bool?
     /// Releases before 0.5.0 refuse the key.
-    @Field("Whether to also purge segments that the verified backup needs, or that are not archived. The archive then has a gap.")
+    @Field("Whether to also purge segments that a verified backup needs, and unarchived segments, which leaves a gap in the archive.")
     package var force: Bool?
     /// Releases before 0.8.0 refuse the key.
-    @Field("Keep all segments from this entry on. Pass the first_index of a dry run to purge no more than the dry run showed.")
+    @Field("The index of the first Raft log entry to keep. Pass a dry run's first_index to purge no more than the dry run showed.")
     package var belowIndex: UInt64?
 
     package init() {}
@@ -71,13 +71,13 @@ package struct PurgeAnswer: APIObject {
     package var segments: UInt64
     @Field("The total size of the purged segments.")
     package var bytes: UInt64
-    @Field("The first remaining entry. Null if nothing is purged.")
+    @Field("The index of the first Raft log entry that is kept. Null if nothing is purged.")
     package var firstIndex: UInt64?
     @Field("The purged transactions, which replicas can no longer fetch.")
     package var purgedGTIDSet: String
-    @Field("The binlog clients, consumers and other holders that need segments which could otherwise be purged.")
+    @Field("The holders: binlog clients, consumers, backups and others that need segments which could otherwise be purged.")
     package var heldBy: [PurgeHold]
-    @Field("The holders that lose segments they need, because they lag by more than is retained for them.")
+    @Field("The holders (see held_by) that lose segments they need, because they lag by more than is retained for them.")
     package var exceeded: [PurgeHold]
     @Field("True if checking the archive timed out. Repeat the request to purge more.", .occasional)
     package var unfinished: Bool?
@@ -137,7 +137,7 @@ package struct PurgeHold: APIObject {
 
 /// One file in the log of the node that answers. `GET /v1/segments` answers a list of them, the oldest first.
 package struct SegmentAnswer: APIObject {
-    @Field("The first entry in the segment.")
+    @Field("The index of the segment's first Raft log entry.")
     package var firstIndex: UInt64
     @Field("The path of the segment file.")
     package var path: String

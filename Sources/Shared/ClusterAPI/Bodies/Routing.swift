@@ -5,16 +5,16 @@ package struct RoutingAnswer: APIObject {
 
     @Field("The primary, with its epoch and step.")
     package var primary: PrimaryAnswer
-    @Field("The last entry that the node has applied. Within an epoch, the response with the higher index is newer.")
+    @Field("The index of the last Raft log entry that the node has applied. Within an epoch, the response with the higher index is newer.")
     package var index: UInt64
     @Field(
         "Whether a quorum confirmed, after the request arrived, that the node is up to date. The node checks only if the proxy is ahead.")
     package var confirmed: Bool = false
     @Field("Whether the primary was writable at the node's last poll. Null if the primary does not respond to the node.")
     package var writable: Bool?
-    @Field("The age of that poll result. Null if there is none.")
+    @Field("The age of the node's last poll of the primary. Null if there is none.")
     package var seenMilliseconds: UInt64?
-    @Field("True during a primary change if clients may use the former primary should the cluster lose its leader. Otherwise null.")
+    @Field("During a primary change: true if clients may fall back to the former primary if the cluster loses its leader. Otherwise null.")
     package var mayUseFormer: Bool?
     @Field("The replicas that can serve reads and whose lag is known.")
     package var replicas: [ReadableReplica] = []

@@ -76,9 +76,9 @@ package struct ServerStatus: APIObject {
     package var address: String
     @Field("The server's server_uuid.")
     package var serverUUID: String
-    @Field("The server's role: left is a former primary that is not a replica again yet, and gone is a server that no node can reach.")
+    @Field("The server's role. The value left means a former primary that is not a replica yet; gone means that no node can reach it.")
     package var role: Role
-    @Field("How far the server is from replicating again, for example after a failover; member if nothing remains to be done.")
+    @Field("The server's progress in rejoining, as after a failover. The value member means done; held means that an operator must act.")
     package var standing: Standing
     @Field("The promotion priority. The eligible server with the highest priority is promoted; 0 means never.")
     package var priority: UInt64
@@ -179,7 +179,7 @@ package struct ServerRemoval: RequestParameters {
 /// The body of `POST /v1/servers/{name}/trim`: the transactions in the binary log of a former primary that has crashed and is not started yet.
 package struct BinlogContent: RequestParameters {
     /// Here: all transactions of the last file. They can be removed only from this file.
-    @Field("The transactions in the server's last binlog file. Only these can be trimmed.")
+    @Field("The transactions in the server's last binlog file. Only these can be trimmed (removed from that file).")
     package var gtidSet: String
     @Field("The transactions in the server's earlier binlog files.")
     package var earlierGTIDSet: String

@@ -20,9 +20,9 @@ package struct StatusAnswer: APIObject {
     package var leader: String?
     @Field("The Raft term.")
     package var term: UInt64
-    @Field("The last entry of the cluster log that a quorum has stored.")
+    @Field("The index of the last Raft log entry that a quorum has stored.")
     package var commitIndex: UInt64
-    @Field("The last entry that this node has applied.")
+    @Field("The index of the last Raft log entry that this node has applied.")
     package var appliedIndex: UInt64
     @Field("The server_id that MySQL servers see. Null until the cluster exists.")
     package var serverID: UInt32?

@@ -91,7 +91,7 @@ package struct UpstreamChange: RequestParameters, CustomStringConvertible {
     package var urls: [String]
     @Field("The password for the servers. If omitted, the stored password is kept.")
     package var password: String?
-    @Field("The version that the change replaces. If omitted, any version is replaced.")
+    @Field("The expected current version of the upstream settings. If omitted, the version is not checked.")
     package var version: WholeNumber?
     /// Release 0.1.0 refuses the key.
     @Field("Whether to change the upstream even if none of the servers can be used now.")

@@ -2,9 +2,9 @@
 package struct UpstreamSwitch: RequestParameters, CustomStringConvertible {
     @Field("The server to read from, as mysql://user@host:port. It replaces all other upstream servers.")
     package var url: String
-    @Field("The password for the server. If omitted, the stored password is used if it belongs to this server.")
+    @Field("The password for the server. Defaults to the password stored in the cluster, if that belongs to this server.")
     package var password: String?
-    @Field("The version that the change replaces. If omitted, any version is replaced.")
+    @Field("The expected current version of the upstream settings. If omitted, the version is not checked.")
     package var version: WholeNumber?
     @Field("Whether to switch even if the server's transactions differ from those in the cluster log.")
     package var force: Bool?

@@ -2,7 +2,7 @@
 package struct UsersAnswer: APIObject {
     @Field("The users of the MySQL port.")
     package var users: [UserStatus]
-    @Field("Only after enabling definitions for a user: why the upstream may fail the user's queries, and what to do.", .newer)
+    @Field("Only after allowing a user to query table definitions: why these queries may fail on the upstream, and what to do.", .newer)
     package var warning: String?
     @Field("The user that Kingbus created for its registered MySQL servers. Absent if there is none.", .occasional)
     package var serverUser: UserStatus?

@@ -63,7 +63,7 @@ extension LogError {
 extension LogError: CustomStringConvertible {
     package var description: String {
         var text = file
-        if let index { text += ", entry \(index)" }
+        if let index { text += ", Raft log entry \(index)" }
         if let offset { text += " at byte \(offset)" }
         text += ": \(reason)"
         if let hint { text += "; \(hint)" }

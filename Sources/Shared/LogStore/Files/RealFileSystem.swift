@@ -42,7 +42,7 @@ package struct RealFileSystem: FileSystem {
             let holder = String(
                 decoding: try file.bytes(at: 0, count: Self.processIDWidth).filter { $0 != UInt8(ascii: " ") }, as: UTF8.self)
             throw LogError(
-                .locked, file: path, "the data directory is in use by process \(holder)",
+                .locked, file: path, "already in use by process \(holder)",
                 hint: "stop that process or specify another directory")
         }
         // The width is fixed: on a full disk a shorter file could not grow again, and the node could not start.

@@ -154,7 +154,7 @@ struct Recovery {
             guard extent.byteCount == earlier.byteCount else {
                 throw .corruption(
                     file: earlier.path, offset: min(extent.byteCount, earlier.byteCount),
-                    "the file has \(earlier.byteCount) bytes, but had \(extent.byteCount) when it was closed")
+                    "the file has \(earlier.byteCount) bytes, but had \(extent.byteCount) when the node finished writing it")
             }
             guard later.compactState.clusterID == first.compactState.clusterID else {
                 throw .corruption(file: later.path, index: later.firstIndex, "the file belongs to another cluster")

@@ -28,7 +28,7 @@ package final class SegmentScan: @unchecked Sendable {  // One task at a time us
         guard byteCount == contents.byteCount else {
             throw LogError(
                 .corruption, file: path, offset: min(byteCount, contents.byteCount),
-                "the file has \(byteCount) bytes, but had \(contents.byteCount) when it was closed")
+                "the file has \(byteCount) bytes, but had \(contents.byteCount) when the node finished writing it")
         }
         self.contents = contents
         firstIndex = contents.firstIndex

@@ -42,7 +42,7 @@ package struct NodeChannel {
     package var reasonAgainstTLS: String? {
         let channel = replica.facts.channel ?? ReplicationChannel()
         if tls.isOn || channel.receiverErrorCode == .secureTransportRequired { return nil }
-        if tls.hasOptions { return "its replication channel has TLS options that are disabled and may not work with the nodes" }
+        if tls.hasOptions { return "its replication channel has TLS disabled, and its unused TLS options may not work with the nodes" }
         return replica.facts.release < ServerVersion(8, 0, 0) ? "some builds of its MySQL version do not support TLS 1.2" : nil
     }
 

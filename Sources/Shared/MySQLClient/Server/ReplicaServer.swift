@@ -47,7 +47,7 @@ package struct ReplicaServer: Sendable {
     package var hintForStoppedApplier: String {
         let causes = findings.filter { $0.levels[.replica] != .advice }
         guard !causes.isEmpty else {
-            return "fix the error on the replica and restart replication, or re-clone it from another replica"
+            return "fix the error on the replica and restart replication, or re-clone the replica from another one"
         }
         return "The replica's settings may be the cause: \(causes.problems). \(causes.hint(at: nil)) Then run this command again."
     }

@@ -77,7 +77,8 @@ struct AWSSettings: Sendable {
         if profiles["region"] != nil { completed.region = try region() }
         completed.endpoint = try givenEndpoint()
         guard completed.endpoint?.path.isEmpty ?? !(usesFIPS || usesDualStack || isAccelerated) else {
-            throw StoreError(.invalidSetting, "the nodes would not use the endpoint that the file selects; add endpoint= to the URL")
+            throw StoreError(
+                .invalidSetting, "the nodes would not use the endpoint that the credentials file selects; add endpoint= to the URL")
         }
         if profiles["s3.addressing_style"] != nil { completed.style = style(at: completed.endpoint) }
         if completed.endpoint?.usesTLS != false { completed.caFile = caFile }

@@ -111,7 +111,7 @@ struct CredentialSearch {
     private func program(_ command: String, of name: String) throws(StoreError) -> CredentialSource {
         // A client of the admin API chooses the URL, and must not choose which program a node runs.
         guard profiles.name == profiles.ownName ?? "default" else {
-            throw refusal(profiles.name, "runs a program, so a URL cannot select it; select it with the variable AWS_PROFILE")
+            throw refusal(profiles.name, "uses credential_process, so a URL cannot select it; select the profile with AWS_PROFILE")
         }
         guard let words = shellWords(command), !words.isEmpty else {
             throw refusal(name, "has a credential_process with an unclosed quote")
