@@ -335,7 +335,7 @@ struct DumpAssembler {
             throw UpstreamFailure.blocked(
                 .upstreamChecksum,
                 "the \(header.type) event at \(String(decoding: position.file, as: UTF8.self)):\(position.offset) "
-                + "on the upstream has an invalid checksum",
+                    + "on the upstream has an invalid checksum",
                 hint: "Check the upstream's binlog with mysqlbinlog --verify-binlog-checksum; then retry with kingbus-ctl upstream start.")
         }
     }
@@ -543,7 +543,7 @@ struct DumpAssembler {
                 throw UpstreamFailure.blocked(
                     .upstreamChecksum,
                     "the \(event.header.type) event at \(String(decoding: position.file, as: UTF8.self)):\(position.offset) "
-                    + "on the upstream has an invalid checksum",
+                        + "on the upstream has an invalid checksum",
                     hint:
                         "Check the upstream's binlog with mysqlbinlog --verify-binlog-checksum; then retry with kingbus-ctl upstream start."
                 )

@@ -90,7 +90,8 @@ extension ArchiveCommand {
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let holes = try await client.call(API.archive).holes ?? []
             let lacking = holes.first { $0.firstIndex == firstIndex }?.gtidSet.map(Wording.set) ?? "the transactions"
-            let change = "Accepts the loss of \(lacking) in the gap at log entry \(firstIndex); "
+            let change =
+                "Accepts the loss of \(lacking) in the gap at log entry \(firstIndex); "
                 + "the nodes no longer retain them for the archive"
             guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             return try printArchive(try await client.request(API.acceptArchiveHole, ArchiveAcceptance(firstIndex: firstIndex)))

@@ -39,7 +39,8 @@ struct ClusterFolder {
             else { throw ToolError(.usage, "'\(text.onOneLine)' is not a valid host", hint: "example: --nodes kb1,kb2,kb3") }
             guard address.port >= NodeAddress.lowestPort else {
                 throw ToolError(
-                    .usage, "the admin port must be at least \(NodeAddress.lowestPort), "
+                    .usage,
+                    "the admin port must be at least \(NodeAddress.lowestPort), "
                         + "because the node's peer and MySQL ports are derived from it")
             }
             return address

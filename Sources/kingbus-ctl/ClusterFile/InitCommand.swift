@@ -116,7 +116,8 @@ struct InitCommand: AsyncParsableCommand {
     /// What is left to do after a leak. A leaked secret decrypts the stored passwords.
     private func passwordSteps(_ file: ClusterFile) -> String {
         guard replace.contains(.secret) else { return "" }
-        let rotation = "no password was changed; after a leak, also rotate the passwords (the command lists the users that it skips): "
+        let rotation =
+            "no password was changed; after a leak, also rotate the passwords (the command lists the users that it skips): "
             + "kingbus-ctl -c \(name) rotate"
         return ([rotation] + RotateJob.notice(aboutUsers: file.readers, cluster: name)).map { $0 + "\n" }.joined()
     }

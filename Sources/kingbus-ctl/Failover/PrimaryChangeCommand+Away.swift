@@ -56,6 +56,7 @@ extension PrimaryChangeCommand {
         let voters = members.filter { $0.role != .learner }
         let left = voters.count { $0.reachable && !leaving.contains($0.name) }
         guard !leaving.isEmpty, left <= voters.count / 2 else { return nil }
-        return "without this host, only \(left) of \(voters.count) nodes are up: the cluster loses quorum, and commits block until the host is back"
+        return
+            "without this host, only \(left) of \(voters.count) nodes are up: the cluster loses quorum, and commits block until the host is back"
     }
 }

@@ -80,7 +80,9 @@ extension PrimaryChangeCommand {
         let primary = try await progress.waitForPrimary(client, answer.endpoint, until: deadline)
         try await FailoverProgress.waitForWrites(to: primary.name, client, until: deadline)
         let isChange = left >= known.epoch || known.server == nil
-        if let failure = FailoverProgress.failure(primary: primary.name, wanted: to, former: isChange ? known.server : nil) { throw failure }
+        if let failure = FailoverProgress.failure(primary: primary.name, wanted: to, former: isChange ? known.server : nil) {
+            throw failure
+        }
         let milliseconds = (ContinuousClock.now - begin) / .milliseconds(1)
         let seconds = (milliseconds / 10).rounded() / 100
         switch connection.output {

@@ -74,7 +74,8 @@ struct Hint: Hashable, Sendable {
         if let match = sentence.wholeMatch(of: /[Ss]tart (\S+) again/) { return .start(server(match.1)) }
         if let match = sentence.wholeMatch(of: /kill (\S+) with SIGKILL and restart it/) { return .kill(server(match.1)) }
         if sentence == "Re-clone each replica with servers add --clone --from-primary" { return .copyToReplicas }
-        let copy = /[Rr]e-clone (the server|this server|\S+)(?:: it needs a new copy .+| from another server| from the primary.*| with --clone)/
+        let copy =
+            /[Rr]e-clone (the server|this server|\S+)(?:: it needs a new copy .+| from another server| from the primary.*| with --clone)/
         if let match = sentence.wholeMatch(of: copy) { return .copy(to: server(match.1)) }
         return stepOfOlderRelease(sentence)
     }

@@ -47,7 +47,8 @@ import Testing
         let (full, read) = (try file("full", String(repeating: "a", count: 16)), try file("read", String(repeating: "b", count: 16)))
         #expect(try warnings(["--admin-token-file", full, "--admin-read-token-file", read]) == [])
         try expectWarning("the same token", ["--admin-token-file", full, "--admin-read-token-file", full])
-        try expectWarning("--admin-read-token-file is shorter", ["--admin-token-file", full, "--admin-read-token-file", try file("x", "x")])
+        try expectWarning(
+            "--admin-read-token-file is shorter", ["--admin-token-file", full, "--admin-read-token-file", try file("x", "x")])
     }
 
     @Test func `a password that has no effect, or that others can see, causes a warning without the password`() throws {

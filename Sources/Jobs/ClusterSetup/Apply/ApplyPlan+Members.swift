@@ -57,8 +57,9 @@ extension ApplyPlan {
         // Files of release 0.6.0 may name only some members, and are applied with --prune.
         let remaining = status.members.count + additions.count { $0.rejoin != true } - others.count
         if prunes, remaining < min(status.members.count, 3) {
-            warnings.append("the file lists only \(remaining) of the nodes, so none is removed; "
-                + "to shrink the cluster, use kingbus-ctl members remove")
+            warnings.append(
+                "the file lists only \(remaining) of the nodes, so none is removed; "
+                    + "to shrink the cluster, use kingbus-ctl members remove")
             others = []
         }
         func planNextRemoval(in plan: inout ApplyPlan) {

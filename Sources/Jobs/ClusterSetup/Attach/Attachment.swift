@@ -126,7 +126,7 @@ struct Attachment {
         }
         let advice =
             "it has the errant transactions \(own); re-clone it from another replica. Alternatively, if these transactions only created"
-                + " accounts, drop the accounts that also exist on the primary, and remove the transactions from gtid_executed: "
+            + " accounts, drop the accounts that also exist on the primary, and remove the transactions from gtid_executed: "
         // A server that applies transactions soon has more than this set, and would apply them a second time after the reset.
         guard replica.facts.channel?.isApplying != true else {
             let word = ReplicationWords(of: replica.facts.release).replica

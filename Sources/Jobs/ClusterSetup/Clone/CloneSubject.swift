@@ -34,7 +34,9 @@ struct CloneSubject {
             return refuse(.noPrimary, "there is no primary", "register the primary first, or wait until the primary change has finished")
         }
         if name == primary || same?.name == primary {
-            return refuse(.isPrimary, "\(primary) is the primary", "promote another server first: kingbus-ctl switchover (or failover, if it is down)")
+            return refuse(
+                .isPrimary, "\(primary) is the primary", "promote another server first: kingbus-ctl switchover (or failover, if it is down)"
+            )
         }
         if let other = servers.servers.first(where: { $0.name != name && ($0.serverUUID == facts.serverUUID || $0.address == address) }) {
             return refuse(.serverExists, "it is registered as \(other.name)", "use that name")

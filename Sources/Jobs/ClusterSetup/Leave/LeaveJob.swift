@@ -72,8 +72,9 @@ package struct LeaveJob: PlannedJob {
                 warnings += try await client.leave(server.name, request).warnings.map { "\(server.name): \($0)" }
             } catch {
                 if answer.automatic, (try? await client.call(API.servers))?.automatic != true {
-                    dialogue.warn("automatic failover was disabled when the first replica was detached; run leave again to finish, "
-                        + "or kingbus-ctl apply to return the servers to Kingbus")
+                    dialogue.warn(
+                        "automatic failover was disabled when the first replica was detached; run leave again to finish, "
+                            + "or kingbus-ctl apply to return the servers to Kingbus")
                 }
                 throw error
             }

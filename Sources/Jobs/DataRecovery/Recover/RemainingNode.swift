@@ -122,7 +122,7 @@ struct RemainingNode {
 
     private static let archiveAdvice =
         "Archiving is paused. If this cluster replaces the former cluster, run kingbus-ctl archive resume. If this cluster is only "
-            + "a copy, run kingbus-ctl archive off."
+        + "a copy, run kingbus-ctl archive off."
 
     var nextSteps: String {
         Wording.paragraph(

@@ -59,7 +59,7 @@ struct CutChoice {
                 + " after this backup",
             hint: search.renaming.map { "\($0.text) renamed the table; to stop before that statement, add --before \($0.gtid)" }
                 ?? "check the table names, or specify the recovery point with --before or --until; if the incident was before the backup,"
-                    + " use an older backup")
+                + " use an older backup")
     }
 
     /// Nil if there is none. Among several, only a person can choose.

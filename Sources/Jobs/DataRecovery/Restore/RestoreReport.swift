@@ -133,7 +133,7 @@ struct RestoreReport: Encodable {
         if !changedJSONColumns.isEmpty {
             text +=
                 "JSON is copied as text, so in these columns dates became strings, or long decimals became doubles: "
-                    + "\(Wording.list(changedJSONColumns))\n"
+                + "\(Wording.list(changedJSONColumns))\n"
         }
         if !leftOut.isEmpty { text += "Skipped, because the backup stores no rows for these tables: \(Wording.list(leftOut))\n" }
         text += SkippedStatement.text(of: skippedStatements) + (backup?.omissionText.map { $0 + "\n" } ?? "")

@@ -87,6 +87,6 @@ enum RepairText {
 
     private static let backupAdvice =
         "If a change listed above caused the incident, restore the table from a backup with kingbus-ctl restore TABLE "
-            + "--before GTID; see recovery.md."
+        + "--before GTID; see recovery.md."
     private static let maxStatements = 5
 }

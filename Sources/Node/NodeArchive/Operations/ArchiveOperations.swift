@@ -238,7 +238,7 @@ package final class ArchiveOperations: Sendable {
                 .otherCluster, "another cluster is still writing to the timeline \(id)",
                 hint:
                     "If this cluster is a copy, run kingbus-ctl archive off. Otherwise stop the other cluster, "
-                        + "or add --force, which pauses the other cluster's archiving."
+                    + "or add --force, which pauses the other cluster's archiving."
             )
         }
         guard now >= began.beganAt + duration else {

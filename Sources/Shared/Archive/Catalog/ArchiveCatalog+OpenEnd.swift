@@ -148,9 +148,10 @@ extension ArchiveCatalog {
 
     private func missingPiece(after tail: ArchivedTail?, next: UInt64) -> ArchiveError {
         let index = tail?.segment.firstIndex ?? next
+        let size = tail?.file.size() ?? 0
         return ArchiveError(
             .missing, archive.location(of: PieceName.key(before: index, in: timeline.id)),
-            "the data after byte \(tail?.file.size() ?? 0) of the segment starting at Raft log entry \(index) is missing, "
+            "\(size == 0 ? "the start" : "the data after byte \(size)") of the segment starting at Raft log entry \(index) is missing, "
                 + "but later uploads (partial segments) exist"
         )
     }

@@ -53,7 +53,7 @@ package struct LogBounds: Sendable {
             if awaited > bounds.visible, !showsRest {
                 bounds.omission =
                     "\(directory): the events after Raft log entry \(bounds.visible) are skipped, because they are not marked as "
-                        + "committed; the node marks them only while it is running and has a leader (if this is a backup, take it again)"
+                    + "committed; the node marks them only while it is running and has a leader (if this is a backup, take it again)"
             }
             return (log, bounds)
         }
