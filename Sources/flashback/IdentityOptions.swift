@@ -8,13 +8,13 @@ struct IdentityOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "This table was replaced by one with a copy of its rows: undo the changes in the new table. May be repeated.",
+            "A new table took over this name, and the rows were copied to it: undo the changes in the new table. May be repeated.",
             valueName: "db.table"))
     var rowsCopied: [String] = []
 
     @Option(
         help: ArgumentHelp(
-            "This table was replaced by one without its rows: undo the changes in the renamed table. May be repeated.",
+            "A new table took over this name, but the rows were not copied: undo the changes in the renamed old table. May be repeated.",
             valueName: "db.table"))
     var rowsNotCopied: [String] = []
 

@@ -80,7 +80,7 @@ import Testing
 
     @Test(arguments: [nil, "token"]) func `only a key that expires gets a warning`(token: String?) throws {
         let warning = try StoreCredentials(accessKeyID: "a", secretAccessKey: "s", sessionToken: token).warningIfStored
-        #expect((warning?.contains("stops when it expires") ?? false) == (token != nil))
+        #expect((warning?.contains("stops when the key expires") ?? false) == (token != nil))
     }
 
     @Test(

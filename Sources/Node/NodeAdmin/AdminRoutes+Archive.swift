@@ -25,7 +25,9 @@ extension AdminRoutes {
                 API.purgeArchive, "Deletes the oldest archived segments, or reports which would be deleted.",
                 body: node.purgeArchive),
             .change(API.verifyArchive, "Checks the names and trailers of all archived segments now.", node.verifyArchive),
-            .change(API.acceptArchiveHole, "Accepts the loss of one gap's segments, and clears its alert.", body: node.acceptArchiveHole),
+            .change(
+                API.acceptArchiveHole, "Accepts that the segments in one gap of the archive are lost, and clears the alert for that gap.",
+                body: node.acceptArchiveHole),
         ]
     }
 }

@@ -107,7 +107,7 @@ extension Failover {
                 }
             }.detach()
         }
-        return try result.mapError { NodeError(stopper.isStopped ? "it did not respond in time" : $0.reason) }.get()
+        return try result.mapError { NodeError(stopper.isStopped ? "the server did not respond in time" : $0.reason) }.get()
     }
 }
 

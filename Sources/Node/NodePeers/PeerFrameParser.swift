@@ -105,7 +105,7 @@ struct PeerFrameParser {
         guard count <= maxBodyBytes else { throw CodecError(.invalid, at: 2, "a frame of \(count) bytes is too long") }
         if kind == .data {
             guard takesData, count > 0, count <= PeerFrame.maxDataBytes else {
-                throw CodecError(.invalid, at: 2, "a data frame of \(count) bytes is not allowed here")
+                throw CodecError(.invalid, at: 2, "protocol error: a data frame of \(count) bytes is unexpected, or has an invalid size")
             }
         }
         return (kind, flags, Int(count))

@@ -164,7 +164,8 @@ extension UpstreamFailure {
         }
         guard advisesUpstreamSet else { return hint }
         guard errant.isEmpty else {
-            return "Kingbus repairs \(primary) if it can. If this alert persists, promote another server: kingbus-ctl failover"
+            return "Kingbus tries to restore the missing transactions on the primary \(primary). "
+                + "If this alert persists, promote another server: kingbus-ctl failover"
         }
         let caution = alert == .upstreamAccessDenied ? ". \(Self.passwordCaution)" : ""
         return "Correct its URL or password: kingbus-ctl servers add \(primary) URL --password-file FILE\(caution)"

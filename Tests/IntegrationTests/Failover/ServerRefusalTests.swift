@@ -112,7 +112,9 @@ extension IntegrationTests {
             // Changes
             try await requests.expect("is_primary", "'db1' is the primary", "DELETE", "/v1/servers/db1")
             try await requests.expect("unknown_server", "no server 'db9' is registered", "POST", "/v1/failover", #"{"to":"db9"}"#)
-            try await requests.expect("version_mismatch", "the primary's epoch is 1, not 7", "POST", "/v1/failover", #"{"epoch":7}"#)
+            try await requests.expect(
+                "version_mismatch", "the request was refused: it expects primary epoch 7, but the current epoch is 1", "POST",
+                "/v1/failover", #"{"epoch":7}"#)
             let upstream = #"{"urls":["mysql://\#(account.name)@127.0.0.1:\#(second)"]}"#
             try await requests.expect("servers_registered", "the upstream is always the primary", "PUT", "/v1/upstream", upstream)
             let content = #"{"gtid_set":"","earlier_gtid_set":""}"#

@@ -139,7 +139,7 @@ extension StoreCredentials {
     /// What a person must know before the cluster stores this key; nil if it does not expire.
     var warningIfStored: String? {
         guard sessionToken != nil else { return nil }
-        return "the access key has a session token, so it is temporary: archiving stops when it expires. Only credentials that the nodes "
-            + "obtain from their own environment are renewed; to use those, specify --no-credentials"
+        return "the access key is temporary (it has a session token): archiving stops when the key expires. Only credentials that the "
+            + "nodes obtain from their own environment are renewed; to use those, specify --no-credentials"
     }
 }

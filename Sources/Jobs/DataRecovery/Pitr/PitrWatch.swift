@@ -59,8 +59,9 @@ struct PitrWatch {
         guard channel.sourceUUID.isEmpty || channel.sourceUUID == clusterUUID else {
             return .fail(
                 ToolError(
-                    .failure, "the server connected to a source at \(channel.source) that is not this cluster",
-                    hint: "set --mysql-advertise on the nodes, and restore the backup again"))
+                    .failure, "the server being recovered connected to \(channel.source), but that source is not this cluster",
+                    hint: "set --mysql-advertise on the nodes to addresses that this server can reach; "
+                        + "then restore the backup again, because the server may have applied that source's transactions"))
         }
         let hasAdvanced = last.map { $0.executed != sample.executed || $0.received != sample.received } ?? true
         if hasAdvanced { refusals = 0 }

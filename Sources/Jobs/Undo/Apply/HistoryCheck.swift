@@ -31,8 +31,8 @@ struct HistoryCheck {
         // Only an UPDATE and an INSERT leave values that can be changed away and back.
         let statements = plan.laterStatements.filter { summary.statements[$0.key]?.isDisjoint(with: ["UPDATE", "DELETE"]) == false }
         return try statements.sorted { $0.key < $1.key }.map { name, statement in
-            "a later statement without row images may have written the same values into \(name.quoted) again: \(statement); to repair all "
-                + "rows that still have the wrong values, \(way)"
+            "a later statement without row images may have written the same values into \(name.quoted) as the selected transactions did: "
+                + "\(statement); to repair all rows that still have the wrong values, even rows that this statement wrote, \(way)"
         } + reversals(way: way)
     }
 

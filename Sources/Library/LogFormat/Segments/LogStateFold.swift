@@ -53,7 +53,10 @@ extension LogState {
             var reader = ByteReader(payload)
             let floor = try reader.uint64()
             guard floor >= purgeFloor, floor <= segment.firstIndex else {
-                throw CodecError(.invalid, at: 0, "entry \(header.index) purges below entry \(floor), which does not begin a segment")
+                throw CodecError(
+                    .invalid, at: 0,
+                    "entry \(header.index) is corrupt: its purge boundary (entry \(floor)) is below the previous boundary, "
+                        + "or after the start of the current segment")
             }
             purgeFloor = floor
         case .events: try foldEvents(header, effects)

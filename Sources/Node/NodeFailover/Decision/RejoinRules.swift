@@ -141,7 +141,7 @@ struct RejoinRules: ServerRuleList {
     /// before a restart of all nodes: it still has the rows, and its applier fails at the first of them.
     private var holdAfterLoss: Action? {
         if !lost.isEmpty, let channel = facts.channel, Self.conflicts.contains(channel.applierErrorCode?.rawValue ?? 0) {
-            return holdForCopy("it cannot apply transactions that it committed itself, so its GTIDs may have been reset: \(channel.error)")
+            return holdForCopy("it failed to reapply its own earlier transactions, so its GTIDs may have been reset: \(channel.error)")
         }
         guard !lost.isEmpty, !facts.canGetBack(lost) || !lost.isSubset(of: view.required) else { return nil }
         return holdForCopy("it has lost transactions that it committed itself, and may have later ones: \(lost.brief)")

@@ -37,8 +37,9 @@ struct FailoverAPI: FailoverBackend {
         if let epoch = request.epoch?.value, epoch != primary.epoch {
             guard epoch &+ 1 == primary.epoch else {
                 throw AdminError(
-                    .conflict, code: .versionMismatch, message: "the primary's epoch is \(primary.epoch), not \(epoch)",
-                    hint: "The primary changed in the meantime. Check whether another change is still needed.")
+                    .conflict, code: .versionMismatch,
+                    message: "the request was refused: it expects primary epoch \(epoch), but the current epoch is \(primary.epoch)",
+                    hint: "Each primary change starts a new epoch. Check which server is the primary now, and retry only if still needed.")
             }
             return FailoverAnswer(epoch: epoch)
         }

@@ -169,7 +169,7 @@ extension ServersAPI: HandoverBackend {
             } catch {
                 throw AdminError.notAdded(
                     .serverUnreachable, "failed to read the errant transactions \(own.brief) from \(server.name): \(error)",
-                    hint: "Try again. If the error persists, re-clone it with --clone.")
+                    hint: "Try again. If the error persists, re-clone the server with --clone.")
             }
         }
     }

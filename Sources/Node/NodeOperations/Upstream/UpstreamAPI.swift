@@ -99,7 +99,7 @@ struct UpstreamAPI: UpstreamBackend {
         guard state.epoch > 0 else {
             throw AdminError(
                 .conflict, code: .logEmpty, message: "the cluster log has no events from an upstream yet",
-                hint: "To start after certain transactions, start the first node with --start-gtid-set.")
+                hint: "To start after a GTID set, restart the nodes with --start-gtid-set before they first read from the upstream.")
         }
         let missing = transactions.subtracting(state.executed)
         guard !missing.isEmpty else { return upstreamAnswer() }

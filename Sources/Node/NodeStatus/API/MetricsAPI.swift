@@ -228,8 +228,9 @@ package struct MetricsAPI: MetricsBackend {
                 "kingbus_consumer_behind_bytes", "Size of the log, starting at the oldest segment that the consumer needs.", labels: labels,
                 consumer.behindBytes)
             metrics.gauge(
-                "kingbus_consumer_held_bytes", "Size of the log that exceeds the retention and is kept for the consumer.", labels: labels,
-                held[consumer.name] ?? 0)
+                "kingbus_consumer_held_bytes",
+                "Size of the log that is kept beyond the retention because the consumer (a binlog client) still needs it.",
+                labels: labels, held[consumer.name] ?? 0)
             metrics.gauge(
                 "kingbus_consumer_hold_bytes", "Maximum size of the log that is kept for the consumer.", labels: labels, consumer.holdBytes)
         }

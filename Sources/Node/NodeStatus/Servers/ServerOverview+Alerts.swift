@@ -306,13 +306,14 @@ extension ServerOverview {
         let surplus = view[name].facts?.executed.subtracting(view.log).subtracting(server.surplus) ?? GTIDSet()
         let first =
             surplus.isEmpty ? "" : "Rejoining discards \(surplus.brief) on \(name), so first reapply the changes you need on the primary. "
+        let verb: String = reason.contains("a new copy of") ? "After the re-clone, run" : "Run"
         // A stored reason may name this command already, and the alert should not repeat it.
-        var steps = [reason.contains("servers rejoin") ? String(first.dropLast()) : first + "Run kingbus-ctl servers rejoin \(name)."]
+        var steps = [reason.contains("servers rejoin") ? String(first.dropLast()) : first + "\(verb) kingbus-ctl servers rejoin \(name)."]
         if server.isHeldForOwnTransactions {
             steps.insert("List the errant transactions with kingbus-ctl servers errant \(name).", at: 0)
             steps.append(
-                "To keep the errant transactions on \(name) only, add --cover --force to servers errant: this injects empty transactions "
-                    + "on the primary, and needs no re-clone or rollback.")
+                "Alternatively, to keep the errant transactions on \(name) only, run kingbus-ctl servers errant \(name) --cover --force. "
+                    + "This injects empty transactions on the primary, and needs no re-clone or rollback.")
         }
         // Otherwise its clients would commit more between the operator's look and the rollback.
         if view[name].facts?.isReadOnly == false { steps.insert(Remedy(["SET GLOBAL super_read_only = ON"]).hint(at: name), at: 0) }

@@ -80,7 +80,7 @@ package struct ArchiveKeys: Equatable, Sendable {
         if begins("age-encryption.org", "-----BEGINAGE") { return "starts an encrypted file; decrypt the key file with age -d first" }
         if begins("AGE-SECRET-KEY-1") { return "is a key with an invalid checksum: a character is missing or was changed" }
         if begins("AGE-", "-----BEGIN", "ssh-") { return "is an unsupported type of key; only AGE-SECRET-KEY-1… is supported" }
-        return "is not an age-keygen key, which starts with AGE-SECRET-KEY-1"
+        return "is not an age-keygen key; a valid key starts with AGE-SECRET-KEY-1"
     }
 
     package var isEmpty: Bool { keys.isEmpty }

@@ -24,8 +24,8 @@ package struct DrillReport: RequestParameters {
     @Field("The tables that were deliberately excluded.")
     package var excluded: String?
     @Field(
-        "The recovery window: how far back the cluster log is retained for verified backups. Seconds, or a string like 7d. "
-            + "If 0, the cluster log is retained only for the last backup.")
+        "Sets the recovery window: seconds, or a string like 7d. The cluster log is retained so that the backups that restore drills "
+            + "verified can be rolled forward to any time in this window. If 0, it is retained only for the last verified backup.")
     package var windowSeconds: AgeAmount?
     @Field("An alert is raised if the last verified backup is older than this: seconds, or a string like 26h. If 0, the default applies.")
     package var maxAgeSeconds: AgeAmount?

@@ -18,7 +18,9 @@ package struct LocateAnswer: APIObject {
         "The oldest transaction that a table search has read. Present only if the search did not reach the start of the cluster log.",
         .occasional)
     package var searchedFrom: LocatedTransaction?
-    @Field("Only with \"searched_from\": the number of segments that the search has read back to their start.", .occasional)
+    @Field(
+        "How many segments (log files) the backward table search has read to their start. Present only if \"searched_from\" is present.",
+        .occasional)
     package var searchedSegments: UInt64?
 
     package init() {}

@@ -59,15 +59,15 @@ struct WayBackGaps {
             if case .none = table.way, let count = count(unmatched) {
                 lines.append(
                     "No row of \(name) matches the key (\(keyText)) of \(Wording.count(count, "restored row", "restored rows")). If a row's"
-                        + " key was changed, the row gets no restored value. To list them: SELECT r.* \(unmatched);")
+                        + " key was changed, the row gets no restored value. To list the unmatched rows: SELECT r.* \(unmatched);")
             }
             let same = shared.map { "CAST(p.\($0.quoted) AS BINARY) <=> CAST(r.\($0.quoted) AS BINARY)" }.joined(separator: " AND ")
             let changed = "FROM \(table.name.quoted) p JOIN \(copy(of: table)) r ON \(equal) WHERE NOT (\(same))"
             if let count = count(changed) {
                 lines.append(
                     "\(Wording.count(count, "row", "rows")) of \(name) \(count == 1 ? "has" : "have") changed since the recovery point."
-                        + " A new row that reuses the key (\(keyText)) of a deleted row gets the deleted row's values."
-                        + " To list them: SELECT p.*, r.* \(changed);")
+                        + " If a new row reuses the key (\(keyText)) of a deleted row, the script writes the deleted row's values into it."
+                        + " Check the changed rows first: SELECT p.*, r.* \(changed);")
             }
             return lines
         }

@@ -148,8 +148,10 @@ struct RepairScope {
         let (options, also) = (limited.included.flatMap { ["--column", $0] }, Wording.list(Set(others)))
         guard !dialogue.isConfirmed else {
             throw ToolError(
-                .usage, file: "--yes", "the selected transactions also changed \(also), which may be legitimate writes",
-                hint: "add \(options.map(ShellText.word).joined(separator: " ")) to revert only those columns, or --column '*' for all")
+                .usage, file: "--yes",
+                "cannot prompt for what to revert: the selected transactions also changed \(also), which may be legitimate writes",
+                hint: "add \(options.map(ShellText.word).joined(separator: " ")) to revert only \(Wording.list(limited.included)), "
+                    + "or --column '*' for all columns")
         }
         let question = "These transactions also changed \(also). Revert only \(Wording.list(limited.included))?"
         guard try agrees(to: question, usually: isOfFilter || choice.lines.contains { $0.first.changes.isEmpty } ? true : nil) else {
