@@ -8,7 +8,7 @@ struct ScriptTests {
         func functions(in path: String) throws -> [String] {
             let text = try Checkout.text(of: path)
             let sourced = try text.matches(of: /\n\. ([\w.\/-]+)/).flatMap { try functions(in: String($0.1)) }
-            return sourced + text.matches(of: /\n(\w+)\(\) /).map { String($0.1) }
+            return sourced + text.matches(of: /\n(\w+)\(\)\s/).map { String($0.1) }
         }
         let names = try functions(in: "scripts/\(script)")
         #expect(names.contains("fail"))
