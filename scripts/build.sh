@@ -6,7 +6,7 @@
 
 cache=${KINGBUS_SERVERS:-$HOME/.cache/kingbus}
 # What the build and the tests read of the checkout.
-source_parts=(Package.swift README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE Sources Tests docs packaging scripts)
+source_parts=(Package.swift README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE Sources Tests docs packaging scripts Benchmarks)
 
 # fingerprints PART…: prints the hash of each file, and the mode of each script, with the path from column 67 on.
 # A process for each file would take seconds.

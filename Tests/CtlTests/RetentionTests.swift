@@ -21,7 +21,7 @@ import Testing
             """)
         #expect(
             answer.text == """
-                purged 2 segments of 3.0 GiB
+                purged 2 segments (3.0 GiB)
                 replicas cannot fetch: \(Self.set)
                 held back by a replica connected to n2: 1.0 KiB
                 held back by the consumer cdc: 2.0 KiB
@@ -35,7 +35,7 @@ import Testing
     func planned() throws {
         let rest = #""first_index":null,"purged_gtid_set":"","held_by":[],"exceeded":[]}"#
         let plan: PurgeAnswer = try decoded(#"{"dry_run":true,"segments":1,"bytes":10,"# + rest)
-        #expect(plan.text == "would purge 1 segment of 10 B\nreplicas could no longer fetch: (empty)\n")
+        #expect(plan.text == "would purge 1 segment (10 B)\nreplicas could no longer fetch: (empty)\n")
         let nothing: PurgeAnswer = try decoded(#"{"dry_run":true,"segments":0,"bytes":0,"# + rest)
         #expect(nothing.text == "nothing to purge\nreplicas cannot fetch: (empty)\n")
     }

@@ -27,7 +27,7 @@ import Testing
         (.answer(404, "<html>Not found</html>"), .refused, "not an S3 response"),
         (.answer(302, headers: ["location": "/elsewhere"]), .refused, "HTTP 302"), (.answer(200, "0123456789"), .refused, "entire object"),
         (.answer(206, "01", headers: ["content-range": "bytes 0-1/10"]), .badAnswer, "different range"),
-        (.answer(206, "01"), .badAnswer, "range"),
+        (.answer(206, "01"), .badAnswer, "no valid Content-Range"),
     ]
 
     @Test(arguments: refusals.indices) func `a read that fails names the cause`(index: Int) async throws {
@@ -40,7 +40,7 @@ import Testing
     @Test func `a server that answers 200 to everything stores nothing`() async throws {
         try await withStore(answering: .answer(200, "<html>Welcome</html>")) { store in
             expectError(.badAnswer, "not from S3") { try store.put("a", [1]) }
-            expectError(.badAnswer, "not S3 XML") { try store.names() }
+            expectError(.badAnswer, "not an S3 ListBucketResult") { try store.names() }
         }
     }
 
@@ -116,7 +116,7 @@ import Testing
             try delete("localhost", environment: ["AWS_CA_BUNDLE": certificate])
             expectError(.unreachable, "not signed by a trusted CA", "ca=FILE") { try delete("localhost") }
             expectError(.unreachable, "for another host") { try delete("127.0.0.1", "&ca=\(certificate)") }
-            expectError(.invalidSetting, privateKey, "no readable PEM certificate") { try delete("localhost", "&ca=\(privateKey)") }
+            expectError(.invalidSetting, privateKey, "no certificate in PEM format") { try delete("localhost", "&ca=\(privateKey)") }
             expectError(.invalidSetting, "no such file") { try delete("localhost", "&ca=\(certificate).missing") }
         }
         withExtendedLifetime(folder) {}

@@ -75,7 +75,7 @@ struct HAProxyConfiguration {
 
     private var resolvers: String {
         """
-        # The lines with ":dns" track DNS changes. The others keep the address that was resolved at startup.
+        # The lines with ":dns" follow DNS changes. The others keep the address that was resolved at startup.
         resolvers \(prefix)dns
             parse-resolv-conf
             hold nx 24h

@@ -73,7 +73,7 @@ import Testing
                 == given.code)
     }
 
-    @Test(arguments: [("db1:1-12", "The cluster may be lagging"), ("db1:1-10,db3:1", "would reach all servers")])
+    @Test(arguments: [("db1:1-12", "The cluster may be lagging"), ("db1:1-10,db3:1", "If it were promoted")])
     func `a new copy is advised without a condition only for a server's own transactions`(executed: String, hint: String) throws {
         var facts = ServerSamples.facts("db3")
         facts.executed = ServerSamples.set(executed)
