@@ -111,7 +111,7 @@ extension IntegrationTests {
                 let late = try await read(as: until, byGTID(excluding: "\(uuid):1-7"))
                 #expect(numbers(late).isEmpty && late.errors.contains("stops this binlog dump before \(uuid):5"), "\(late.errors)")
             }
-            #expect(try await read(as: "repl+until=14:05").errors.contains("'14:05' is not a time"))
+            #expect(try await read(as: "repl+until=14:05").errors.contains("'14:05' is not a UTC time"))
 
             await node.kill()
             try await node.start()

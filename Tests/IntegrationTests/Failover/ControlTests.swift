@@ -150,7 +150,7 @@ extension IntegrationTests {
             try await eventually("an event about the upstream") {
                 try await servers.insist("upstream", "stop", "--yes")
                 try await servers.insist("upstream", "start")
-                return try await servers.history().contains { $0.message == "the upstream is stopped" }
+                return try await servers.history().contains { $0.message == "replication from the upstream was stopped" }
             }
             let former = try await cluster.killLeader()
             try await servers.insist("members", "remove", former, "--yes")

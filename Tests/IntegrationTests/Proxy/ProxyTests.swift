@@ -16,7 +16,7 @@ extension IntegrationTests {
                 try await clients.nextCommit(after: .now, notAt: "db1")
                 try await proxy.waitToLead(proxy.readers, to: "db1")
                 let epoch = try await site.report().primary.epoch
-                let row = try Regex(":\(proxy.writers) +\(epoch) +follows")
+                let row = try Regex(":\(proxy.writers) +\(epoch) +following")
                 try await site.waitFor("the proxy's row") {
                     try await site.cluster.tryControl(["status"]).text
                 } until: {

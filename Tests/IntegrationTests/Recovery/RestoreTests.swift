@@ -183,7 +183,7 @@ extension IntegrationTests {
             try await expect("has no GTID set", withoutGTIDs)
             try await expect("without --source-data", withoutPosition)
             try await expect("is too old", old)
-            try await expect("is too new", new)
+            try await expect("if the incident was before the backup, use an older backup", new)
             try await expect("is too new", new, ["--before", accident.gtid])
             try await expect("\(folder.path("mysqld")) was not found", dump, ["--mysqld", folder.path("mysqld")])
             // A clone ends the server's locks on most of its files.
