@@ -107,17 +107,35 @@ import Testing
             ])
     }
 
-    @Test("a change is given up when the former primary is in use again, and the reason is named")
-    func givenUp() {
+    @Test("a change is aborted when the former primary is in use again")
+    func aborted() {
         let begin = ContinuousClock.now
         var progress = FailoverProgress(epoch: 4, beganAt: begin)
         _ = progress.take(answer(.leaving, "db1", epoch: 4, waitsFor: "db2"), at: begin)
         let outcome = progress.take(answer(.open, "db1", epoch: 4, problems: ["a statement runs"]), at: begin)
-        #expect(outcome == .givenUp(because: "it waited for db2; a statement runs"))
+        #expect(outcome == .aborted(primary: "db1", problems: ["a statement runs"]))
         // The whole change began and ended between two requests for the status.
         var other = FailoverProgress(epoch: 4, beganAt: begin)
         let late = other.take(answer(.open, "db1", epoch: 4), at: begin + .seconds(4))
-        #expect(late == .givenUp(because: "the former primary is still in use"))
+        #expect(late == .aborted(primary: "db1", problems: []))
+    }
+
+    @Test func `an aborted switchover names the cause that the leader recorded for it, and not that of an earlier one`() {
+        func message(_ kinds: String..., epoch: UInt64 = 4) -> String {
+            let events = kinds.map { HistoryEventAnswer(number: 1, time: "", kind: .init(rawValue: $0), message: $0, epoch: epoch) }
+            return FailoverProgress(epoch: 4, beganAt: .now).abortError(primary: "db1", problems: ["p"], history: events).message
+        }
+        #expect(message("leaving", "cancelled", "failed") == "db1 is still the primary: cancelled; p")
+        for unknown in [message(), message("cancelled", "leaving", "failed"), message("cancelled", epoch: 3)] {
+            #expect(unknown == "db1 is still the primary: the switchover was aborted; p")
+        }
+    }
+
+    @Test func `a primary that no node reaches is not reported as slow to accept writes`() {
+        let servers = answer(.open, "db1", epoch: 1).servers
+        #expect(FailoverProgress.notWritable("db1", among: servers).message.hasSuffix("does not accept writes yet"))
+        #expect(FailoverProgress.notWritable("db2", among: nil).message.hasSuffix("does not accept writes yet"))
+        #expect(FailoverProgress.notWritable("db2", among: servers).message.hasSuffix("no node can reach it"))
     }
 
     @Test("a change that ends with another server than the named one, or with the old one, has failed")

@@ -39,12 +39,13 @@ struct FailoverCommand: AsyncParsableCommand {
             work, for example because its disk hangs. Transactions that Kingbus has not received yet are later rolled back on the \
             former primary, unless they were confirmed to clients.
 
-            The command waits until the new primary accepts writes. If the specified server is already the primary, nothing changes.
+            The command waits until the new primary accepts writes. Ctrl-C ends only the wait: a change that has started continues. \
+            If the specified server is already the primary, nothing changes.
             """
 
         static let exitCodes: String = """
             EXIT CODES
-              0 the new primary accepts writes, 1 refused, aborted, or a server other than the specified one was promoted (with --dry-run: would be refused), 2 with --away: the remaining nodes have no quorum, 69 no node responds, 75 timed out, 77 permission denied
+              0 the new primary accepts writes, 1 refused, aborted, or a server other than the specified one was promoted (with --dry-run: the primary would not change), 2 with --away: the remaining nodes have no quorum, 69 no node responds, 75 timed out, 77 permission denied
             """
 
         static let configuration = CommandConfiguration(

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Common
+import LogFormat
 
 /// The progress of a requested change of the primary, according to the answers of the nodes.
 struct FailoverProgress {
@@ -7,10 +8,10 @@ struct FailoverProgress {
         case waiting(for: String)
         case done(String, epoch: UInt64)
         /// The former primary remains.
-        case givenUp(because: String)
+        case aborted(primary: String, problems: [String])
     }
 
-    /// A node may not know of the request yet. If the primary is still the same after this time, the change was given up.
+    /// A node may not know of the request yet. If the primary is still the same after this time, the change was aborted.
     private static let startTimeout = Duration.seconds(3)
 
     /// The epoch of the primary that is to be left.
@@ -35,13 +36,25 @@ struct FailoverProgress {
             let problems = answer.servers.first { $0.name == primary.server }?.codedProblems ?? []
             // The server's last answer may be from before it was opened again.
             let causes = problems.filter { $0.code != .advice && $0.code != .primaryReadOnly }.map(\.text)
-            return .givenUp(because: ([reason] + causes).joined(separator: "; "))
+            return .aborted(primary: primary.server ?? "the former primary", problems: causes)
         }
         hasBegun = true
         // After each task, the leader waits a moment for the old primary's answer. That must not replace the real reason.
         let isMoment = primary.step == .leaving && answer.waitsFor == primary.server && waitedFor != nil
         if let waitsFor = answer.waitsFor, !isMoment { waitedFor = waitsFor }
         return .waiting(for: reason)
+    }
+
+    /// The error for ``Outcome/aborted(primary:problems:)``.
+    ///
+    /// - Parameter history: the last events. Only the leader knows the cause: what the change last waited for may be the abort itself.
+    func abortError(primary: String, problems: [String], history: [HistoryEventAnswer]) -> ToolError {
+        let steps = [HistoryEvent.Kind.leaving, .cancelled].map(\.rawValue)
+        let last = history.last { $0.epoch == epoch && steps.contains($0.kind.rawValue) }
+        let cause = last?.kind.rawValue == HistoryEvent.Kind.cancelled.rawValue ? last?.message : nil
+        return ToolError(
+            .failure, "\(primary) is still the primary: " + ([cause ?? "the switchover was aborted"] + problems).joined(separator: "; "),
+            hint: "kingbus-ctl history shows each step")
     }
 }
 
@@ -68,8 +81,9 @@ extension FailoverProgress {
             let answer = try await Self.ask(client, endpoint)
             switch take(try answer.decoded(), at: .now) {
             case .done(let name, let epoch): return (name, epoch)
-            case .givenUp(let reason):
-                throw ToolError(.failure, "the primary change was aborted: \(reason)", hint: "kingbus-ctl history shows why")
+            case .aborted(let name, let problems):
+                let history = try? await client.request(API.history(limit: 20), from: answer.endpoint, within: .seconds(2)).decoded()
+                throw abortError(primary: name, problems: problems, history: history?.events ?? [])
             case .waiting(let reason):
                 guard .now < deadline else {
                     throw ToolError(
@@ -98,13 +112,18 @@ extension FailoverProgress {
             for endpoint in client.endpoints {
                 if (try? await client.request(API.primaryCheck(name), from: endpoint, within: .seconds(1))) != nil { return }
             }
-            guard .now < deadline else {
-                throw ToolError(
-                    .timedOut, "\(name) is the primary, but does not accept writes yet",
-                    hint: "kingbus-ctl servers list shows its problems"
-                )
-            }
+            guard .now < deadline else { throw notWritable(name, among: try? await client.call(API.servers).servers) }
             try? await Task.sleep(for: Self.pollInterval)
         }
+    }
+
+    /// - Parameter servers: nil if no node has listed them.
+    static func notWritable(_ name: String, among servers: [ServerStatus]?) -> ToolError {
+        guard servers?.first(where: { $0.name == name })?.reachedBy.isEmpty == true else {
+            return ToolError(
+                .timedOut, "\(name) is the primary, but does not accept writes yet", hint: "kingbus-ctl servers list shows its problems")
+        }
+        return ToolError(
+            .timedOut, "\(name) is the primary, but no node can reach it", hint: "to replace it, run kingbus-ctl failover without --to")
     }
 }

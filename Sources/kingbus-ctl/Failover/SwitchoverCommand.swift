@@ -8,12 +8,13 @@ struct SwitchoverCommand: PrimaryChangeCommand {
         abstract: "Move the primary role to a replica, as a planned change.",
         discussion: """
             Kingbus makes the primary read-only, waits until the candidate has applied all transactions, and promotes the candidate. \
-            The former primary becomes a replica. Writes pause for about half a second. If the switchover takes more than 5 seconds, \
-            it is aborted and the primary accepts writes again. With flow control (failover settings --target-lag), writes are first \
-            throttled until the candidate has caught up.
+            The former primary becomes a replica. Writes usually pause for less than a second. If the switchover takes more than 5 \
+            seconds, it is aborted and the primary accepts writes again. With flow control (failover settings --target-lag), writes are \
+            first throttled until the candidate has caught up.
 
-            The command waits until the new primary accepts writes. If the specified server is already the primary, nothing changes. \
-            If the primary is down, the command refuses; use kingbus-ctl failover.
+            The command waits until the new primary accepts writes. Ctrl-C ends only the wait: a switchover that has started continues. \
+            If the specified server is already the primary, nothing changes. If the primary is down, the command refuses; use \
+            kingbus-ctl failover.
 
             EXAMPLES
               kingbus-ctl switchover --dry-run

@@ -163,7 +163,7 @@ extension IntegrationTests {
                 }
                 let begin = ContinuousClock.now
                 let refused = await #expect(throws: CommandFailed.self) { try await servers.cluster.control("failover", "--to", "db2") }
-                #expect(refused?.description.contains("change was aborted") == true)
+                #expect(refused?.description.contains("db1 is still the primary: the switchover was aborted") == true)
                 #expect(try await servers.currentPrimary() == "db1")
                 print("given up: the next commit after \(try await clients.nextCommit(after: begin, notAt: "db2"))")
                 try await clients.nextCommit(after: .now, notAt: "db2")

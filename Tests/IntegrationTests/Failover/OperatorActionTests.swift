@@ -25,7 +25,7 @@ extension IntegrationTests {
 
             try hook.next("before-change", runs: "echo not today; exit 4")
             try hook.next("failed", runs: "exit 5")
-            try await servers.expectRefusal("failover", "--to", "db2", because: "change was aborted")
+            try await servers.expectRefusal("failover", "--to", "db2", because: "exited with code 4: not today")
             #expect(try await hook.wait(for: "failed").to == "db2")
             try await servers.waitForAlert("hook_failed", "exited with code 5")
             #expect(try await servers.cluster.control("history").contains("exited with code 4: not today"))
