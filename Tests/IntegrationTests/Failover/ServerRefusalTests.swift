@@ -131,10 +131,11 @@ extension IntegrationTests {
             try await servers.insist("maintenance", "off", "db2")
 
             // db2 does not apply the new row, so the change takes some seconds.
-            try await servers["db2"].execute("STOP REPLICA SQL_THREAD")
-            try await servers["db1"].execute("INSERT INTO safe.t VALUES (1, 0)")
-            try await requests.node.change("POST", "/v1/failover")
-            try await requests.expect("change_in_progress", "a primary change is in progress", "POST", "/v1/upstream/stop")
+            try await servers["db2"].withSession("LOCK TABLES safe.t READ") {
+                try await servers["db1"].execute("INSERT INTO safe.t VALUES (1, 0)")
+                try await requests.node.change("POST", "/v1/failover")
+                try await requests.expect("change_in_progress", "a primary change is in progress", "POST", "/v1/upstream/stop")
+            }
 
             let known = requests.codes.union(Self.notTried.keys)
             #expect(requests.codes.isDisjoint(with: Self.notTried.keys))

@@ -44,6 +44,16 @@ struct OpeningTests {
         #expect(Self.next(Self.leaving, seen: spoil) == .wait(for: "db2, which cannot be promoted now (\(reason))"))
     }
 
+    @Test(arguments: ["db1:1-9", "db1:1-10"])
+    func `a switchover is refused if a stopped applier has transactions left`(_ executed: String) throws {
+        let overview = ServerSamples.overview(seen: {
+            ($0["db2"].facts!.executed, $0["db2"].facts!.channels[0].isApplying) = (ServerSamples.set(executed), false)
+        })
+        let refusal = executed == "db1:1-9" ? "no server can take over from db1: db2: its applier is stopped" : nil
+        #expect(try overview.plan(for: FailoverRequest(to: "db2")).refusal == refusal)
+        #expect(try overview.plan(for: FailoverRequest(to: "db2", force: true)).next == "db2")
+    }
+
     @Test func `a forced change is refused, too, while a server that nobody may close accepts writes`() throws {
         let overview = ServerSamples.overview(seen: { Self.takeOut("db3", &$0) })
         #expect(try overview.plan(for: FailoverRequest(to: "db2", force: true)).refusal?.hasSuffix("db3 is writable") == true)

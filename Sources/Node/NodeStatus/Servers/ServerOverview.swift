@@ -211,8 +211,12 @@ package struct ServerOverview: Sendable {
         if let reason = decision.reasonNotToSwitch(to: server) { return reason }
         guard !decision.canCatchUp(server.name) else { return nil }
         let record = view[server.name]
-        // It reports no lag then. Writers would wait until the switchover is given up, which a target lag must prevent.
-        if settings.policy.targetLagSeconds != nil, record.facts?.channel?.isApplying == false { return "its applier is stopped" }
+        // It reports no lag then, and writers would wait until the switchover is aborted. A target lag must prevent even the chance of that.
+        if let facts = record.facts, facts.channel?.isApplying == false,
+            settings.policy.targetLagSeconds != nil || !view.required.isSubset(of: facts.executed)
+        {
+            return "its applier is stopped"
+        }
         // If the primary is ahead of the log, the lag is at least this.
         guard let facts = record.facts, let lag = record.progress.lagSeconds(of: facts, behind: view.log), lag > Self.maxLag else {
             return nil
