@@ -44,6 +44,7 @@ struct HistoryTests {
         let events = settings.history.events
         #expect(events.map(\.kind) == [.leaving, .closed, .chosen, .promoted, .rejoined] && events.map(\.number) == [1, 2, 3, 4, 5])
         #expect(events.map(\.author) == ["ann", "ann", "ann", "ann", ""] && events.map(\.duration) == [nil, 200, 200, 550, nil])
+        #expect(events[0].message == "switchover or manual failover started from db1 to db2")
         #expect(events[3].from == "db1" && events[3].to == "db2" && events[3].epoch == 2)
         #expect(settings.history.awaitingHook.map(\.number) == [2, 4, 5])
         let ends = [

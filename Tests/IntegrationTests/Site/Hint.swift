@@ -62,7 +62,7 @@ struct Hint: Hashable, Sendable {
         }
         let leads = /(?:Otherwise r|Then r|[Rr])un(?: it again:)?|(?:[Pp]romote another server|Continue|End maintenance|Point it .+) with/
         if let match = sentence.wholeMatch(of: /(.+?) kingbus-ctl (.+)/), match.1.wholeMatch(of: leads) != nil { return control(match.2) }
-        if let match = sentence.wholeMatch(of: /After the re-clone, run kingbus-ctl (.+)/) { return control(match.1) }
+        if let match = sentence.wholeMatch(of: /When this is resolved, run kingbus-ctl (.+)/) { return control(match.1) }
         if let match = sentence.wholeMatch(of: /Make another server the primary with kingbus-ctl (.+) \(or .+\)/) {
             return control(match.1)
         }

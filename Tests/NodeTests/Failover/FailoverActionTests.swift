@@ -109,6 +109,15 @@ import Testing
         #expect(events(enabled: "a", disabled: "c") { $0.featureLevel = .four }.decision.next == .idle)
     }
 
+    @Test func `the history says that events are enabled on the new primary, which may have had them enabled all along`() {
+        var settings = ServerSamples.settings(ServerSamples.replace)
+        (settings.featureLevel, settings.failover.scheduledEvents) = (.supported, ScheduledEvents(Self.names("ab"), epoch: 1))
+        let old = settings
+        _ = settings.remember(ScheduledEvents(Self.names("a"), epoch: 2))
+        settings.recordChanges(since: old, at: 1, by: "")
+        #expect(settings.history.events.last?.message == "scheduled events are enabled on db2: d.a")
+    }
+
     @Test func `an event for which the log has no room is named, and not enabled`() {
         let all = (1000..<3000).map { ScheduledEvents.Name(database: "d", name: "e\($0)") }
         let overview = events(enabled: "", disabled: "", enables: true) { view in

@@ -227,6 +227,7 @@ import Testing
             }, seen: { $0["db2"].facts!.isReadOnly = isReadOnly })
         let hint = overview.alerts.first { $0.code == "server_held" }?.hint
         #expect(hint?.hasPrefix("Run on db2: SET GLOBAL super_read_only = ON. ") == !isReadOnly)
+        #expect(hint?.contains("When this is resolved, run kingbus-ctl servers rejoin db2.") == true)
     }
 
     @Test func `the last server starts its applier again after its rollback, because no copy can be made`() {

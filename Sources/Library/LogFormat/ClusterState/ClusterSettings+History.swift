@@ -72,7 +72,8 @@ extension FailoverSettings {
         let name = step.server
         switch (last.step, step.step) {
         case (.open, .leaving):
-            let message = "switchover started from \(name)" + (step.target.isEmpty ? "" : " to \(step.target)")
+            // A manual failover begins with the same step.
+            let message = "switchover or manual failover started from \(name)" + (step.target.isEmpty ? "" : " to \(step.target)")
             return [HistoryEvent(.leaving, message, subject: name, from: name, to: step.target, cause: .request)]
         case (.leaving, .open):
             let message = "the switchover was aborted; \(name) remains the primary"

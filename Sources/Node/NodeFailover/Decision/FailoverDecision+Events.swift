@@ -52,7 +52,7 @@ extension ClusterSettings {
         let old = failover.scheduledEvents
         failover.scheduledEvents = events
         if old.epoch < events.epoch, case let again = old.names.filter(Set(events.names).contains), !again.isEmpty {
-            note(HistoryEvent(.events, "scheduled events were enabled on \(primary): \(again.brief)", subject: primary))
+            note(HistoryEvent(.events, "scheduled events are enabled on \(primary): \(again.brief)", subject: primary))
         }
         return true
     }

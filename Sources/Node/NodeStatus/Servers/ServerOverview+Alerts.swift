@@ -306,9 +306,9 @@ extension ServerOverview {
         let surplus = view[name].facts?.executed.subtracting(view.log).subtracting(server.surplus) ?? GTIDSet()
         let first =
             surplus.isEmpty ? "" : "Rejoining discards \(surplus.brief) on \(name), so first reapply the changes you need on the primary. "
-        let verb: String = reason.contains("a new copy of") ? "After the re-clone, run" : "Run"
+        let rejoin = "When this is resolved, run kingbus-ctl servers rejoin \(name)."
         // A stored reason may name this command already, and the alert should not repeat it.
-        var steps = [reason.contains("servers rejoin") ? String(first.dropLast()) : first + "\(verb) kingbus-ctl servers rejoin \(name)."]
+        var steps = [reason.contains("servers rejoin") ? String(first.dropLast()) : first + rejoin]
         if server.isHeldForOwnTransactions {
             steps.insert("List the errant transactions with kingbus-ctl servers errant \(name).", at: 0)
             steps.append(
