@@ -114,6 +114,7 @@ import Testing
         _ = progress.take(answer(.leaving, "db1", epoch: 4, waitsFor: "db2"), at: begin)
         let outcome = progress.take(answer(.open, "db1", epoch: 4, problems: ["a statement runs"]), at: begin)
         #expect(outcome == .aborted(primary: "db1", problems: ["a statement runs"]))
+        #expect(progress.abortError(primary: "db1", problems: [], history: []).message.hasSuffix("aborted; it last waited for db2"))
         // The whole change began and ended between two requests for the status.
         var other = FailoverProgress(epoch: 4, beganAt: begin)
         let late = other.take(answer(.open, "db1", epoch: 4), at: begin + .seconds(4))

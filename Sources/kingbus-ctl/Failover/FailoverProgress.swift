@@ -52,8 +52,10 @@ struct FailoverProgress {
         let steps = [HistoryEvent.Kind.leaving, .cancelled].map(\.rawValue)
         let last = history.last { $0.epoch == epoch && steps.contains($0.kind.rawValue) }
         let cause = last?.kind.rawValue == HistoryEvent.Kind.cancelled.rawValue ? last?.message : nil
+        // Releases before 0.7.0 record no cause.
+        let fallback = "the switchover was aborted" + (waitedFor.map { "; it last waited for \($0)" } ?? "")
         return ToolError(
-            .failure, "\(primary) is still the primary: " + ([cause ?? "the switchover was aborted"] + problems).joined(separator: "; "),
+            .failure, "\(primary) is still the primary: " + ([cause ?? fallback] + problems).joined(separator: "; "),
             hint: "kingbus-ctl history shows each step")
     }
 }
@@ -112,9 +114,14 @@ extension FailoverProgress {
             for endpoint in client.endpoints {
                 if (try? await client.request(API.primaryCheck(name), from: endpoint, within: .seconds(1))) != nil { return }
             }
-            guard .now < deadline else { throw notWritable(name, among: try? await client.call(API.servers).servers) }
+            guard .now < deadline else { break }
             try? await Task.sleep(for: Self.pollInterval)
         }
+        for endpoint in client.endpoints {
+            guard let answer = try? await client.request(API.servers, from: endpoint, within: .seconds(1)).decoded() else { continue }
+            throw notWritable(name, among: answer.servers)
+        }
+        throw notWritable(name, among: nil)
     }
 
     /// - Parameter servers: nil if no node has listed them.

@@ -130,9 +130,8 @@ extension IntegrationTests {
             try await requests.expect("maintenance_exists", "new disks", "PUT", "/v1/maintenance", shorter)
             try await servers.insist("maintenance", "off", "db2")
 
-            // db2 does not apply the new row, so the change takes some seconds.
-            try await servers["db2"].withSession("LOCK TABLES safe.t READ") {
-                try await servers["db1"].execute("INSERT INTO safe.t VALUES (1, 0)")
+            // The lock keeps db1 from becoming read-only, so the change takes some seconds.
+            try await servers["db1"].withSession("LOCK TABLES safe.t WRITE") {
                 try await requests.node.change("POST", "/v1/failover")
                 try await requests.expect("change_in_progress", "a primary change is in progress", "POST", "/v1/upstream/stop")
             }

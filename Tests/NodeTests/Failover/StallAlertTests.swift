@@ -142,6 +142,8 @@ import Testing
         view["db1"].formerReaders = [DirectReader(serverID: 7, serverUUID: ServerSamples.uuid("db7"))]
         let decision = FailoverDecision(view)
         #expect(decision.event(for: .keep)?.message.hasSuffix("it timed out waiting for db2 to catch up") == true)
+        view["db1"].isBackingOff = true
+        #expect(FailoverDecision(view).event(for: .keep)?.message.hasSuffix("a statement that Kingbus ran on db1 failed") == true)
         #expect(
             decision.event(for: .standing(.undoing, of: "db1"))?.message.hasPrefix("the replica with server_id 7 replicated from db1")
                 == true)

@@ -78,7 +78,7 @@ package struct HistoryEvent: Hashable, Sendable {
         package static let rejoined = Kind(rawValue: "rejoined")
         /// The GTIDs that only one server had were given to empty transactions.
         package static let covered = Kind(rawValue: "covered")
-        /// Scheduled events were enabled at a new primary.
+        /// Scheduled events are enabled at a new primary.
         package static let events = Kind(rawValue: "events")
         package static let maintenance = Kind(rawValue: "maintenance")
         /// A server was registered, changed or removed.

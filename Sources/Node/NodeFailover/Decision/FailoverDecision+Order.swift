@@ -81,9 +81,8 @@ extension FailoverDecision {
         case .choose(let name): return event(forChoiceOf: name)
         case .bypasses(let bypasses): return event(forBypasses: bypasses)
         case .keep:
-            let wait = view.leavingWait.isEmpty ? "it timed out" : "it timed out waiting for \(view.leavingWait)"
-            let reason = !view.bypasses.isEmpty ? "a bypass started" : view.isOwnStep ? wait : "the leader changed"
-            return HistoryEvent(.cancelled, "the switchover was aborted because \(reason)", subject: view.settings.primary?.server ?? "")
+            let name = view.settings.primary?.server ?? ""
+            return HistoryEvent(.cancelled, "the switchover was aborted because \(reasonToKeep(name))", subject: name)
         case .standing(.undoing, let name, _, let surplus, _):
             let readers = view[name].formerReaders
             guard !readers.isEmpty else { return nil }
@@ -93,6 +92,14 @@ extension FailoverDecision {
                 subject: name)
         default: return nil
         }
+    }
+
+    /// Why a switchover away from this primary is aborted, as a clause.
+    private func reasonToKeep(_ name: String) -> String {
+        guard view.bypasses.isEmpty else { return "a bypass started" }
+        guard view.isOwnStep else { return "the leader changed" }
+        guard !view[name].isBackingOff else { return "a statement that Kingbus ran on \(name) failed" }
+        return view.leavingWait.isEmpty ? "it timed out" : "it timed out waiting for \(view.leavingWait)"
     }
 
     private func event(forChoiceOf name: String) -> HistoryEvent? {
