@@ -206,8 +206,9 @@ without_primary() {
     wait_for 30 "the clients to follow" grep -qvx db1 "$folder/primary"
     on db1 systemctl start mysql
     wait_for 60 "MySQL on db1" sql db1 'SELECT 1'
-    run desk docs/guides/rejoin.md "When the former primary returns"
     at_desk 'kingbus-ctl -c shop failover auto on'
+    wait_for 90 "db1 to rejoin" at_desk 'kingbus-ctl -c shop status'
+    run desk docs/guides/rejoin.md "When the former primary returns"
 }
 
 force_failover() {
