@@ -129,7 +129,8 @@ struct OpeningTests {
         let before = ServerSamples.overview(zones)
         #expect(before.alerts.map(\.code) == ["no_candidate"] && before.alerts[0].message.contains("it is not in zone east"))
         let after = ServerSamples.overview(zones) { ($0["db1"].facts, $0.isPrimarySilent) = (nil, true) }
-        #expect(after.decision.next == .wait(for: "a server in zone east that can be promoted"))
+        #expect(
+            after.decision.next == .wait(for: "a server in zone east to replace the failed primary (other zones need a manual failover)"))
         #expect(before.next == nil && before.successors == ["db2", "db3"])
         #expect(try after.plan(for: FailoverRequest()).next == "db2")
         var settings = ServerSamples.settings(zones)

@@ -114,6 +114,6 @@ struct StepRules: RuleList {
         guard primary.step == .open else { return decision.waitForAdopted ?? .wait(for: FailoverDecision.anyCandidate) }
         guard decision.lacksCandidate else { return nil }
         guard !decision.candidates(besides: decision.primaryName).isEmpty else { return .wait(for: FailoverDecision.anyCandidate) }
-        return .wait(for: "a server in zone \(decision.primaryZone) that can be promoted")
+        return .wait(for: "a server in zone \(decision.primaryZone) to replace the failed primary (other zones need a manual failover)")
     }
 }

@@ -32,7 +32,7 @@ enum BinlogReset {
                 throw ServerTaskError(reason: "its gtid_executed has an unexpected value after the binlog reset")
             }
         }
-        target.tools.logger.warning("\(target.name): reset its binlog and injected empty transactions for \(undone)")
+        target.tools.logger.warning("\(target.name): reset its binlog and injected empty transactions for the rolled-back GTIDs \(undone)")
     }
 
     /// The numbers go on, so that a position in a deleted file cannot be taken for one in a new file.
