@@ -34,6 +34,8 @@ upgrade_part() {
     for machine in $(printf '%s\n' "${nodes[@]}" | grep -vx "$leader") "$leader"; do
         install_on "$machine"
         check
+        # As the manual says. A node that has just started gets the other members' first reports within a second.
+        wait_for 5 "$machine to report a healthy cluster" at_desk "kingbus-ctl status --admin https://$machine:8707"
         run_lines desk "kingbus-ctl status --admin https://$machine:8707"
         [ "$machine" = "$leader" ] || prints "$pattern"
     done
