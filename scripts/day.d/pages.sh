@@ -52,6 +52,8 @@ not_taken() {
 at_terminal() {
     local machine=$1 output=$folder/$2.output keys=$folder/$2.keys session size answered=0 typing status=0
     { echo "export PAGER=cat; stty columns 150" && cat; } | write "$machine" "/home/admin/.$2"
+    # The size of the last command's output must not be taken for that of this one.
+    : >"$output"
     rm -f "$keys"
     mkfifo "$keys"
     # Opened for reading, too, so that the terminal stays open.
