@@ -31,7 +31,7 @@ extension IntegrationTests.Fencing {
         try await eventually("the statement to wait") { reserve.ask()?.facts.owned.isEmpty == false }
         let link = try Link(to: server.port)
         let outcome = try await Self.fence(port: link.port, reserve: reserve)
-        #expect(outcome.failure == nil && outcome.expendable.count == 1)
+        #expect(outcome.failure == nil && outcome.expendable.count == 1, "\(outcome)")
         // It may log in once more after its ACK.
         #expect(link.accepted < 3)
     }
