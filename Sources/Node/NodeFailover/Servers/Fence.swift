@@ -9,7 +9,7 @@ import MySQLWire
 ///
 /// 1. `SET GLOBAL super_read_only = ON` is left waiting in a connection of its own. New statements that write wait behind it.
 /// 2. The end of the binlog is read, and then all clients are disconnected.
-/// 3. That position gets an ACK. The cluster does not have these commits, but no client is left to hear of them.
+/// 3. That position gets an ACK, once the statement of step 1 waits. The cluster does not have these commits, but no client is left to hear of them.
 /// 4. Steps 2 and 3 are repeated until the statement returns. The variable itself shows ON too early.
 /// 5. The clients are disconnected again, and semi-synchronous replication is switched off.
 struct Fence {
@@ -29,6 +29,8 @@ struct Fence {
     private let closer: ServerSession
     /// For the next ACK, which uses up a connection.
     private var spare: ServerSession?
+    /// Whether the login for another ACK has failed.
+    private var lacksSpare = false
 
     /// Opens the other connections. Nobody could log in later if a CREATE USER or GRANT began to wait.
     ///
@@ -61,13 +63,17 @@ struct Fence {
             // Steps 2 and 3 need only one connection. Logins work again after them, unless the next CREATE USER is faster.
             try session.keepOutClients(besides: [], unreported: &unreported)
             guard sessions.isAwaitingACK else { throw error }
-            let end = try session.binlogEnd()
-            try session.disconnectClients(besides: [], unreported: &unreported)
-            try session.acknowledge(end)
-            session = try ServerSession(changing: target)
+            try session.releaseCommitsAndLogIn(besides: [], unreported: &unreported)
             fence = try Fence(in: session)
         }
-        try fence.close(unreported: &unreported)
+        do throws(ServerTaskError) { try fence.close(unreported: &unreported) } catch {
+            // MySQL takes the global read lock twice, first for read_only. A CREATE USER of a privileged account can get in between. The closer
+            // still waits, so no further one can.
+            guard fence.lacksSpare, (try? session.run("SHOW PROCESSLIST"))?.isAwaitingACK == true else { throw error }
+            try session.releaseCommitsAndLogIn(besides: fence.ownIDs, unreported: &unreported)
+            fence = try Fence(in: session)
+            try fence.close(unreported: &unreported)
+        }
     }
 
     /// - Parameter unreported: gets the transactions that still waited after their clients were disconnected, also if this fails. No client was told
@@ -77,15 +83,19 @@ struct Fence {
         // These statements also show that the lock was held after the closer's login. So the fence of a later leader ends the closer, too.
         try session.keepOutClients(besides: ownIDs, unreported: &unreported)
         closer.connection.begin("SET GLOBAL super_read_only = ON")
-        for _ in 0..<Self.maxTurns {
+        for turn in 0..<Self.maxTurns {
             if try isReadOnly() {
                 let name = try session.semiSyncNames()(Requirement.semiSyncSwitch)
                 try session.disconnectClients(besides: ownIDs, unreported: &unreported)
                 try session.run("SET GLOBAL \(name) = OFF")
                 return
             }
-            // The question for the end of the binlog would hang with a full disk.
-            let end = try session.run("SHOW PROCESSLIST").isAwaitingACK ? binlogEnd() : nil
+            let sessions = try session.run("SHOW PROCESSLIST")
+            // An ACK before the closer waits lets the next write in. A CREATE USER would then block the login for the next ACK. But the closer
+            // may also be stuck where no lock shows, and need the ACK to get on.
+            let mayAcknowledge = sessions.isWaitingForLock(session: closer.id) || turn >= Self.maxTurns / 2
+            // The query for the end of the binlog would hang with a full disk.
+            let end = try sessions.isAwaitingACK && mayAcknowledge ? binlogEnd() : nil
             try session.disconnectClients(besides: ownIDs, unreported: &unreported)
             if let end { try takeSpare().acknowledge(end) }
         }
@@ -117,6 +127,13 @@ struct Fence {
 
     private mutating func takeSpare() throws(ServerTaskError) -> ServerSession {
         if let spare = spare.take() { return spare }
+        do throws(ServerTaskError) { return try logIn() } catch {
+            lacksSpare = true
+            throw error
+        }
+    }
+
+    private func logIn() throws(ServerTaskError) -> ServerSession {
         defer { session.stopper.watch(session.connection) }
         return try ServerSession(at: session.target)
     }
@@ -129,7 +146,7 @@ struct Fence {
             return end
         }
         // A rotation of the binlog waits for the commits, and blocks that question. A dump still works, but makes MySQL read the whole file.
-        let (executed, reader) = (try session.gtidSet("gtid_executed"), try takeSpare())
+        let (executed, reader) = (try session.gtidSet("gtid_executed"), try logIn())
         do throws(ClientError) { return try reader.connection.endOfDump(lacking: executed) } catch {
             throw ServerTaskError(reason: "failed to read its current binlog position: \(error.reason)")
         }
@@ -138,7 +155,7 @@ struct Fence {
 
 extension ServerSession {
     /// A waiting commit keeps its connection after its client is gone, and that client connects again. This makes room for both. If the leader
-    /// dies, the higher limit stays until the server's next start.
+    /// dies or is locked out, the higher limit stays until the server's next start.
     ///
     /// - Returns: the former `max_connections`; nil if it is high enough.
     fileprivate func raiseConnectionLimit(for sessions: Int) throws(ServerTaskError) -> UInt32? {
@@ -163,6 +180,14 @@ extension ServerSession {
         let waiting = try gtidSet("gtid_owned")
         try endOthers(besides: own)
         unreported.formUnion(waiting.subtracting(try gtidSet("gtid_executed")))
+    }
+
+    /// Steps 2 and 3 of the ``Fence`` with this session alone. The ACK uses it up, so a new one takes its place.
+    fileprivate mutating func releaseCommitsAndLogIn(besides own: [UInt32], unreported: inout GTIDSet) throws(ServerTaskError) {
+        let end = try binlogEnd()
+        try disconnectClients(besides: own, unreported: &unreported)
+        try acknowledge(end)
+        self = try ServerSession(changing: target)
     }
 
     func binlogEnd() throws(ServerTaskError) -> BinlogPosition {

@@ -27,6 +27,13 @@ extension ResultSet {
         rows.indices.contains { text(row: $0, column: "State")?.hasPrefix("Waiting for semi-sync ACK") == true }
     }
 
+    /// Whether the session with this id waits for a metadata lock, such as the global read lock or the commit lock.
+    package func isWaitingForLock(session id: UInt32) -> Bool {
+        guard let row = rows.indices.first(where: { text(row: $0, column: "Id") == "\(id)" }), let state = text(row: row, column: "State")
+        else { return false }
+        return state.hasPrefix("Waiting for ") && state.hasSuffix(" lock")
+    }
+
     /// ``ObservedServer/waitingAccountChange``, from the answer to SHOW PROCESSLIST. The rest of the statement may have a password.
     package var waitingAccountChange: String? {
         guard isAwaitingACK else { return nil }
