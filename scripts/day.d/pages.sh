@@ -65,7 +65,7 @@ at_terminal() {
     echo "$session" >"$folder/$2.id"
     while kill -0 "$session" 2>/dev/null; do
         size=$(stat --format=%s "$output")
-        # A program may first discard what was typed before its question.
+        # Programs of other makers, such as mysql, may still discard input just after their prompt.
         sleep 0.2
         [ "$size" -gt "$answered" ] || continue
         case $(head -c "$size" "$output" | tail -n 1 | tr -d '\0') in

@@ -36,9 +36,10 @@ package enum PasswordInput {
         let terminal = ttyname(STDIN_FILENO).map { open($0, O_WRONLY | O_NOCTTY | O_CLOEXEC) } ?? -1
         defer { if terminal >= 0 { close(terminal) } }
         let output = terminal >= 0 ? terminal : STDERR_FILENO
-        show(prompt, on: output)
         let handlers = catchSignals()
+        // This discards pending input, so the prompt comes after it: a script such as expect answers at once.
         silence(settings)
+        show(prompt, on: output)
         let answer = readAnswer(settings)
         restoreTerminal()
         for (number, handler) in handlers { _ = withUnsafePointer(to: handler) { sigaction(number, $0, nil) } }

@@ -35,6 +35,9 @@ import Testing
             return tcgetattr(slave, &settings) == 0 && settings.c_lflag & tcflag_t(ECHO) != 0
         }
 
+        /// While it is suspended, a write to the terminal blocks.
+        func setOutput(suspended: Bool) { tcflow(slave, suspended ? TCOOFF : TCOON) }
+
         func type(_ text: String) {
             _ = Array(text.utf8).withUnsafeBytes { write(master, $0.baseAddress, $0.count) }
         }
@@ -92,6 +95,18 @@ import Testing
         }
         #expect(try await process.exit(within: .seconds(120)) == .code(128 + SIGINT))
         #expect(terminal.echoes)
+    }
+
+    @Test("the echo is off before the prompt appears, so an immediate answer is neither shown nor discarded")
+    func immediateAnswer() async throws {
+        let terminal = try Terminal()
+        terminal.setOutput(suspended: true)
+        let process = try await Self.asking(on: terminal)
+        terminal.type("secret\n")
+        terminal.setOutput(suspended: false)
+        #expect(try await process.exit(within: .seconds(120)) == .code(69))
+        let shown = terminal.output()
+        #expect(shown.lowercased().contains("password") && !shown.contains("secret"), "\(shown)")
     }
 
     @Test("an answer is taken, with its corrections, and the terminal is as it was")
