@@ -46,6 +46,8 @@ struct Hint: Hashable, Sendable {
                 let starts = [sentence.index(sentence.startIndex, offsetBy: 3)] + sentence.ranges(of: ", ").map(\.upperBound)
                 if let step = starts.lazy.compactMap({ Self.step(sentence[$0...]) }).first { alternatives.append(step) }
             } else if let step = Self.step(sentence) {
+                // The reason of a held server may name the command that the hint always names.
+                if sentence.hasPrefix("When this is resolved, "), steps.contains(step) { continue }
                 if sentence.hasPrefix("Continue ") || sentence.hasPrefix("Go on ") { alternatives.append(step) } else { steps.append(step) }
             }
         }

@@ -223,7 +223,7 @@ import Testing
                 _ =
                     hasOwn
                     ? $0.hold("db2", because: .ownTransactions, surplus: GTIDSet(), reason: "somebody has written")
-                    : $0.setStanding(.held, of: "db2", reason: "it has a filter")
+                    : $0.setStanding(.held, of: "db2", reason: "it has a filter. Run kingbus-ctl servers rejoin db2")
             }, seen: { $0["db2"].facts!.isReadOnly = isReadOnly })
         let hint = overview.alerts.first { $0.code == "server_held" }?.hint
         #expect(hint?.hasPrefix("Run on db2: SET GLOBAL super_read_only = ON. ") == !isReadOnly)

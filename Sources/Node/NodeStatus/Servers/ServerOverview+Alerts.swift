@@ -306,9 +306,7 @@ extension ServerOverview {
         let surplus = view[name].facts?.executed.subtracting(view.log).subtracting(server.surplus) ?? GTIDSet()
         let first =
             surplus.isEmpty ? "" : "Rejoining discards \(surplus.brief) on \(name), so first reapply the changes you need on the primary. "
-        let rejoin = "When this is resolved, run kingbus-ctl servers rejoin \(name)."
-        // A stored reason may name this command already, and the alert should not repeat it.
-        var steps = [reason.contains("servers rejoin") ? String(first.dropLast()) : first + rejoin]
+        var steps = [first + "When this is resolved, run kingbus-ctl servers rejoin \(name)."]
         if server.isHeldForOwnTransactions {
             steps.insert("List the errant transactions with kingbus-ctl servers errant \(name).", at: 0)
             steps.append(
@@ -319,7 +317,7 @@ extension ServerOverview {
         if view[name].facts?.isReadOnly == false { steps.insert(Remedy(["SET GLOBAL super_read_only = ON"]).hint(at: name), at: 0) }
         return ServerAlert(
             code: .serverHeld, predicate: "is held (excluded from failover until an operator acts): \(reason)",
-            hint: steps.filter { !$0.isEmpty }.joined(separator: " "))
+            hint: steps.joined(separator: " "))
     }
 
     private func login(_ server: RegisteredServer) -> ServerAlert? {
