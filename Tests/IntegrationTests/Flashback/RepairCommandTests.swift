@@ -83,6 +83,8 @@ extension IntegrationTests {
             #expect(try await shop.state() == "1999 12")
 
             let page = try String(contentsOfFile: Repository.root + "/docs/guides/flashback.md", encoding: .utf8)
+                // The test writes its own server's address, with the port, as db1.
+                .replacing("db1:3306", with: "db1")
             let dialogue = try #require(page.components(separatedBy: "    $ \(Self.repair)\n").dropFirst().first)
             let (status, text) = try await shop.run(Self.repair, answers: ["1\n", "y\n"])
             #expect(Self.masked(text) == Self.masked(dialogue.components(separatedBy: "\n\n")[0]))
