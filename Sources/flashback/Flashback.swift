@@ -107,7 +107,7 @@ struct Flashback: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "An SQL dump with the table definitions at the start of the inputs, if the binlog does not show them before an ALTER TABLE.",
+            "A dump or mysql:// URL with the table definitions at the start of the inputs, if the binlog lacks them before an ALTER TABLE.",
             valueName: "file or URL"))
     var oldSchema: String?
 

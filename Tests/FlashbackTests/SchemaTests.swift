@@ -214,7 +214,9 @@ import Testing
         for output in UndoEngine.Output.allCases {
             let refused = try Self.verdict(script, Self.cascading, output: output) { $0.rows.tables = [TablePattern("shop.a")] }
             #expect(refused.outcome == .irreversible && refused.blockers.map(\.obstacle.reason) == [risk])
-            #expect(refused.blockers.first?.gtid != nil && VerdictText.advice(refused)?.contains("--ignore-cascades") == true)
+            #expect(
+                refused.blockers.first?.gtid != nil && VerdictText.advice(refused, isOfErrant: false)?.contains("--ignore-cascades") == true
+            )
             let accepted = try Self.verdict(script, Self.cascading, output: output) {
                 ($0.rows.tables, $0.ignoresCascades) = ([TablePattern("shop.a")], true)
             }

@@ -117,7 +117,7 @@ package struct UndoJob {
         let (plan, verdict) = try undo.examine(inputs)
         try log?.checkBeginning(of: plan)
         logLine(verdict)
-        if mode != .check, let advice = VerdictText.advice(verdict) { logLine(.error, advice) }
+        if mode != .check, let advice = VerdictText.advice(verdict, isOfErrant: undo.mustBeTail) { logLine(.error, advice) }
         guard verdict.outcome == .reversible else { return Outcome(verdict.outcome) }
         guard let server else {
             if mode == .write { try write(plan, undo, transactionCount: verdict.transactionCount) }

@@ -125,7 +125,7 @@ final class OutboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touch
     /// Sends the cluster's first entry to an empty node.
     func send(founding entry: LogEntry) {
         guard case .bytes(let payload) = entry.payload, entry.header.payloadLength <= PeerFrame.maxFoundingBytes else {
-            return end(PeerError(.overload, "the first entry is too large to be sent"))
+            return end(PeerError(.overload, "the node is still empty, and the cluster's very first Raft log entry is too large to send"))
         }
         var header: [UInt8] = []
         entry.header.encode(into: &header)

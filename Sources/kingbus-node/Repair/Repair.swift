@@ -133,7 +133,7 @@ final class Repair: Sendable {
         logger.error("a log segment is damaged", metadata: ["file": "\(segment.path)", "reason": "\(reason)"])
         shared.withLock { $0.damaged.append(SegmentDamage(firstIndex: index, path: segment.path, reason: reason)) }
         guard let contents = log.catalog.closedSegment(at: index)?.contents else { return }
-        await attempt("failed to record the damaged segment on disk") { [log] in _ = try log.incomingSegment(contents) }
+        await attempt("failed to mark the damaged segment for repair") { [log] in _ = try log.incomingSegment(contents) }
     }
 
     private enum CheckResult {

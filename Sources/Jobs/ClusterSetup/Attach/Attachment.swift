@@ -60,7 +60,7 @@ struct Attachment {
         if let other = namesake {
             throw refuse(
                 "\(other) has the same server_id \(replica.facts.serverID), and a replica silently skips events with its own server_id",
-                replica.facts.newServerID.hint(at: nil))
+                replica.facts.newServerID.hint(at: "the server that you are attaching"))
         }
         if let channel = replica.facts.channels.first(where: { !$0.name.isEmpty })?.name {
             let word = ReplicationWords(of: replica.facts.release).replica
@@ -190,7 +190,9 @@ struct Attachment {
         }
         let unknown = status.members.filter { $0.mysql == nil }.map(\.name)
         if !unknown.isEmpty {
-            warnings.append("the MySQL address of \(unknown.joined(separator: ", ")) is unknown; run the command again when it is known")
+            warnings.append(
+                "nodes whose MySQL address is not known yet are left out as sources: \(unknown.joined(separator: ", ")); run attach again later"
+            )
         }
         if !host.isLoopback, let local = nodes.first(where: { $0.isLoopback || $0.isWildcard }) {
             warnings.append("\(local) is reachable only from the node's own host; set --mysql-advertise on that node")

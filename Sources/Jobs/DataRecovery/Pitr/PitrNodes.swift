@@ -101,7 +101,10 @@ struct PitrNodes {
         let zone = session.connection.upstreamSystemTimeZone()
         guard answer.text(row: 0, column: 0) == clusterUUID, let executed = try? GTIDSet(parsing: answer.text(row: 0, column: 1) ?? ""),
             let purged = try? GTIDSet(parsing: answer.text(row: 0, column: 2) ?? "")
-        else { throw ToolError(.failure, "\(node) is not a node of this cluster", hint: "set --mysql-advertise on the nodes") }
+        else {
+            throw ToolError(
+                .failure, "a node advertises \(node), but another server responds there", hint: "set --mysql-advertise on the nodes")
+        }
         return Log(
             executed: executed, purged: purged, lowerCaseTableNames: answer.text(row: 0, column: 3).flatMap { Int($0) } ?? 0,
             systemTimeZone: zone, binlogFormat: format.rows.isEmpty ? nil : format.text(row: 0, column: 1),

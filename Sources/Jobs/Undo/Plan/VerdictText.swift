@@ -22,16 +22,19 @@ enum VerdictText {
     }
 
     /// The last line of a refusal, which names the ways on; nil if all can be undone.
-    static func advice(_ verdict: Verdict) -> String? {
+    ///
+    /// - Parameter isOfErrant: whether `--not-in` has selected the transactions. None of them can be left out then.
+    static func advice(_ verdict: Verdict, isOfErrant: Bool) -> String? {
         if let ambiguity = verdict.threadAmbiguity { return "nothing was undone: \(ambiguity)" }
         let restore =
             "restore the table from a backup to its state before the incident, with kingbus-ctl restore --before GTID (see recovery.md)"
         return switch verdict.outcome {
         case .reversible: nil
-        case .undecidable: "nothing was undone: add what the messages above ask for, such as --schema or --old-schema; or \(restore)"
+        case .undecidable: "nothing was undone: add --schema or --old-schema if a message above asks for it; otherwise \(restore)"
         case .irreversible where verdict.blockers.allSatisfy(\.obstacle.isOfCascade):
             "nothing was undone: add --ignore-cascades to continue, but cascaded changes are then not undone, and unselected rows may "
                 + "change; or \(restore)"
+        case .irreversible where isOfErrant: "nothing was undone: re-clone the server, or correct its rows manually"
         case .irreversible:
             "nothing was undone: to undo the rest, exclude these changes with --exclude-gtid or --exclude-table; to recover their rows, "
                 + restore

@@ -121,7 +121,7 @@ extension FailoverDecision {
         }
         guard server.surplus.isSubset(of: view.log) else {
             // As the primary, it would use these GTIDs for other transactions.
-            return "no empty transactions have been injected yet for its rolled-back GTIDs: \(server.surplus.subtracting(view.log).brief)"
+            return "Kingbus has yet to inject empty transactions for its rolled-back GTIDs: \(server.surplus.subtracting(view.log).brief)"
         }
         return server.standing == .held ? "it is held until an operator acts" : nil
     }

@@ -70,7 +70,7 @@ struct ChangeForwarder: LeaderBackend {
             if let answer = await answerToRemoval(change, from: members) { return try answer.get() }
             throw AdminError(
                 .serviceUnavailable, code: .leaderUnreachable, message: "\(name) cannot be reached: \(error)",
-                hint: "A new leader will be elected. Check whether the change was made, and try again in a moment.")
+                hint: "Check whether the change was made, and try again in a moment. If this persists, check the leader and the network.")
         }
         // This node knows the path of the request. If the leader does not know it, the leader runs an older release.
         let failure = (try? JSON.decode(ErrorAnswer.self, from: Array(buffer: answer.body)))?.error

@@ -203,7 +203,7 @@ extension ClusterSettings {
         case .member: throw refuse("it is not a former primary, or has already rejoined as a replica")
         // Its tables may have the transactions already.
         case .fenced: throw refuse("fencing released its blocked commits, so their changes may be in its tables")
-        case .undoing, .undone: throw refuse("the rollback of its errant transactions has already started or finished")
+        case .undoing, .undone: throw refuse("this is not needed, because its errant transactions are being or have been rolled back")
         case .held: throw refuse("it is held until an operator acts: \(server.reason)")
         }
         guard failover.openPrimary != nil else { throw refuse("there is no primary, so this server may have to be promoted again") }

@@ -30,8 +30,8 @@ package struct ServerPreparation: RequestParameters, CustomStringConvertible {
 /// The body of `POST /v1/servers/{name}/leave`: takes back what Kingbus has changed at a server, and removes it from the list.
 package struct ServerLeaving: RequestParameters, CustomStringConvertible {
     @Field(
-        "Whether to revert only the server's persisted settings. "
-            + "A replica then keeps replicating from the nodes, and commits still wait for the cluster.")
+        "Whether a replica keeps replicating from the nodes, and commits on the primary keep waiting for their semi-sync ACK. "
+            + "Kingbus's SET PERSIST changes are reverted in any case.")
     package var keepReplication: Bool?
     @Field("The user with which a replica connects to the primary. Defaults to the replica's previous replication user.")
     package var replicaUser: String?

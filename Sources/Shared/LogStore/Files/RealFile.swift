@@ -66,7 +66,7 @@ func systemError(_ what: String, _ path: String, _ offset: UInt64? = nil) -> Log
     let number = errno
     let reason = "\(what): \(String(cString: strerror(number)))"
     switch number {
-    case ENOSPC, EDQUOT: return LogError(.noSpace, file: path, offset: offset, reason, hint: "free up disk space and start again")
+    case ENOSPC, EDQUOT: return LogError(.noSpace, file: path, offset: offset, reason, hint: "free up disk space")
     case EROFS, EACCES, EPERM:
         return LogError(.readOnly, file: path, offset: offset, reason, hint: "make the node's data directory writable for this user")
     default: return LogError(.io, file: path, offset: offset, reason)
