@@ -28,6 +28,8 @@ extension IntegrationTests.Fencing {
     }
 
     /// The fence takes this account for a thread of MySQL, and does not end its sessions. So a test can watch it, and decide the order of events.
+    ///
+    /// Call this before the reserve logs in. After a GRANT, the next statement of a connection with a role can wait like a login.
     private static func sparedAccount(at server: MySQLServer) async throws -> MySQLURL {
         try await server.execute("SET sql_log_bin = 0; CREATE USER event_scheduler; GRANT ALL ON *.* TO event_scheduler")
         return try MySQLURL(parsing: "mysql://event_scheduler@127.0.0.1:\(server.port)")
@@ -71,8 +73,8 @@ extension IntegrationTests.Fencing {
     @Test("a CREATE USER that gets in while the server becomes read-only does not lock the fence out")
     func secondLockout() async throws {
         let (server, reserve) = (try await Self.formerPrimary().primary, ConnectionReserve())
-        for _ in 0..<4 { try Self.renew(reserve, port: server.port) }
         let url = try await Self.sparedAccount(at: server)
+        for _ in 0..<4 { try Self.renew(reserve, port: server.port) }
         let (holder, second) = (try MySQLConnection(to: url, password: nil), try MySQLConnection(to: url, password: nil))
         func waitForQueue(of count: Int) async throws {
             try await eventually("\(count) statements to wait for the global read lock", pausingUpTo: .milliseconds(10)) {
