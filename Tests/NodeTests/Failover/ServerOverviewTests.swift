@@ -174,6 +174,18 @@ import Testing
         }
     }
 
+    @Test(arguments: [(2, 0, false), (3, 0, true), (0, 2, true)] as [(UInt64, UInt64, Bool)])
+    func `a switchover allows for the rounding of Seconds_Behind_Source only`(reported: UInt64, measured: UInt64, isRefused: Bool) {
+        let behind: (inout FailoverDecision.View) -> Void = { view in
+            view["db2"].facts!.executed = ServerSamples.set("db1:1-8")
+            view["db2"].facts!.channels[0].lagSeconds = reported
+            let (facts, log) = (view["db2"].facts!, LogMoment(required: view.log, ageOfFirst: { _ in measured }))
+            view["db2"].progress.take(facts, log: log, at: .now())
+        }
+        let reason = "no_candidate: no server can take over from db1: db2: it is \(max(reported, measured)) s behind"
+        #expect(refusal(FailoverRequest(to: "db2"), seen: behind) == (isRefused ? reason : nil))
+    }
+
     @Test func `a request for another primary is refused with the reason why no server can be it`() {
         #expect(refusal(FailoverRequest()) == nil && refusal(FailoverRequest(to: "db3")) == nil)
         #expect(refusal(FailoverRequest(to: "db9")) == "unknown_server: no server 'db9' is registered")

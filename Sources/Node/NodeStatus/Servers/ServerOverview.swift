@@ -218,10 +218,9 @@ package struct ServerOverview: Sendable {
             return "its applier is stopped"
         }
         // If the primary is ahead of the log, the lag is at least this.
-        guard let facts = record.facts, let lag = record.progress.lagSeconds(of: facts, behind: view.log), lag > Self.maxLag else {
-            return nil
-        }
-        return "it is \(lag) s behind"
+        guard let facts = record.facts, let lag = record.progress.lagSeconds(of: facts, behind: view.log) else { return nil }
+        // Seconds_Behind_Source is computed from whole seconds, and can be 2 on a replica that is less than one behind.
+        return record.progress.behindSeconds > Self.maxLag || lag > Self.maxLag + 1 ? "it is \(lag) s behind" : nil
     }
 
     /// The server to which another request leads, if that goes on without a fault. Naming another one would have no effect then.
