@@ -217,6 +217,7 @@ import Testing
             #expect(
                 refused.blockers.first?.gtid != nil && VerdictText.advice(refused, isOfErrant: false)?.contains("--ignore-cascades") == true
             )
+            #expect(VerdictText.advice(refused, isOfErrant: true)?.contains("; or re-clone the server") == true)
             let accepted = try Self.verdict(script, Self.cascading, output: output) {
                 ($0.rows.tables, $0.ignoresCascades) = ([TablePattern("shop.a")], true)
             }

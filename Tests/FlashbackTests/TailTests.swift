@@ -123,10 +123,20 @@ import Testing
                     Verdict.Blocker(
                         file: path, position: UInt64(script.bytes.count), reason: "the binlog continues in \(next): add that file")
                 ])
+            #expect(VerdictText.advice(verdict, isOfErrant: true)?.hasPrefix("nothing was undone: add the missing binlog file") == true)
             #expect(try undo.examine([path, next]).verdict.outcome == .reversible)
             // Without --not-in, the end of the inputs does not matter.
             #expect(try UndoEngine(output: .binlog).examine([path]).verdict.warnings.isEmpty)
         }
+    }
+
+    @Test(arguments: [false, true])
+    func `a refusal does not advise a restore, which cannot stop before an errant transaction`(needsSchema: Bool) throws {
+        var verdict = Verdict()
+        verdict.add(Verdict.Blocker(file: "binlog.000001", position: 4, reason: "a reason", needsSchema: needsSchema))
+        let errant = try #require(VerdictText.advice(verdict, isOfErrant: true))
+        #expect(errant.contains("; otherwise re-clone the server") && !errant.contains("kingbus-ctl restore"), "\(errant)")
+        #expect(VerdictText.advice(verdict, isOfErrant: false)?.contains("kingbus-ctl restore") == true)
     }
 
     @Test(

@@ -76,7 +76,7 @@ extension IntegrationTests {
             let reason = "\(uuid):2: the cluster has this transaction, but it changes `fb`.`t` after a transaction"
             #expect(refused.text.contains(reason), "\(refused.text)")
             let advice = try await Self.flashback(["--output", "binlog", "--not-in", node.adminURL, file]).errors
-            #expect(advice.contains("nothing was undone: re-clone the server") && !advice.contains("--exclude-table"), "\(advice)")
+            #expect(advice.contains("; otherwise re-clone the server") && !advice.contains("--exclude-table"), "\(advice)")
         }
 
         @Test("a signal while the output is written leaves no unfinished file", arguments: [SIGINT, SIGTERM, SIGHUP])

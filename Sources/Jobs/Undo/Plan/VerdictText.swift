@@ -23,18 +23,22 @@ enum VerdictText {
 
     /// The last line of a refusal, which names the ways on; nil if all can be undone.
     ///
-    /// - Parameter isOfErrant: whether `--not-in` has selected the transactions. None of them can be left out then.
+    /// - Parameter isOfErrant: whether `--not-in` has selected the transactions. The cluster's log does not have them, so a restore
+    ///   cannot stop before them.
     static func advice(_ verdict: Verdict, isOfErrant: Bool) -> String? {
         if let ambiguity = verdict.threadAmbiguity { return "nothing was undone: \(ambiguity)" }
         let restore =
             "restore the table from a backup to its state before the incident, with kingbus-ctl restore --before GTID (see recovery.md)"
+        let lastResort = isOfErrant ? "re-clone the server or correct its rows manually (--not-in cannot exclude tables)" : restore
         return switch verdict.outcome {
         case .reversible: nil
-        case .undecidable: "nothing was undone: add --schema or --old-schema if a message above asks for it; otherwise \(restore)"
+        case .undecidable: "nothing was undone: add --schema or --old-schema if a message above asks for it; otherwise \(lastResort)"
         case .irreversible where verdict.blockers.allSatisfy(\.obstacle.isOfCascade):
             "nothing was undone: add --ignore-cascades to continue, but cascaded changes are then not undone, and unselected rows may "
-                + "change; or \(restore)"
-        case .irreversible where isOfErrant: "nothing was undone: re-clone the server, or correct its rows manually"
+                + "change; or \(lastResort)"
+        case .irreversible where isOfErrant:
+            "nothing was undone: add the missing binlog file or use --output binlog if a message above suggests it; otherwise "
+                + lastResort
         case .irreversible:
             "nothing was undone: to undo the rest, exclude these changes with --exclude-gtid or --exclude-table; to recover their rows, "
                 + restore
