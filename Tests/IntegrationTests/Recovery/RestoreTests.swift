@@ -50,7 +50,9 @@ extension IntegrationTests {
 
                 try await primary.execute("DROP DATABASE shop_restored")
                 try await shop.recover(spare.name, from: dump, before: accident)
-                try await shop.restore(tables + ["--spare", shop.site.url(of: spare.name, user: "root")] + shop.into)
+                let fromSpare = ["--spare", shop.site.url(of: spare.name, user: "root")] + shop.into
+                try await shop.expectRefusal(tables + ["shop.absent"] + fromSpare, naming: "there is no restorable table shop.absent")
+                try await shop.restore(tables + fromSpare)
                 try await shop.expect(accident, in: "shop_restored")
 
                 try await primary.execute("DROP DATABASE shop_restored")

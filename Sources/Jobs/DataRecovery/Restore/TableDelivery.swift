@@ -56,7 +56,7 @@ struct TableDelivery {
         if let absent = selection.names.first(where: { !names.contains(where: TableSelection(names: [$0]).contains) }) {
             throw ToolError(
                 .failure,
-                "nothing was changed: there is no table \(TableSelection(names: [absent]).text) \(report.moment)",
+                "nothing was changed: there is no restorable table \(TableSelection(names: [absent]).text) \(report.moment)",
                 hint: "check the spelling and the recovery point; views, MERGE and FEDERATED tables are not restored")
         }
         guard target != nil || request.dump != nil else { return [] }

@@ -128,7 +128,8 @@ package struct ServerOverview: Sendable {
 
     // MARK: - A person's request for another primary
 
-    /// The longest lag of the next primary in a planned change, in seconds. Writers have to wait for that long.
+    /// The longest lag of the next primary in a planned change, in seconds, as Kingbus measures it. Writers have to wait for that
+    /// long. `Seconds_Behind_Source` may be one higher.
     private static let maxLag: UInt64 = 1
 
     /// Checks whether a request can be met now.
