@@ -123,7 +123,7 @@ import Testing
                     Verdict.Blocker(
                         file: path, position: UInt64(script.bytes.count), reason: "the binlog continues in \(next): add that file")
                 ])
-            #expect(VerdictText.advice(verdict, isOfErrant: true)?.hasPrefix("nothing was undone: add the missing binlog file") == true)
+            #expect(VerdictText.advice(verdict, isOfErrant: true)?.contains("to add a binlog file; otherwise") == true)
             #expect(try undo.examine([path, next]).verdict.outcome == .reversible)
             // Without --not-in, the end of the inputs does not matter.
             #expect(try UndoEngine(output: .binlog).examine([path]).verdict.warnings.isEmpty)
@@ -135,6 +135,7 @@ import Testing
         var verdict = Verdict()
         verdict.add(Verdict.Blocker(file: "binlog.000001", position: 4, reason: "a reason", needsSchema: needsSchema))
         let errant = try #require(VerdictText.advice(verdict, isOfErrant: true))
+        #expect(errant.hasPrefix("nothing was undone: follow any advice in the messages above"), "\(errant)")
         #expect(errant.contains("; otherwise re-clone the server") && !errant.contains("kingbus-ctl restore"), "\(errant)")
         #expect(VerdictText.advice(verdict, isOfErrant: false)?.contains("kingbus-ctl restore") == true)
     }

@@ -32,13 +32,14 @@ enum VerdictText {
         let lastResort = isOfErrant ? "re-clone the server or correct its rows manually (--not-in cannot exclude tables)" : restore
         return switch verdict.outcome {
         case .reversible: nil
-        case .undecidable: "nothing was undone: add --schema or --old-schema if a message above asks for it; otherwise \(lastResort)"
+        case .undecidable:
+            "nothing was undone: follow any advice in the messages above, for example to add --schema or --old-schema; otherwise "
+                + lastResort
         case .irreversible where verdict.blockers.allSatisfy(\.obstacle.isOfCascade):
             "nothing was undone: add --ignore-cascades to continue, but cascaded changes are then not undone, and unselected rows may "
                 + "change; or \(lastResort)"
         case .irreversible where isOfErrant:
-            "nothing was undone: add the missing binlog file or use --output binlog if a message above suggests it; otherwise "
-                + lastResort
+            "nothing was undone: follow any advice in the messages above, for example to add a binlog file; otherwise \(lastResort)"
         case .irreversible:
             "nothing was undone: to undo the rest, exclude these changes with --exclude-gtid or --exclude-table; to recover their rows, "
                 + restore

@@ -30,8 +30,9 @@ package struct ServerPreparation: RequestParameters, CustomStringConvertible {
 /// The body of `POST /v1/servers/{name}/leave`: takes back what Kingbus has changed at a server, and removes it from the list.
 package struct ServerLeaving: RequestParameters, CustomStringConvertible {
     @Field(
-        "Whether a replica keeps replicating from the nodes, and commits on the primary keep waiting for their semi-sync ACK "
-            + "until it restarts. Kingbus's SET PERSIST changes are still reverted, except for replica_net_timeout.")
+        "Whether a replica keeps replicating from the nodes, and commits on the primary keep waiting for their semi-sync ACK, "
+            + "at least until it restarts. Kingbus's SET PERSIST changes are still reverted, except for replica_net_timeout and any "
+            + "that a warning names.")
     package var keepReplication: Bool?
     @Field("The user with which a replica connects to the primary. Defaults to the replica's previous replication user.")
     package var replicaUser: String?
