@@ -107,7 +107,9 @@ extension Failover {
                 }
             }.detach()
         }
-        return try result.mapError { NodeError(stopper.isStopped ? "the server did not respond in time" : $0.reason) }.get()
+        return try result.mapError {
+            stopper.isStopped ? NodeError("the server did not respond in time") : NodeError($0.reason, refusal: $0.refusal)
+        }.get()
     }
 }
 

@@ -234,9 +234,6 @@ struct DumpAssembler {
         scanner.nextSequence = SemiSyncEventPrefix.sequenceAfterRequest
     }
 
-    /// The server has ended the dump without an error, as at a shutdown.
-    static let orderlyEnd: UpstreamFailure = .retry(.upstreamDumpEnded, "the upstream ended the binlog dump")
-
     private static func endOfDump(_ payload: RawSpan) -> UpstreamFailure {
         if let error = try? ErrorPacket(decoding: payload) {
             // Do not try again: a new dump would begin in a later file, and skip the transaction without an error.
@@ -245,7 +242,9 @@ struct DumpAssembler {
             }
             return refusal(error)
         }
-        return orderlyEnd
+        var end = UpstreamFailure.retry(.upstreamDumpEnded, "the upstream ended the binlog dump")
+        end.isOrderlyEnd = true
+        return end
     }
 
     /// MySQL's replicas stop for good at this error, whatever its text.

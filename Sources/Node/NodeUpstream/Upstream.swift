@@ -440,7 +440,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         if connection.hasBegun {
             // The batches that are still in flight come before each later entry of this leader.
             let isComplete = connection.isTrusted && !connection.handler.isIncomplete && connection.handler.assembledBytes == 0
-            shared.withLock { $0.isDrained = failure == DumpAssembler.orderlyEnd && isComplete }
+            shared.withLock { $0.isDrained = failure.isOrderlyEnd && isComplete }
         }
         if isCut { reportCut() }
         if failure.prohibitsResuming { mayResume = false }

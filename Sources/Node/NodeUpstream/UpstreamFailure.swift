@@ -39,6 +39,8 @@ package struct UpstreamFailure: Error, Hashable, Sendable {
     var lacksPrivilege = false
     /// Whether the server's machine has accepted the connection, and the login has not ended.
     var isLoginStalled = false
+    /// Whether the server has ended the dump without an error, as at a shutdown. The code is the same if the node ends a stalled dump.
+    var isOrderlyEnd: Bool = false
 
     /// The alert that reports this failure; nil if the code is not an alert's, or comes from a block that a newer release has stored.
     package var alert: AlertCode? { AlertCode(rawValue: Self.alertPrefix + code) }

@@ -42,6 +42,24 @@ extension IntegrationTests {
             print("\(rounds) reboots with MySQL \(site.primary.release): \(clients.reported.count) commits, \(waits) waits for the primary")
         }
 
+        @Test("a clean shutdown needs no --force, even if MySQL has ended the dump before the failover", arguments: [true, false])
+        func lateFailover(isAutomatic: Bool) async throws {
+            let site = try await Site.forFailover()
+            if isAutomatic {
+                try await site.insist("failover", "settings", "--detect-after", "12s")
+            } else {
+                try await site.insist("failover", "auto", "off")
+            }
+            try await site.primary.execute("INSERT INTO safe.t VALUES (1, 0)")
+            try await site.primary.stop()
+            if !isAutomatic {
+                try await Judge(of: site).alert("primary_gone", naming: "automatic failover is disabled")
+                try await site.insist("failover")
+            }
+            #expect(try await site.waitForPrimary(otherThan: "db1") == "db2")
+            #expect(try await site["db2"].query("SELECT id FROM safe.t") == [["1"]])
+        }
+
         @Test("after a shutdown without a majority, the cluster waits for the primary, and only --force would replace it")
         func withoutMajority() async throws {
             let site = try await Site.forFailover()

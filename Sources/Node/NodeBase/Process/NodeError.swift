@@ -1,12 +1,16 @@
 import Glibc
+import MySQLWire
 
 /// Why the node cannot start, or a request cannot be carried out, as one line for a person: what is wrong, where, and what to do.
 package struct NodeError: Error, Hashable, Sendable, CustomStringConvertible {
     package var description: String
     /// The exit code of the process.
     package var exitCode: Int32
+    /// The error number with which a MySQL server has refused a statement; nil for other failures.
+    package var refusal: ErrorCode?
 
-    package init(_ description: String, exitCode: Int32 = 1) {
+    package init(_ description: String, exitCode: Int32 = 1, refusal: ErrorCode? = nil) {
+        self.refusal = refusal
         self.description = description
         self.exitCode = exitCode
     }

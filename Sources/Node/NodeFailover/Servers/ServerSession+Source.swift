@@ -16,14 +16,16 @@ extension ServerSession {
         guard !statements.isEmpty else { return }
         var batch = StatementBatch()
         for sql in statements { batch.append(Array(sql.utf8).span.bytes) }
-        var refusal: String?
+        var failure: ServerTaskError?
         do throws(ClientError) {
             try connection.run(batch) { index, answer in
-                guard refusal == nil, case .refused(let packet) = answer else { return }
-                refusal = ClientError(.server(packet.code), at: connection.endpoint, packet.message).failure(of: statements[index])
+                guard failure == nil, case .refused(let packet) = answer else { return }
+                let error = ClientError(.server(packet.code), at: connection.endpoint, packet.message)
+                failure = ServerTaskError(ToolError(error), refusal: packet.code)
+                failure?.reason = error.failure(of: statements[index])
             }
         } catch { throw ServerTaskError(reason: error.reason) }
-        if let refusal { throw ServerTaskError(reason: refusal) }
+        if let failure { throw failure }
     }
 
     /// Stops replication, runs the statements, starts it again, and waits until the replica is connected.

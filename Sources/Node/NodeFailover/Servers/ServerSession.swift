@@ -102,7 +102,7 @@ struct ServerSession {
 
     @discardableResult
     func run(_ sql: String) throws(ServerTaskError) -> ResultSet {
-        do { return try session.query(sql) } catch { throw ServerTaskError(error) }
+        do { return try session.query(sql) } catch { throw ServerTaskError(error, refusal: session.lastRefusal) }
     }
 
     /// The value of a variable that is a GTID set.

@@ -1,5 +1,6 @@
 import Common
 import LogFormat
+import MySQLWire
 
 /// Why a task was not carried out.
 struct ServerTaskError: Error, Hashable, Sendable {
@@ -12,9 +13,16 @@ struct ServerTaskError: Error, Hashable, Sendable {
     var isOutdated = false
     /// Whether the server has refused a statement for a missing privilege.
     var isDenied = false
+    /// The error number with which the server has refused a statement; nil for other failures.
+    var refusal: ErrorCode?
 }
 
 extension ServerTaskError {
+    /// ER_PERSIST_ONLY_ACCESS_DENIED_ERROR.
+    private static let persistOnlyDenied = ErrorCode(rawValue: 3630)
+
     /// The error of a session.
-    init(_ error: ToolError) { self.init(reason: error.reason, isDenied: error.code == .notPermitted) }
+    init(_ error: ToolError, refusal: ErrorCode? = nil) {
+        self.init(reason: error.reason, isDenied: error.code == .notPermitted || refusal == Self.persistOnlyDenied, refusal: refusal)
+    }
 }

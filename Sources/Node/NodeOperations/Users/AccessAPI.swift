@@ -87,16 +87,19 @@ struct AccessAPI: AccessBackend {
             }
             return RotationAnswer(accounts: accounts, behind: behind)
         } catch {
-            throw Self.refusal("\(error)", hint: Self.advice(for: "\(error)"))
+            throw Self.refusal("\(error)", hint: Self.advice(for: error.refusal))
         }
     }
 
-    private static func advice(for reason: String) -> String {
-        if reason.contains("password history") {
+    /// ER_CREDENTIALS_CONTRADICT_TO_HISTORY.
+    private static let passwordIsInHistory = ErrorCode(rawValue: 3638)
+
+    private static func advice(for refusal: ErrorCode?) -> String {
+        if refusal == passwordIsInHistory {
             return "A rotation sets the current password a second time, which the password reuse policy forbids. On the primary, alter "
                 + "the Kingbus account with PASSWORD HISTORY 0 PASSWORD REUSE INTERVAL 0 DAY. Then run the command again."
         }
-        return reason.contains("denied")
+        return [.tableAccessDenied, .columnAccessDenied, .databaseAccessDenied, .specificAccessDenied].contains(refusal)
             ? "The Kingbus account requires SELECT and UPDATE on mysql.*. Grant them on the primary, and run the command again."
             : "Run the command again."
     }

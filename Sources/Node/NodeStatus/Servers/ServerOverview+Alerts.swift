@@ -242,7 +242,7 @@ extension ServerOverview {
 
     /// Nil unless the opening has failed for a privilege that Kingbus's user lacks. A closed server refuses a GRANT, too.
     private func missingGrant(_ server: RegisteredServer, _ facts: ObservedServer) -> Remedy? {
-        guard facts.isYetToBeOpened, [1227, 3630].contains(where: { failure(at: server).contains("(error \($0))") }),
+        guard facts.isYetToBeOpened, cluster.failover.isDenied(at: server.name),
             let grant = facts.grants?.statement(for: ["SYSTEM_VARIABLES_ADMIN", "PERSIST_RO_VARIABLES_ADMIN", "CONNECTION_ADMIN"])
         else { return nil }
         return Remedy(
