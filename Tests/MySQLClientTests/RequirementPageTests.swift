@@ -7,7 +7,9 @@ import Testing
     private static let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
 
     private static func line(of requirement: Requirement) -> String {
-        let levels: [String] = Requirement.Role.allCases.map { requirement.levels[$0]?.rawValue ?? "" }
+        let levels: [String] = Requirement.Role.allCases.map {
+            $0 == .primary && requirement.refusesNewServers ? "refused" : requirement.levels[$0]?.rawValue ?? ""
+        }
         let cells: [String] = ["`\(requirement.name)`", requirement.wanted] + levels + [requirement.meaning]
         return "| \(cells.joined(separator: " | ")) |"
     }

@@ -31,6 +31,10 @@ import Testing
         return nil
     }
 
+    private static func pool(oversubscribe: Int) -> [String: String] {
+        ["thread_handling": "pool-of-threads", "thread_pool_oversubscribe": "\(oversubscribe)", "max_connections": "151"]
+    }
+
     struct Case: Sendable {
         var title: String
         var name = "db3"
@@ -45,6 +49,15 @@ import Testing
         Case(title: "it is delayed", change: { $0.channels[0].delaySeconds = 60 }, code: "server_settings"),
         Case(title: "it has the server_id of db2", change: { $0.serverID = 2 }, code: "server_settings"),
         Case(title: "it is in a group", change: { $0.variables["group_replication_group_name"] = "a" }, code: "server_settings"),
+        Case(title: "it ignores binlog errors", change: { $0.variables["binlog_error_action"] = "IGNORE_ERROR" }, code: "server_settings"),
+        Case(title: "it truncates values", change: { $0.variables["replica_type_conversions"] = "ALL_LOSSY" }, code: "server_settings"),
+        Case(title: "its clients write no binlog", change: { $0.variables["init_connect"] = "SET SQL_LOG_BIN=0" }, code: "server_settings"),
+        Case(title: "it audits logins") { $0.variables["init_connect"] = "SET sql_log_bin = 0; CALL audit.login(); SET sql_log_bin = ON" },
+        Case(title: "it has Percona's thread pool", change: { $0.variables.merge(pool(oversubscribe: 3)) { $1 } }, code: "server_settings"),
+        Case(title: "its pool has a thread for each connection") { $0.variables.merge(pool(oversubscribe: 151)) { $1 } },
+        Case(title: "a registered server that truncates values gets a new password", name: "db2") {
+            $0.variables["replica_type_conversions"] = "ALL_LOSSY"
+        },
         Case(title: "it has the old plugin") { $0.variables["rpl_semi_sync_master_enabled"] = "OFF" },
         Case(title: "a registered server with a filter gets a new password", name: "db2") {
             $0.channels[0].filters = ["replicate_do_db": "a"]

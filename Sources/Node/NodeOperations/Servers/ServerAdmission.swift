@@ -132,6 +132,7 @@ struct ServerAdmission: Sendable {
         // A registered server must be able to get a new password in any case. Alerts report what is wrong with it.
         let becomesCandidate = isFirst || server.priority > 0 && known?.priority ?? 0 == 0
         var obstacles = facts.findings(for: becomesCandidate ? .primary : .registered, .obstacle)
+        if becomesCandidate { obstacles += facts.findings.filter(\.refusesNewServers) }
         if let other = obstacles.first(where: { $0.name == "channels" }) {
             throw .notAdded(.otherChannel, other.problem, hint: other.remedy.hint(at: nil))
         }
@@ -140,7 +141,7 @@ struct ServerAdmission: Sendable {
         }
         guard obstacles.isEmpty else {
             let isFit =
-                facts.findings(for: .registered, .obstacle).isEmpty && !isFirst && !facts.obstacles.isEmpty
+                facts.findings(for: .registered, .obstacle).isEmpty && !isFirst && obstacles.contains { !$0.levels.isEmpty }
             throw .notAdded(
                 .serverSettings, "it would not be eligible for promotion: \(obstacles.problems)",
                 hint: obstacles.hint(at: nil) + (isFit ? " If it should never become the primary, add it with --priority 0." : ""))

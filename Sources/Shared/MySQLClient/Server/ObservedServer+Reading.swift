@@ -90,7 +90,8 @@ extension ObservedServer {
         self.init()
         version = connection.serverVersion
         let switches = ["read_only", "super_read_only", "offline_mode"]
-        variables = Dictionary(uniqueKeysWithValues: (["server_uuid"] + Self.syncVariables).map { ($0, "") } + switches.map { ($0, "OFF") })
+        variables = Dictionary(
+            uniqueKeysWithValues: (["server_uuid"] + Self.mysqlSyncVariables).map { ($0, "") } + switches.map { ($0, "OFF") })
         for name in [Requirement.semiSyncSwitch, ReplicationWords.oldName(of: Requirement.semiSyncSwitch)] {
             do throws(ClientError) { try connection.query("SELECT @@GLOBAL.\(name)") } catch {
                 guard error.code == .server(.unknownSystemVariable) else { throw error }

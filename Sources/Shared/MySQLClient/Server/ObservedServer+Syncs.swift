@@ -3,8 +3,11 @@ import LogFormat
 
 /// Whether a server syncs each commit to its disk. Only then do its GTIDs show which rows it has after a power cut.
 extension ObservedServer {
-    /// Both must be 1.
-    package static let syncVariables: [String] = ["sync_binlog", "innodb_flush_log_at_trx_commit"]
+    /// All that a server has must be 1.
+    package static let syncVariables: [String] = mysqlSyncVariables + [rocksDBSyncVariable]
+    static let mysqlSyncVariables: [String] = ["sync_binlog", "innodb_flush_log_at_trx_commit"]
+    /// Only Percona Server with MyRocks has it.
+    static let rocksDBSyncVariable: String = "rocksdb_flush_log_at_trx_commit"
 
     /// Whether one of the ``syncVariables`` is not 1. A server without a binlog stores its GTIDs only together with their rows.
     package var isUnsynced: Bool { self["log_bin"] != "OFF" && Self.syncVariables.contains { self[$0] ?? "1" != "1" } }
@@ -18,7 +21,7 @@ extension ObservedServer {
     package var syncChange: String? {
         guard case let names = relaxedSyncVariables, !names.isEmpty else { return nil }
         return "set \(names.map { "\($0)=1" }.joined(separator: " and ")), so that a power failure loses no rows; "
-            + "each commit then waits for \(names.count == 1 ? "one more fsync" : "two more fsyncs")"
+            + "each commit then waits for \(names.count == 1 ? "one more fsync" : "\(names.count == 2 ? "two" : "three") more fsyncs")"
     }
 
     /// Nil unless ``startedAt`` was asked for.

@@ -93,11 +93,16 @@ extension Requirement {
         },
         variable(
             "binlog_error_action", is: "ABORT_SERVER", [.upstream: .warning, .primary: .warning],
-            "After a binlog write error, the server continues without a binlog, and its commits do not wait for Kingbus."),
+            "After a binlog write error, the server continues without a binlog, and its commits do not wait for Kingbus."
+        ).refusingNewServers,
         variable(
-            "init_connect", "without sql_log_bin", [.upstream: .warning, .primary: .warning],
+            "init_connect", "leaves sql_log_bin on", [.upstream: .warning, .primary: .warning],
             "Changes made with sql_log_bin=0 are not written to the binlog, so they exist only on this server."
-        ) { text, facts in text.lowercased().contains("sql_log_bin") ? facts.setting("init_connect", to: "''") : nil },
+        ) { text, facts in
+            // A common audit of logins switches the binlog off for one INSERT, and then on again.
+            let last = text.lowercased().matches(of: /sql_log_bin`?\s*:?=\s*['"]?(\w*)/).last
+            return last.map { ["1", "on", "true"].contains($0.1) } == false ? facts.setting("init_connect", to: "''") : nil
+        }.refusingNewServers,
         variable(
             "binlog_row_image", is: "FULL", [.upstream: .advice, .primary: .advice],
             "Row events omit unchanged columns. Some CDC tools need these columns, and so does undoing changes."),
@@ -142,12 +147,14 @@ extension Requirement {
     private static let suspicion =
         "After any crash, a registered server is marked suspect (it may be missing rows) and needs a new copy of the data."
 
+    private static let needsSyncs: [Role: Level] = [.upstream: .warning, .registered: .warning, .primary: .warning]
+
     private static let durability: [Requirement] = [
         variable(
-            "sync_binlog", is: "1", [.upstream: .warning, .registered: .advice, .primary: .warning],
+            "sync_binlog", is: "1", needsSyncs,
             "After a power failure, the server can be missing transactions that Kingbus has. \(suspicion)"),
         variable(
-            "innodb_flush_log_at_trx_commit", is: "1", [.upstream: .warning, .registered: .advice, .primary: .warning],
+            "innodb_flush_log_at_trx_commit", is: "1", needsSyncs,
             "After a power failure, the server can be missing rows although it has their GTIDs. \(suspicion)"),
         variable(
             "default_storage_engine", is: "InnoDB", [.primary: .warning],
@@ -204,7 +211,7 @@ extension Requirement {
         variable(
             "replica_type_conversions", "without ALL_LOSSY", [.replica: .warning, .primary: .warning],
             "The server truncates values that do not fit its columns."
-        ) { value, facts in value.contains("ALL_LOSSY") ? facts.setting("replica_type_conversions", to: "''") : nil },
+        ) { value, facts in value.contains("ALL_LOSSY") ? facts.setting("replica_type_conversions", to: "''") : nil }.refusingNewServers,
         variable(
             "sql_mode", "without PAD_CHAR_TO_FULL_LENGTH", [.replica: .warning, .registered: .warning, .primary: .warning],
             "The server cannot switch to another node, because MySQL pads the addresses in its source list with spaces."
@@ -339,6 +346,18 @@ extension Requirement {
         },
         variable("log_error_verbosity", atLeast: 2, better: 2, [.primary: .advice], shutdownLog),
         variable("log_error", "a file", [.primary: .advice], shutdownLog) { value, _ in value == "stderr" ? Remedy() : nil },
+        variable("log_error_suppression_list", "without MY-011145 and MY-011153", [.primary: .advice], shutdownLog) { value, facts in
+            let codes = value.uppercased().split { $0 == "," || $0.isWhitespace }
+            let others = codes.filter { !$0.contains(/^(MY-)?0*111(45|53)$|^ER_SEMISYNC_(FORCED_SHUTDOWN|WAIT_FOR_BINLOG_TIMEDOUT)$/) }
+            return others == codes ? nil : facts.setting("log_error_suppression_list", to: SQLText.quoted(others.joined(separator: ",")))
+        },
+        variable(
+            "log_error_services", "with log_sink_internal or log_sink_json, and only the built-in filter", [.primary: .advice], shutdownLog
+        ) {
+            value, facts in
+            let isRead = value.contains(/log_sink_(internal|json)/) && !value.contains("log_filter_dragnet")
+            return isRead ? nil : facts.setting("log_error_services", to: "'log_filter_internal; log_sink_internal'")
+        },
     ]
 
     private static let shutdownLog =
@@ -382,7 +401,12 @@ extension Requirement {
     // MARK: - Percona Server
 
     /// Only Percona's servers are asked for these.
-    static let perconaVariables = ["wsrep_provider", "binlog_space_limit"]
+    static let perconaVariables = [
+        "wsrep_provider", "binlog_space_limit", "thread_handling", "thread_pool_oversubscribe", ObservedServer.rocksDBSyncVariable,
+    ]
+
+    /// The highest value of `thread_pool_oversubscribe`.
+    private static let maxOversubscribe: UInt64 = 1000
 
     private static let percona: [Requirement] = [
         Requirement(
@@ -398,6 +422,32 @@ extension Requirement {
         ) { facts in
             guard let limit = facts["binlog_space_limit"], limit != "0" else { return [] }
             return [Finding("binlog_space_limit", is: limit, Remedy(option: .remove("binlog_space_limit")))]
+        },
+        // The pool assigns sessions to its groups in turn, so all writers can be in one group.
+        Requirement(
+            name: "thread_handling", wanted: "one-thread-per-connection, or thread_pool_oversubscribe at least max_connections",
+            levels: [.primary: .warning],
+            meaning: "Commits that wait for an ACK fill Percona's thread pool. It then serves no login, so Kingbus cannot send the ACK.",
+            reads: []
+        ) { facts in
+            guard facts["thread_handling"] == "pool-of-threads", let limit = facts["max_connections"].flatMap({ UInt64($0) }),
+                facts["thread_pool_oversubscribe"].flatMap({ UInt64($0) }) ?? 0 < limit
+            else { return [] }
+            let remedy = Remedy(option: .write("thread_handling=one-thread-per-connection"))
+            return [
+                Finding(
+                    "thread_handling", is: "pool-of-threads",
+                    limit > maxOversubscribe ? remedy : facts.setting("thread_pool_oversubscribe", to: "\(limit)"))
+            ]
+        }.refusingNewServers,
+        Requirement(
+            name: ObservedServer.rocksDBSyncVariable, wanted: "1, with MyRocks", levels: needsSyncs,
+            meaning: "After a power failure, MyRocks tables can be missing rows although the server has their GTIDs. \(suspicion)",
+            reads: []
+        ) { facts in
+            let name = ObservedServer.rocksDBSyncVariable
+            guard let value = facts[name], value != "1" else { return [] }
+            return [Finding(name, is: value, facts.setting(name, to: "1"))]
         },
     ]
 
@@ -464,10 +514,10 @@ extension Requirement {
         privileges(
             "privileges for tagged GTIDs", ["TRANSACTION_GTID_TAG"], from: ServerVersion(8, 3, 0), [.primary: .advice],
             "A former primary with an errant tagged GTID cannot replicate again. Grant this only if all servers run MySQL 8.3 or newer."),
-        // It matters only with a setting of the cluster, so the alerts report it.
+        // It matters only if scheduled events exist, so the alerts report it.
         Self(
-            name: "privileges to enable events", wanted: "SET_ANY_DEFINER, before MySQL 8.2 SET_USER_ID", levels: [.primary: .advice],
-            meaning: "With --enable-events, Kingbus cannot enable the scheduled events on a new primary.", reads: []
+            name: "privileges to enable events", wanted: "SET_ANY_DEFINER, before MySQL 8.2 SUPER", levels: [.primary: .advice],
+            meaning: "Kingbus cannot enable the scheduled events on a new primary.", reads: []
         ) { _ in [] },
     ]
 }

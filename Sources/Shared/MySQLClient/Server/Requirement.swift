@@ -37,11 +37,22 @@ package struct Requirement: Sendable {
     let reads: [String]
     /// Returns what is wrong. Its findings get the requirement's levels and meaning.
     let check: @Sendable (ObservedServer) -> [Finding]
+    /// Whether a server is refused when it is registered as a candidate, although the level is only a warning. An obstacle would also take
+    /// away the failover of a running cluster.
+    package var refusesNewServers: Bool = false
+
+    /// The same requirement with ``refusesNewServers``.
+    var refusingNewServers: Self {
+        var requirement = self
+        requirement.refusesNewServers = true
+        return requirement
+    }
 
     func findings(in facts: ObservedServer) -> [Finding] {
         check(facts).map { finding in
             var finding = finding
             (finding.requirement, finding.levels, finding.meaning) = (name, levels, meaning)
+            finding.refusesNewServers = refusesNewServers
             return finding
         }
     }
@@ -64,6 +75,8 @@ package struct Finding: Hashable, Sendable {
     package var levels: [Requirement.Role: Requirement.Level] = [:]
     /// What can happen, as sentences.
     package var meaning = ""
+    /// ``Requirement/refusesNewServers``.
+    package var refusesNewServers: Bool = false
 
     package init(_ name: String, _ problem: String, _ remedy: Remedy) {
         self.name = name
