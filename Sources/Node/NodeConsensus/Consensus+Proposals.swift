@@ -90,7 +90,8 @@ extension Consensus {
         var settings = factory.state.settings
         let level = support.highest(for: members)
         guard level > settings.featureLevel else { return }
-        settings.featureLevel = level
+        settings.raiseFeatureLevel(to: level)
+        settings.recordChanges(since: factory.state.settings, at: clock(), by: "")
         settings.recordMembers(members, at: clock(), by: "")
         append(settings) { [logger] outcome in
             guard case .committed = outcome else { return }

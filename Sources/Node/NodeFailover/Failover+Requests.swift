@@ -41,12 +41,24 @@ extension Failover {
             errant = errant.subtracting(errant.committed(at: primary.serverUUID))
                 .subtracting(view[primary.name].facts?.executed ?? GTIDSet())
         }
+        errant.formUnion(executed.intersection(server.unchecked))
         let found = ErrantTransactions(among.map(errant.intersection) ?? errant)
         guard let readingTime else { return found }
         return try await visit(server, within: readingTime) { (target) throws(ServerTaskError) in
             var found = found
             try found.read(at: target)
             return found
+        }
+    }
+
+    /// Those of a server's transactions that its binary log shows to change no data.
+    ///
+    /// - Throws: ``NodeError`` with the reason as a clause.
+    package func harmlessTransactions(among gtids: GTIDSet, of server: RegisteredServer, readingTime: Duration) async throws(NodeError)
+        -> GTIDSet
+    {
+        try await visit(server, within: readingTime) { (target) throws(ServerTaskError) in
+            try ErrantTransactions.harmless(among: gtids, at: target)
         }
     }
 
@@ -58,9 +70,10 @@ extension Failover {
         return try? await visit(server, within: .seconds(3)) { (target) throws(ServerTaskError) in
             let executed = try ServerSession(at: target).gtidSet("gtid_executed")
             let own = executed.committed(at: "\(SurplusUndoing.ownSource)")
-            let surplus = executed.subtracting(log).subtracting(server.surplus).subtracting(own)
+            let errant = server.errant(in: executed, log: log)
+            let surplus = errant.subtracting(server.surplus).subtracting(own)
             guard !surplus.isEmpty else { return nil }
-            return try SurplusCopy(of: surplus, at: target).laterChange(besides: executed.subtracting(log).union(server.surplus))
+            return try SurplusCopy(of: surplus, at: target).laterChange(besides: errant.union(server.surplus))
         }
     }
 

@@ -589,6 +589,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             logger.warning("\(name) has non-durable settings, so a crash makes it suspect (it may be missing rows)", metadata: metadata)
         case .beginReset(let name, _): logger.warning("the binlog of \(name) will be reset", metadata: metadata)
         case .endReset(let name): logger.notice("\(name) can be promoted again", metadata: metadata)
+        case .checked(let gtids, let name): logger.info("\(name) has no changes of the rolled-back \(gtids.brief)", metadata: metadata)
         case .standing(.held, let name, _, let reason, _):
             logger.error("\(name) is held until an operator acts: \(reason)", metadata: metadata)
         case .standing(let standing, let name, _, _, _):
@@ -681,6 +682,7 @@ extension FailoverDecision.Change {
         case .bypasses: "bypass"
         case .beginReset: "resetting"
         case .endReset: "reset"
+        case .checked: "checked"
         case .close: "\(PrimaryStep.Step.closed)"
         case .choose: "\(PrimaryStep.Step.chosen)"
         case .standing(let standing, _, _, _, _): "\(standing)"

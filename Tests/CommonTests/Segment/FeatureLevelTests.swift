@@ -36,7 +36,7 @@ import Testing
     @Test func `a log of a higher level names the release that it needs, whatever else is new in it`() throws {
         var state = try SegmentSamples.fullState()
         state.settings.featureLevel = .one
-        let settings = state.settings.encoded() + level(9, "1.4.0") + field(99, [])
+        let settings = state.settings.encoded() + level(99, "1.4.0") + field(99, [])
         // A state whose members have a new field, too: they come before the settings.
         let bytes = field(7, field(2, [])) + field(8, settings)
         for error in [

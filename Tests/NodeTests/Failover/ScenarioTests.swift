@@ -3,6 +3,7 @@ import Foundation
 import LogFormat
 import MySQLClient
 import MySQLWire
+import NIOCore
 import Testing
 
 @testable import NodeFailover
@@ -15,7 +16,7 @@ import Testing
 ///
 ///     db2 has db1:1-8, is read-only      events at a server; see `Scenario.change(_:by:)`
 ///     log db1:1-11                       the cluster's transactions
-///     operator forces db2                also: switches to db2, names db2, removes db2, allows the reset of db2
+///     operator forces db2                also: switches to db2, names db2, removes db2, rejoins db2, allows the reset of db2
 ///     after 4 s                          the age of the current step
 ///     -> db2: end replication (stop replication at the chosen server)
 struct ScenarioTests {
@@ -54,6 +55,9 @@ private struct Scenario {
         case "operator forces": return settings.closePrimary(of: epoch, because: .request, to: last, at: 1)
         case "operator names": return settings.redirectPrimary(to: last, of: epoch)
         case "operator allows the reset of": if let server = settings.failover[last] { settings.allowReset(of: server) }
+        case "operator rejoins":
+            guard let server = settings.failover[last] else { return false }
+            return settings.setStanding(.fenced, of: last, surplus: server.surplus, reason: server.reason)
         case "operator removes": return settings.unregister(last)
         case "proxies are": view.waitsForProxies = last != "drained"
         case _ where words[0] == "after": view.stepAge = Double(words[1]) ?? 0
@@ -116,6 +120,7 @@ private struct Scenario {
     private func describe(_ change: FailoverDecision.Change) -> String {
         switch change {
         case .standing(let standing, let name, _, _, _): "log: \(name) is \(standing)"
+        case .checked(_, let name): "log: \(name) is checked"
         case .close, .choose, .open, .keep: settings.failover.primary.map { "log: \($0.server) is \($0.step)" } ?? ""
         default: "log: \("\(change)".prefix { $0 != "(" })"
         }

@@ -49,10 +49,10 @@ enum ServerSamples {
         _ = settings.openPrimary("db2", of: 2, at: 1)
     }
 
-    /// The state of the servers after ``replace(_:)``, if db1 has restarted.
+    /// The state of the servers after ``replace(_:)``, if db1 has restarted and is offline again.
     static func replaced(_ view: inout FailoverDecision.View) {
         (view["db2"].facts!.isReadOnly, view["db2"].facts!.waitsForACK, view["db2"].facts!.channels) = (false, true, [ReplicationChannel()])
-        (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
+        (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK, view["db1"].facts!.isOffline) = (true, false, true)
     }
 
     /// Lets db1 give the same answer for eight seconds, while the log does not grow.

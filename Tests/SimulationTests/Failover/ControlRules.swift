@@ -29,6 +29,7 @@ struct ControlRules {
         case .perform(let task, let name):
             // It only reads.
             if case .findCrash = task { return nil }
+            if case .findHarmless = task { return nil }
             // It ends what a person has asked for.
             if case .resetBinlog = task { return nil }
             let standing = settings[task.owner(at: name)]?.standing

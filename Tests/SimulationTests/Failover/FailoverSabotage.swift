@@ -92,6 +92,8 @@ enum FailoverSabotage: CaseIterable, Sendable {
     case keepsCutGTIDsFree
     /// The last server becomes the primary with a binlog that still has the transactions which it has rolled back.
     case skipsReset
+    /// A server that has transactions which were rolled back elsewhere is taken to have the empty ones.
+    case trustsCoveredGTIDs
 
     var needsBypass: Bool {
         [

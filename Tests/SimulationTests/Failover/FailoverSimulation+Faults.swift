@@ -124,6 +124,20 @@ extension FailoverSimulation {
         nextRow += 1
     }
 
+    /// A replica has read from the closed primary itself, and crashes. It returns after these transactions may have been rolled back there.
+    func leakToReplica() {
+        guard hasLeaks, !isHealed, servers.count > 2, let former = settings.failover.primary.flatMap({ server($0.former) }),
+            let replica = servers.last(where: { $0.answers && $0.isReadOnly && settings.failover[$0.name]?.standing == .member }),
+            replica.isReplicating, replica.executed == executed, replica.serverID != former.serverID, !former.hasResetGTIDs
+        else { return }
+        let unsent = former.unsent(after: executed, limit: .max)
+        guard !unsent.isEmpty else { return }
+        note("\(replica.name) gets the last transactions of \(former.name), and crashes")
+        replica.replicate(from: unsent, limit: unsent.count)
+        replica.kill()
+        later(draw(5_000_000...30_000_000)) { $0.restart(replica) }
+    }
+
     /// A new primary never returns after a crash. The former one has often not rejoined by then.
     func loseSoon(_ name: String) {
         guard losesServers, let server = server(name), chance(50) else { return }

@@ -145,6 +145,7 @@ extension FailoverSimulation {
             guard isCommitted else { return }
             if case .close(let cause, _, _, _, _) = change, cause.isAutomatic { simulation.automaticChanges.append(simulation.wallClock) }
             simulation.ownStep = simulation.settings.failover.primary
+            if case .close = change { simulation.leakToReplica() }
             if case .bypasses(let bypasses) = change { simulation.ownBypasses.merge(bypasses) }
             if case .close(_, _, _, _, true) = change { simulation.totals.crashes += 1 }
             if case .open(let name) = change {
@@ -264,7 +265,7 @@ extension FailoverDecision.Change {
 extension ServerTask {
     fileprivate var needsLock: Bool {
         switch self {
-        case .examine, .findCrash, .cover: false
+        case .examine, .findCrash, .findHarmless, .cover: false
         default: true
         }
     }

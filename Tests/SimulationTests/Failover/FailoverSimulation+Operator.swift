@@ -9,7 +9,7 @@ import NIOCore
 extension FailoverSimulation {
     /// The last member is upgraded, and a person uses what that allows.
     func upgrade() {
-        settings.featureLevel = hasUnsyncedServer || losesServers ? .eight : chance(80) || hasBypasses ? .seven : .five
+        settings.featureLevel = hasUnsyncedServer || losesServers || hasLeaks ? .nine : chance(80) || hasBypasses ? .seven : .five
         let crossesZones = settings.featureLevel < .six || chance(70)
         let (zones, detectSeconds) = (servers.map { _ in ["", "east", "east", "west"][Int(draw(0...3))] }, chance(30) ? draw(4...8) : 3)
         let times: [FailoverPolicy.RefusalTime] = [.usual, .usual, .unset, .never, .after(milliseconds: draw(50...2000))]
@@ -172,6 +172,7 @@ extension FailoverSimulation {
             note("\(server.name) gets a copy")
             if bypassedReplicas.remove(server.name) != nil { isBypassOverruled = true }
             server.clone(log)
+            settings.recordCheck(of: settings.failover[server.name]?.unchecked ?? GTIDSet(), at: server.name)
             _ = settings.setStanding(.fenced, of: server.name, surplus: settings.failover[server.name]?.surplus ?? GTIDSet())
         }
     }

@@ -94,6 +94,8 @@ final class FailoverSimulation {
 
     /// Whether servers can be lost for good in this run.
     let losesServers: Bool
+    /// Whether a replica can get transactions of a primary that the log never gets.
+    let hasLeaks: Bool
 
     var proxy = ClusterKnowledge(endpoints: ["n1"], rules: .init(maxLagSeconds: 5, zone: nil), saved: nil)
     /// When the proxy last led to the right server, or there was none.
@@ -132,6 +134,7 @@ final class FailoverSimulation {
         hasUnsyncedServer = sabotage.map { $0 == .trustsUnsyncedServer } ?? (seed % 6 == 1)
         hasMishaps = sabotage == nil && seed % 4 >= 2
         losesServers = sabotage.map { $0 == .skipsReset } ?? (seed % 5 < 2)
+        hasLeaks = sabotage.map { $0 == .trustsCoveredGTIDs } ?? (seed % 6 == 5)
         acceptedLoss = try! GTIDSet(parsing: sabotage == nil && seed % 7 < 2 ? "ffffffff-ffff-ffff-ffff-ffffffffffff:1-3" : "")
         random = SeededGenerator(seed: seed)
         servers = (0..<Int.random(in: 2...3, using: &random)).map(SimulatedServer.init)
@@ -151,7 +154,7 @@ final class FailoverSimulation {
         if chance(20) { wallSecond = 10_000 }
         // Otherwise a member runs release 0.4.0, perhaps until some time in the run.
         settings.featureLevel = .four
-        if chance(70) || hasBypasses || hasUnsyncedServer || losesServers {
+        if chance(70) || hasBypasses || hasUnsyncedServer || losesServers || hasLeaks {
             upgrade()
         } else if chance(50) {
             later(draw(0...Self.duration)) { $0.upgrade() }
@@ -326,6 +329,7 @@ final class FailoverSimulation {
     func feed(_ server: SimulatedServer) {
         later(draw(10_000...100_000)) { $0.feed(server) }
         guard server.answers, server.isReplicating, server.canApply, !lostNodes.contains(server.source) else { return }
+        guard settings.failover[server.name]?.unchecked.intersection(server.executed).isEmpty == true else { return }
         let isChosen = settings.failover.primary?.step == .chosen && settings.failover.primary?.server == server.name
         let undone = settings.failover[server.name].flatMap { isChosen && $0.standing != .left ? $0.surplus : nil } ?? GTIDSet()
         guard settings.failover[server.name]?.standing == .member || server.executed.subtracting(undone).isSubset(of: executed) else {

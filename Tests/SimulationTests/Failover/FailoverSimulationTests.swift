@@ -17,6 +17,7 @@ import Testing
     private static let rules: [String] = [
         ClusterRules.names, StepRules.names, BypassRules.names, BypassedPrimaryRules.names, PrimaryRules.names, SwitchoverRules.names,
         ChoiceRules.names, PromotionRules.names, CatchUpRules.names, ServerRules.names, ReplicaRules.names, RejoinRules.names,
+        CoverRules.names,
     ].flatMap(\.self)
 
     @Test func `no commit that a client was told about is lost when the primary changes`() {

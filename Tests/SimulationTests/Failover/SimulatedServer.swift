@@ -431,7 +431,12 @@ final class SimulatedServer {
         case .restoreReplica: if isReadOnly { waitsForACK = false }
         case .makeReadOnly: isReadOnly = true
         case .receive(let node): (isReplicating, source, hasOldPassword) = (true, node, false)
-        case .endReplication:
+        case .goOffline: isOffline = true
+        case .findHarmless(let gtids):
+            let changing = changes(in: gtids).reduce(into: purged) { $0.insert($1.gtid) }
+            return ServerTask.Outcome(harmless: sabotage == .trustsCoveredGTIDs ? gtids : gtids.subtracting(changing))
+        case .endReplication, .endBackupAndReplication:
+            if task == .endBackupAndReplication { hasBackupLock = false }
             guard !hasBackupLock, !isLocked else { return failed("a backup runs") }
             (isReplicating, startsStopped) = (false, true)
         case .fence:

@@ -24,6 +24,10 @@ public struct FailoverSettings: Hashable, Sendable {
     /// Transactions that were undone at the server that had committed them. The log has empty ones under their GTIDs.
     public internal(set) var undone = GTIDSet()
 
+    /// By `server_uuid`: the transactions that were rolled back at that server, or that an operator has let it keep. The log has empty
+    /// transactions with their GTIDs, or is about to get them. An entry stays after its server is removed.
+    var covers: [String: GTIDSet] = [:]
+
     package var policy = FailoverPolicy()
     /// Ordered by the server's name. One that has ended stays until a leader removes it, so use ``maintenance(of:at:)``.
     package internal(set) var maintenance: [Maintenance] = []
@@ -69,7 +73,7 @@ public struct FailoverSettings: Hashable, Sendable {
         if standing != .left { update(name) { $0.answeredAt = nil } }
     }
 
-    fileprivate mutating func update(_ name: String, _ change: (inout RegisteredServer) -> Void) {
+    mutating func update(_ name: String, _ change: (inout RegisteredServer) -> Void) {
         for index in servers.indices where servers[index].name == name { change(&servers[index]) }
     }
 }
@@ -128,6 +132,9 @@ public struct RegisteredServer: Hashable, Sendable {
     package internal(set) var holdCause: HoldCause?
     /// It does not depend on the ``standing``: the primary can be suspect, too. Below feature level 8, it is always ``Durability/synced``.
     package internal(set) var durability: Durability = .synced
+    /// GTIDs of transactions that were rolled back or accepted at another server. This server may have the original transactions, or the
+    /// empty ones that have replaced them in the log, and its `gtid_executed` does not show which.
+    package internal(set) var unchecked: GTIDSet = GTIDSet()
 
     /// If it is ``Standing/undoing``: the transactions that may be undone; nil if release 0.4.0 has written the step. They are stored as text in
     /// ``reason``, which that release reads and ignores.
@@ -215,6 +222,7 @@ extension ClusterSettings {
             var server = server
             (server.standing, server.surplus, server.reason) = (known.standing, known.surplus, known.reason)
             (server.answeredAt, server.holdCause, server.durability) = (known.answeredAt, known.holdCause, known.durability)
+            server.unchecked = known.unchecked
             failover.update(server.name) { $0 = server }
         } else {
             failover.servers.append(server)
@@ -250,12 +258,12 @@ extension ClusterSettings {
         failover.servers.removeAll { $0.name == name }
         failover.endMaintenance { $0.server == name }
         guard failover.servers.isEmpty else { return true }
-        let (undone, epoch) = (failover.undone, failover.epoch)
+        let (undone, covers, epoch) = (failover.undone, failover.covers, failover.epoch)
         failover = FailoverSettings()
         // Proxies and hooks refuse a lower epoch.
         if featureLevel >= .seven { failover.retiredEpoch = epoch }
         // These transactions are still needed, because the server may be registered again, or be the upstream.
-        failover.undone = undone
+        (failover.undone, failover.covers) = (undone, covers)
         return true
     }
 
@@ -350,7 +358,9 @@ extension ClusterSettings {
     public mutating func setStanding(
         _ standing: RegisteredServer.Standing, of name: String, surplus: GTIDSet = GTIDSet(), reason: String = ""
     ) -> Bool {
-        guard failover[name] != nil, failover.openPrimary?.name != name else { return false }
+        guard let server = failover[name], failover.openPrimary?.name != name else { return false }
+        // The surplus of a server that is left is only what it may cut from its binlog.
+        if standing != .left { recordCover(of: server.standing == .left ? surplus : surplus.subtracting(server.surplus), at: name) }
         failover.setStanding(standing, of: name, surplus: surplus, reason: reason)
         return true
     }
@@ -403,6 +413,7 @@ extension RegisteredServer {
         static let name: UInt16 = 1, url: UInt16 = 2, password: UInt16 = 3, serverUUID: UInt16 = 4
         static let priority: UInt16 = 5, standing: UInt16 = 6, surplus: UInt16 = 7, reason: UInt16 = 8, zone: UInt16 = 9
         static let leaving: UInt16 = 10, answeredAt: UInt16 = 11, holdCause: UInt16 = 12, durability: UInt16 = 13
+        static let unchecked: UInt16 = 14
     }
 
     func encoded() -> [UInt8] {
@@ -422,6 +433,7 @@ extension RegisteredServer {
         if let answeredAt { writer.field(Tag.answeredAt, answeredAt) }
         if let holdCause { writer.field(Tag.holdCause, holdCause.rawValue) }
         if let bytes = durability.encoded() { writer.field(Tag.durability, bytes) }
+        if !unchecked.isEmpty { writer.field(Tag.unchecked, unchecked.encoded()) }
         return writer.bytes
     }
 
@@ -442,6 +454,7 @@ extension RegisteredServer {
             case Tag.answeredAt: answeredAt = try fields.integer(value)
             case Tag.holdCause: holdCause = try fields.word(value) as HoldCause
             case Tag.durability: durability = try Durability(decoding: value)
+            case Tag.unchecked: unchecked = try GTIDSet(decoding: value)
             case Tag.leaving: isLeaving = try fields.integer(value) != 0
             default: throw fields.unknownField()
             }

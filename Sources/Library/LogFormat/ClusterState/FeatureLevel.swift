@@ -41,9 +41,12 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     /// ``RegisteredServer``: whether it runs without syncs, or has crashed without them (field 13).
     /// ``FailoverPolicy``: the target of flow control (field 7).
     case eight = 8
+    /// ``RegisteredServer``: the GTIDs for which it has yet to be checked (field 14). ``ClusterSettings``: where transactions were rolled
+    /// back or accepted (field 35). The entry that raises the level also sets ``FailoverPolicy/enablesEvents``.
+    case nine = 9
 
     /// The highest level that this build reads and writes.
-    public static let supported = FeatureLevel.eight
+    public static let supported = FeatureLevel.nine
 
     /// The first release that supports it.
     public var release: String {
@@ -56,6 +59,7 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
         case .six: "0.6.0"
         case .seven: "0.7.0"
         case .eight: "0.8.0"
+        case .nine: "0.9.0"
         }
     }
 
@@ -152,7 +156,17 @@ extension ClusterSettings {
         Addition("retaining the log for a recovery", .seven) { !$0.recoveryHolds.isEmpty },
         Addition("recording a server's non-durable settings", .eight) { $0.failover.servers.contains { $0.durability != .synced } },
         Addition("flow control", .eight) { $0.failover.policy.targetLagSeconds != nil },
+        Addition("recording where transactions were rolled back", .nine) { settings in
+            !settings.failover.covers.isEmpty || settings.failover.servers.contains { !$0.unchecked.isEmpty }
+        },
     ]
+
+    /// Sets a higher level, and the defaults that come with it.
+    package mutating func raiseFeatureLevel(to level: FeatureLevel) {
+        // Below level 9, the log does not show whether an operator has switched this off, or has never set it.
+        if featureLevel < .nine, level >= .nine, failover.primary != nil { failover.policy.enablesEvents = true }
+        featureLevel = level
+    }
 
     /// Something is set that some members cannot read.
     public struct LevelError: Error, Hashable, Sendable, CustomStringConvertible {

@@ -7,6 +7,7 @@ struct ClusterRules: RuleList {
         Rule("kill the session of an earlier task", \.endEarlierTask),
         Rule("track durability", \.decision.trackDurability),
         Rule("continue the reset of a binlog", \.decision.continueReset),
+        Rule("check for transactions that were rolled back elsewhere", \.decision.checkCovers),
         Rule("end an expired maintenance", \.endMaintenance),
         Rule("hold a replica during maintenance", \.holdInMaintenance),
         Rule("resume the maintenance after a change", \.resumeMaintenance),

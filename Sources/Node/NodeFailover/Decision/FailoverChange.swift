@@ -23,6 +23,8 @@ extension FailoverDecision {
         /// A ``BinlogReset`` begins or has ended.
         case beginReset(of: String, keeping: GTIDSet)
         case endReset(of: String)
+        /// A server has no changes of the original transactions with these GTIDs; see ``RegisteredServer/unchecked``.
+        case checked(GTIDSet, of: String)
         case standing(
             RegisteredServer.Standing, of: String, surplus: GTIDSet = GTIDSet(), reason: String = "",
             holdCause: RegisteredServer.HoldCause = .other)
@@ -52,6 +54,7 @@ extension FailoverDecision.Change {
         case .durability(let name, let old, let new): return settings.changeDurability(of: name, from: old, to: new)
         case .beginReset(let name, let kept): return settings.beginReset(of: name, keeping: kept)
         case .endReset(let name): return settings.endReset(of: name)
+        case .checked(let gtids, let name): settings.recordCheck(of: gtids, at: name)
         case .standing(let standing, let name, let surplus, let reason, let cause):
             if standing == .held { return settings.hold(name, because: cause, surplus: surplus, reason: reason) }
             return settings.setStanding(standing, of: name, surplus: surplus, reason: reason)

@@ -89,6 +89,7 @@ extension FailoverDecision {
             return view[server.name].facts.flatMap(server.reasonToLeaveAlone) ?? "it does not respond"
         }
         if let reason = server.reasonToSuspect(facts) { return reason }
+        if let reason = server.reasonToCheck(facts) { return reason }
         guard server.keptInReset == nil else { return "its binlog is being reset" }
         if let obstacle = facts.obstacles.first { return obstacle.problem }
         guard facts.areBinlogFiltersKnown else { return "its binlog filters could not be checked because its commits are slow" }

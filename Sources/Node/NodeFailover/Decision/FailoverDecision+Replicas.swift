@@ -68,7 +68,7 @@ extension FailoverDecision {
     /// Whether a former primary may have to become the primary again, with all that it has. The chosen server may fail, too.
     func mayReturn(_ server: RegisteredServer, _ facts: ObservedServer) -> Bool {
         view.settings.openPrimary == nil && view.required.isSubset(of: facts.executed.union(facts.owned))
-            && server.surplus.isSubset(of: view.log)
+            && server.surplus.isSubset(of: view.log) && server.reasonToCheck(facts) == nil
     }
 
     static let writtenToReplica = "a client wrote directly to this replica"

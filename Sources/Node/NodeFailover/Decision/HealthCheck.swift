@@ -48,7 +48,8 @@ package struct HealthCheck: Sendable {
                 ? "it is held until an operator acts" : "it is a former primary and has not rejoined as a replica yet"
         }
         guard let answer else { return "it does not respond" }
-        return server.reasonToLeaveAlone(answer.facts) ?? reasonInReplication(answer) ?? maxLag.flatMap { reasonInLag(answer, maxLag: $0) }
+        return server.reasonToLeaveAlone(answer.facts) ?? server.reasonToCheck(answer.facts) ?? reasonInReplication(answer)
+            ?? maxLag.flatMap { reasonInLag(answer, maxLag: $0) }
     }
 
     private func reasonInReplication(_ answer: ServerMonitor.Answer) -> String? {

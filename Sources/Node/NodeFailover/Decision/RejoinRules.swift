@@ -9,6 +9,7 @@ import NodeUpstream
 struct RejoinRules: ServerRuleList {
     static let rules: [Rule<Self>] = [
         Rule("leave the server of a bypass to its clients", \.leaveBypassed),
+        Rule("keep clients out of a former primary that has restarted", \.goOffline),
         Rule("leave a fenced suspect server alone", \.leaveSuspect),
         Rule("reserve the GTIDs of a trimmed binlog", \.reserveCutGTIDs),
         Rule("hold a former primary whose GTIDs were reset", \.holdAfterReset),
@@ -50,7 +51,7 @@ struct RejoinRules: ServerRuleList {
         self.facts = facts
         state = server.standing
         undone = decision.undone(at: server, facts)
-        surplus = facts.executed.subtracting(decision.view.log).subtracting(undone)
+        surplus = server.errant(in: facts.executed, log: decision.view.log).subtracting(undone)
     }
 
     private var isBeforeUndoing: Bool { state == .left || state == .fenced }
@@ -65,6 +66,15 @@ struct RejoinRules: ServerRuleList {
     private var leaveBypassed: Action? {
         let isReplaced = view.settings.openPrimary.flatMap { decision.observed($0.name) }?.isReadOnly == false
         return decision.isBypassed(facts) && !isReplaced ? .idle : nil
+    }
+
+    /// A restart ends the offline mode of the fence, and commits what had waited for an ACK. Clients would read these rows. A held replica
+    /// keeps its clients: only a primary has `skip_replica_start` saved.
+    private var goOffline: Action? {
+        guard !facts.isOffline, !facts.isOpen, !record.wasRestored, facts.channel?.isReceiving != true || !surplus.isEmpty else {
+            return nil
+        }
+        return state != .held || facts.persisted?["skip_replica_start"] == "ON" && !facts.isReplicating ? perform(.goOffline) : nil
     }
 
     /// The server has crashed without syncs. It may lack the rows that would be rolled back.

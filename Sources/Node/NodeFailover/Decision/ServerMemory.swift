@@ -107,7 +107,7 @@ struct ServerMemory: Sendable {
         } else if isFailure || task != .endEarlierTask {
             retryTime = isFailure ? now + Self.backoff : nil
         }
-        if isFailure, isChosen, task != .endLocks { hasFailed = true }
+        if isFailure, isChosen, task != .endLocks, task != .goOffline { hasFailed = true }
         // A person may have removed the server or let it rejoin in the meantime.
         if standingAtTask == standing { takeEvidence(from: outcome, of: task) }
     }
@@ -121,6 +121,9 @@ struct ServerMemory: Sendable {
         switch task {
         case .undo(let surplus): evidence.undone = surplus
         case .skip(let gtids): evidence.skipped.formUnion(gtids)
+        case .findHarmless(let gtids):
+            evidence.inspected.formUnion(gtids)
+            evidence.harmless.formUnion(outcome.harmless)
         case .resetBinlog: evidence.isReset = true
         case .refetchRelayLog(let run): evidence.refetchedRun = run
         default: break

@@ -40,6 +40,9 @@ package struct ServerRecord: Sendable {
         var isReset = false
         /// The run of the last ``ServerTask/refetchRelayLog(inRun:)`` that has succeeded.
         var refetchedRun: UInt64?
+        /// The transactions that ``ServerTask/findHarmless(_:)`` has looked for, and those of them that change no data.
+        var inspected: GTIDSet = GTIDSet()
+        var harmless: GTIDSet = GTIDSet()
         /// Why the last task cannot succeed before a person has done something.
         var reasonToHold: String?
         var holdCause = RegisteredServer.HoldCause.other

@@ -37,6 +37,12 @@ enum ServerTask: Hashable, Sendable {
     case skip(GTIDSet)
     /// Stop replicating, and keep the settings for it. After its next start the server accepts no writes and receives nothing.
     case endReplication
+    /// The same, but kill all clients if a backup lock prevents it.
+    case endBackupAndReplication
+    /// Keep ordinary clients out of a former primary that is read-only already.
+    case goOffline
+    /// Find out from the binary log which of these transactions change no data.
+    case findHarmless(GTIDSet)
     /// Disconnect all clients of a former primary and end their waiting commits without reporting success, and make it read-only. See ``Fence``.
     case fence
     /// Find out from the binary log whether a client can miss these transactions. See ``SurplusExamination``.
@@ -62,6 +68,8 @@ enum ServerTask: Hashable, Sendable {
         var expendable = GTIDSet()
         /// What ``findCrash(after:before:)`` has found.
         var hasCrashed = false
+        /// What ``findHarmless(_:)`` has found.
+        var harmless: GTIDSet = GTIDSet()
     }
 }
 
@@ -80,7 +88,7 @@ extension ServerTask {
     /// Whether it may have no effect, so that other tasks must get their turn before it is repeated.
     var isOptional: Bool {
         if case .refetchRelayLog = self { return true }
-        return isRestoring || [.endLocks, .resetChannel, .removeMark, .renewLogin].contains(self)
+        return isRestoring || [.endLocks, .goOffline, .resetChannel, .removeMark, .renewLogin].contains(self)
     }
 
     /// For the log.
@@ -99,6 +107,9 @@ extension ServerTask {
         case .findCrash: "find crash"
         case .skip: "skip"
         case .endReplication: "end replication"
+        case .endBackupAndReplication: "end backup and replication"
+        case .goOffline: "go offline"
+        case .findHarmless: "find harmless"
         case .fence: "fence"
         case .examine: "examine"
         case .undo: "undo"
@@ -125,7 +136,9 @@ extension ServerTask {
         case .refetchRelayLog: "fetch its relay log again"
         case .findCrash: "be checked for a crash"
         case .skip: "reserve the GTIDs that were trimmed from its binlog"
-        case .endReplication: "stop replicating"
+        case .endReplication, .endBackupAndReplication: "stop replicating"
+        case .goOffline: "enter offline mode"
+        case .findHarmless: "be checked for transactions that were rolled back on another server"
         case .fence: "be fenced"
         case .examine(let surplus, _): "send \(surplus.count) errant transactions for inspection"
         case .undo(let surplus): "roll back \(surplus.count) errant transactions"
@@ -149,6 +162,7 @@ extension ServerTask {
             try SurplusExamination.run(surplus, unprovedReason: unprovedReason, at: target)
             outcome.expendable = surplus
         case .findCrash(let last, _): outcome.hasCrashed = try ServerSession(at: target).hasCrashed(since: last)
+        case .findHarmless(let gtids): outcome.harmless = try ErrantTransactions.harmless(among: gtids, at: target)
         case .undo(let surplus): try SurplusUndoing(surplus, at: target).run()
         case .fence: try Fence.run(at: target, unreported: &outcome.expendable)
         case .resetBinlog(let seen, let kept, let undone): try BinlogReset.run(at: target, from: seen, keeping: kept, emptying: undone)
@@ -163,7 +177,7 @@ extension ServerTask {
     private func perform(in session: ServerSession) throws(ServerTaskError) {
         let target = session.target
         switch self {
-        case .endEarlierTask, .examine, .findCrash, .undo, .fence, .cover, .resetBinlog: break
+        case .endEarlierTask, .examine, .findCrash, .findHarmless, .undo, .fence, .cover, .resetBinlog: break
         case .open: try session.open()
         case .openWithoutWaiting: try session.openWithoutWaiting()
         case .removeMark: for statement in try session.bypassMark()?.removal ?? [] { try session.run(statement) }
@@ -172,10 +186,8 @@ extension ServerTask {
         case .resetChannel: try session.run("RESET REPLICA")
         case .restoreReplica: try session.restoreReplica()
         case .makeReadOnly: try session.makeReadOnly()
-        case .endLocks:
-            let ids = try session.endLocks()
-            guard !ids.isEmpty else { return }
-            target.tools.logger.warning("\(target.name): killed sessions whose locks delayed the failover: \(ids.joined(separator: ", "))")
+        case .endLocks: try session.endLocks()
+        case .goOffline: try session.run("SET GLOBAL offline_mode = ON")
         case .receive(let address):
             let channel = try session.defaultChannel()
             if target.isReceiving, !channel.isReceiving, channel.error.isEmpty {

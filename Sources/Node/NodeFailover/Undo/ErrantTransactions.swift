@@ -72,6 +72,16 @@ package struct ErrantTransactions: Sendable {
 }
 
 extension ErrantTransactions {
+    /// Those of a server's transactions that its binary log shows to change no data.
+    ///
+    /// - Throws: ``ServerTaskError`` if the binary log cannot be read to their end.
+    static func harmless(among gtids: GTIDSet, at target: ServerTarget) throws(ServerTaskError) -> GTIDSet {
+        var found = ErrantTransactions(gtids.subtracting(try ServerSession(at: target).gtidSet("gtid_purged")))
+        try found.read(at: target)
+        guard !target.tools.stopper.isStopped else { throw ServerTaskError(reason: "the reading of its binlog was interrupted") }
+        return found.gtids.subtracting(found.changing).subtracting(found.unread)
+    }
+
     /// Reads the transactions from the server, until the target's stopper ends that.
     ///
     /// - Throws: ``ServerTaskError`` if the binary log cannot be read.

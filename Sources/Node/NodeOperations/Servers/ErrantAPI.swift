@@ -40,6 +40,7 @@ struct ErrantAPI: ErrantBackend {
         let primary = try observer.serverOverview().primaryToCover(for: server)
         let errant = try await errantTransactions(of: server, among: among, readingTime: isForced ? nil : Self.readingTime.toCover)
         if !isForced { try Self.checkHarmless(errant, at: name) }
+        if isForced { try await proposer.change { $0.recordCover(of: errant.gtids, at: name) } }
         var covered = GTIDSet()
         do throws(NodeError) { if !errant.gtids.isEmpty { covered = try await failover.cover(errant.gtids, at: primary) } } catch {
             throw AdminError(

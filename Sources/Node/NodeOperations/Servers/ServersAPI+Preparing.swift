@@ -174,6 +174,29 @@ extension ServersAPI: HandoverBackend {
         }
     }
 
+    /// Refuses a server that has the rows of transactions which the log has as empty ones. It may have been removed while it was down.
+    private func checkCovers(at facts: ObservedServer, _ admission: ServerAdmission) async throws(AdminError) {
+        var server = admission.server
+        server.serverUUID = facts.serverUUID
+        // A copy of another server has these GTIDs without their binlog.
+        let covered = committed.snapshot.state.settings.failover.covered(besides: facts.serverUUID)
+            .intersection(facts.executed).subtracting(facts.purged)
+        guard facts["log_bin"] == "ON", !covered.isEmpty else { return }
+        let harmless = try await coveredTransactions.among(covered, at: facts.serverUUID) { [server] (gtids) async throws(AdminError) in
+            do throws(NodeError) {
+                return try await failover.harmlessTransactions(among: gtids, of: server, readingTime: HarmlessTransactions.readingTime)
+            } catch {
+                throw AdminError.notAdded(
+                    .serverUnreachable, "failed to read the transactions \(gtids.brief) from \(server.name): \(error)",
+                    hint: "Try again. If the error persists, re-clone the server with --clone.")
+            }
+        }
+        guard case let changing = covered.subtracting(harmless), !changing.isEmpty else { return }
+        throw .notAdded(
+            .ownTransactions, "it has the rows of transactions that are empty on the other servers: \(changing.brief)",
+            hint: "Re-clone it with --clone.")
+    }
+
     private static func covering(_ harmless: GTIDSet) -> [String] {
         harmless.isEmpty ? [] : ["inject empty transactions on the primary for its errant GTIDs, which change no data: \(harmless.brief)"]
     }
@@ -204,6 +227,7 @@ extension ServersAPI: HandoverBackend {
         }
         try admission.check(facts, settings, log: executed, serverIDs: serverIDs.filter { settings.failover[$0.key] != nil })
         guard isNewReplica else { return harmless }
+        try await checkCovers(at: inventory.facts, admission)
         let copy = "Re-clone it with --clone."
         let purged = snapshot.purged.subtracting(facts.executed)
         // A replica of the cluster has its own alert, and may still have them in its relay log.

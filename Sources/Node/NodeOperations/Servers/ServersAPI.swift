@@ -23,6 +23,7 @@ struct ServersAPI: ServersBackend {
     let logger: Logger
     let handovers = SlowRequests<Handover, HandoverAnswer>()
     let ownTransactions = HarmlessTransactions()
+    let coveredTransactions = HarmlessTransactions()
 
     /// A request that changes the server with this name.
     enum Handover: Hashable, Sendable {
@@ -124,9 +125,12 @@ struct ServersAPI: ServersBackend {
         }
         if server.durability == .suspect { try await accept(suspect: server) }
         if server.standing == .held {
+            // The operator was told to copy the data again. A copy has the GTIDs of the empty transactions, but not their binlog.
+            let copied = server.isHeldForOwnTransactions ? nil : failover.watch.answers[name]?.facts.purged
             try await proposer.commitStep(of: failover) { settings in
+                if let copied { settings.recordCheck(of: copied, at: name) }
                 // The reason stays: it is what the person has accepted.
-                settings.failover[name]?.standing == .held
+                return settings.failover[name]?.standing == .held
                     && settings.setStanding(.fenced, of: name, surplus: server.surplus, reason: server.reason)
             }
         }

@@ -183,6 +183,16 @@ package final class MySQLService: Sendable {
         return !(isChosen && server.standing != .left && committed.contains(held.subtracting(server.surplus)))
     }
 
+    /// Why a registered server must not get new events although the log has all its GTIDs; nil if it may. See ``RegisteredServer/unchecked``.
+    ///
+    /// - Parameter held: the server's transactions.
+    func refusalForCovers(_ serverUUID: String, _ held: GTIDSet) -> DumpFailure? {
+        guard let server = committed.snapshot.state.settings.failover.servers.first(where: { $0.serverUUID == serverUUID }),
+            !server.unchecked.intersection(held).isEmpty
+        else { return nil }
+        return server.standing == .held ? .hasCoveredRows : .unchecked
+    }
+
     /// Call this if a replica has transactions that this node has not applied. The replica is served nevertheless, because the node may only lag. If
     /// the cluster does not have the transactions either, they may have been written on the replica itself, and this function logs a warning.
     func replicaIsAhead(_ held: GTIDSet, address: String) {

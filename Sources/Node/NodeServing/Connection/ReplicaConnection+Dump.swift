@@ -70,6 +70,9 @@ extension ReplicaConnection {
     }
 
     func start(_ stream: ReplicaStream, _ request: ReplicaRequest, _ context: ChannelHandlerContext) {
+        if let failure = request.held.flatMap({ service.refusalForCovers(request.replicaUUID, $0) }) {
+            return refuse(request, failure, context)
+        }
         if let held = request.held, request.bounds == nil, !service.committed.contains(held) {
             if service.hasSurplus(request.replicaUUID, held) { return refuse(request, .hasSurplus, context) }
             service.replicaIsAhead(held, address: client.address)

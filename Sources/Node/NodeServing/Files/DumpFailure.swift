@@ -79,6 +79,10 @@ struct DumpFailure: Error, CustomStringConvertible {
     static let replaced = fatal("A replica with the same server_uuid/server_id as this replica has connected to the source")
     static let hasSurplus = fatal(
         "This former primary has transactions that the cluster does not have. They must be rolled back before it can replicate.")
+    static let hasCoveredRows = fatal("This server has transactions that were rolled back on another server. See kingbus-ctl status.")
+    /// The leader ends this within seconds if the replica has only the empty transactions.
+    static let unchecked = elsewhere(
+        "This server may have transactions that were rolled back on another server, and Kingbus has yet to check its binlog.")
     static let unknownFile = fatal("Could not find first log file name in binary log index file")
     /// Expanded events have other lengths than the file's. A reader that adds them up would save a wrong position, and later continue
     /// there.

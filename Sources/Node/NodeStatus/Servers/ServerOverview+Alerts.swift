@@ -303,7 +303,7 @@ extension ServerOverview {
         let name = server.name
         let reason = server.reason.hasSuffix(".") ? String(server.reason.dropLast()) : server.reason
         // A person who lets it rejoin gives these up, whatever it was held for.
-        let surplus = view[name].facts?.executed.subtracting(view.log).subtracting(server.surplus) ?? GTIDSet()
+        let surplus = server.errant(in: view[name].facts?.executed ?? GTIDSet(), log: view.log).subtracting(server.surplus)
         let first =
             surplus.isEmpty ? "" : "Rejoining discards \(surplus.brief) on \(name), so first reapply the changes you need on the primary. "
         var steps = [first + "When this is resolved, run kingbus-ctl servers rejoin \(name)."]
@@ -493,6 +493,11 @@ extension ServerOverview {
                 code: .serverUnsuitable,
                 predicate: "has errant transactions: \(errant.brief)\(failure(at: server))",
                 hint: "Kingbus inspects them automatically, except during maintenance. List them with kingbus-ctl servers errant \(name).")
+        }
+        if let reason = server.reasonToCheck(facts) {
+            return ServerAlert(
+                code: .serverUnsuitable, predicate: "is not used until Kingbus has checked its binlog; \(reason)\(failure(at: server))",
+                hint: "")
         }
         guard let channel = facts.channel else { return nil }
         if !channel.sourceUUID.isEmpty, channel.sourceUUID != clusterUUID {

@@ -80,7 +80,7 @@ package struct ServerOverview: Sendable {
 
     /// The log of a follower may be some milliseconds behind. But a primary whose commits wait has executed nothing that the cluster lacks.
     private func surplus(of server: RegisteredServer, _ facts: ObservedServer) -> GTIDSet {
-        let surplus = facts.executed.subtracting(view.log)
+        let surplus = server.errant(in: facts.executed, log: view.log)
         guard cluster.leader != cluster.own.name, cluster.upstream.state == .running, view.bypasses.isEmpty,
             server.standing == .member, let primary = settings.openPrimary, let seen = view[primary.name].facts, seen.waitsForACK,
             seen.weaknesses.isEmpty

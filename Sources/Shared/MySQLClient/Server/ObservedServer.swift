@@ -129,7 +129,9 @@ package struct ObservedServer: Hashable, Sendable {
         var facts = self
         (facts.time, facts.executed, facts.purged, facts.owned, facts.findings) = (nil, GTIDSet(), GTIDSet(), GTIDSet(), [])
         (facts.slowCommits, facts.binlogBytes, facts.isAwaitingACK, facts.waitingAccountChange) = ([], 0, false, nil)
-        for index in channels.indices { (facts.channels[index].receivedPosition, facts.channels[index].lagSeconds) = (0, nil) }
+        for index in channels.indices {
+            (facts.channels[index].receivedPosition, facts.channels[index].lagSeconds, facts.channels[index].retrieved) = (0, nil, nil)
+        }
         return facts
     }
 

@@ -25,7 +25,7 @@ package struct ReplicationChannel: Hashable, Sendable {
     package var applierError = ""
     /// The number of ``applierError``; nil if there is none.
     package var applierErrorCode: ErrorCode?
-    /// What its relay log should have. It is read only if ``hasTornRelayLog``, and is nil otherwise.
+    /// What its relay log should have; nil if that is not known.
     package var retrieved: GTIDSet?
     /// How far the applier is behind the receiver, in seconds; nil if that is not known. It is 0 if the receiver gets nothing or drops what it gets.
     package var lagSeconds: UInt64?
@@ -90,7 +90,7 @@ package struct ReplicationChannel: Hashable, Sendable {
         receiverErrorCode = UInt16(text("Last_IO_Errno")).flatMap { $0 == 0 ? nil : ErrorCode(rawValue: $0) }
         applierError = text("Last_SQL_Error")
         applierErrorCode = UInt16(text("Last_SQL_Errno")).flatMap { $0 == 0 ? nil : ErrorCode(rawValue: $0) }
-        if hasTornRelayLog { retrieved = try? GTIDSet(parsing: text("Retrieved_Gtid_Set")) }
+        retrieved = try? GTIDSet(parsing: text("Retrieved_Gtid_Set"))
         lagSeconds = UInt64(text("Seconds_Behind_Source", "Seconds_Behind_Master"))
         delaySeconds = UInt64(text("SQL_Delay")) ?? 0
         usesGTIDs = text("Auto_Position") != "0"
