@@ -36,8 +36,6 @@ END
     run desk docs/guides/failover.md "When the primary fails" 1
     run desk docs/guides/failover.md "When the primary fails" 2
     server=$(<"$folder/primary")
-    sql "$server" 'GRANT SET_ANY_DEFINER ON *.* TO kingbus'
-    run desk docs/guides/after-failover.md "Scheduled events" 1
     install_on "$server"
     copy desk "$server" token ca.pem
     on "$server" install -D -o mysql -m 600 /home/admin/token /etc/mysql/kingbus.token

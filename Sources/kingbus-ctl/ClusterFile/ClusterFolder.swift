@@ -218,6 +218,11 @@ struct ClusterFolder {
         -- GRANT SELECT ON performance_schema.* TO kingbus;
         GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, DROP, TRIGGER, EVENT ON *.* TO kingbus;
         GRANT REPLICATION_APPLIER /*!80300 , TRANSACTION_GTID_TAG */ ON *.* TO kingbus;
+        -- To enable scheduled events on a new primary, with their definers. Before MySQL 8.2 this needs SUPER, because a grant of
+        -- SET_USER_ID stops the replication to MySQL 8.4.
+        SET @kingbus_grant = CONCAT('GRANT ', IF(0 /*!80200 + 1 */, 'SET_ANY_DEFINER', 'SUPER'), ' ON *.* TO kingbus');
+        PREPARE kingbus_grant FROM @kingbus_grant;
+        EXECUTE kingbus_grant;
         -- For servers add --clone.
         GRANT BACKUP_ADMIN, CLONE_ADMIN ON *.* TO kingbus;
         -- An empty role, needed to fence a former primary while a CREATE USER or GRANT is blocked on it.

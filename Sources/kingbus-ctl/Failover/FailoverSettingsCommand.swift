@@ -15,7 +15,7 @@ struct FailoverSettingsCommand: CtlCommand {
             EXAMPLES
               kingbus-ctl failover settings
               kingbus-ctl failover settings --detect-after 10s --max-per-hour 1
-              kingbus-ctl failover settings --stuck-after 30s --enable-events
+              kingbus-ctl failover settings --stuck-after 30s --no-enable-events
               kingbus-ctl failover settings --target-lag 2s
             """
     )
@@ -58,7 +58,7 @@ struct FailoverSettingsCommand: CtlCommand {
 
     @Flag(
         inversion: .prefixedNo,
-        help: "Whether a new primary enables the scheduled events that were enabled on the old primary. Initially off.")
+        help: "Whether a new primary enables the scheduled events that ran on the old primary. Initially on.")
     var enableEvents: Bool?
 
     @Flag(

@@ -22,6 +22,7 @@ extension IntegrationTests {
                 CREATE DEFINER = 'a@b' EVENT safe.`da``ily` ON SCHEDULE EVERY 1 DAY STARTS NOW() + INTERVAL 1 DAY DO DO 1
                 """)
             let events = try await db1.query(Self.events)
+            try await db2.execute("SET GLOBAL event_scheduler = OFF")
 
             try hook.next("before-change", runs: "echo not today; exit 4")
             try hook.next("failed", runs: "exit 5")
@@ -46,9 +47,9 @@ extension IntegrationTests {
             for step in Hint(alert.message, alert.hint).steps {
                 if case .sql(let sql, on: .primary) = step { try await db2.execute(sql) }
             }
-            try await servers.cluster.control("failover", "settings", "--enable-events")
             try await eventually("the event to be enabled") { try await db2.query(Self.events)[0][2] == "1" }
             #expect(try await db2.query(Self.events) == events)
+            try await eventually("the scheduler to run") { try await db2.value("SELECT @@event_scheduler") == "ON" }
 
             try await Self.writeErrantRow(at: "db1", servers)
             #expect(try await hook.wait(for: "held").server == "db1")

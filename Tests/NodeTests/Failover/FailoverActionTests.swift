@@ -86,7 +86,7 @@ import Testing
             seen: { view in
                 ServerSamples.replaced(&view)
                 var events = ServerEvents()
-                (events.enabled, events.disabledByReplication) = (Set(Self.names(enabled)), Set(Self.names(disabled)))
+                (events.enabled, events.stopped) = (Set(Self.names(enabled)), Set(Self.names(disabled)))
                 view["db2"].facts!.events = events
                 seen(&view)
             })
@@ -122,18 +122,39 @@ import Testing
         let all = (1000..<3000).map { ScheduledEvents.Name(database: "d", name: "e\($0)") }
         let overview = events(enabled: "", disabled: "", enables: true) { view in
             view.settings.scheduledEvents = ScheduledEvents(all, epoch: 1)
-            view["db2"].facts!.events!.disabledByReplication = [all[1999]]
+            view["db2"].facts!.events!.stopped = [all[1999]]
         }
         #expect(overview.decision.stoppedEvents == [all[1999]] && overview.decision.next == .idle)
     }
 
-    @Test(arguments: [false, true])
-    func `missing privileges for events are an alert only if Kingbus is to enable events`(enables: Bool) {
-        let overview = ServerSamples.overview({ $0.failover.policy.enablesEvents = enables })
+    @Test(
+        arguments: [
+            (true, "a", "8.4.2", "EVENT, SET_ANY_DEFINER"), (true, "a", "8.0.33", "EVENT, SUPER"), (true, "", "8.4.2", nil),
+            (false, "a", "8.4.2", nil),
+        ] as [(Bool, String, String, String?)])
+    func `privileges are asked for only if events are to be enabled, and all servers know them`(
+        enables: Bool, events: String, oldest: String, privileges: String?
+    ) {
+        let overview = ServerSamples.overview(
+            { ($0.failover.policy.enablesEvents, $0.failover.scheduledEvents) = (enables, ScheduledEvents(Self.names(events), epoch: 1)) },
+            seen: { $0["db1"].facts!.version = oldest })
         var facts = ServerSamples.facts("db2")
         facts.grants = Grants(["GRANT PROCESS ON *.* TO `k`@`%`"])
-        let hint = overview.eventPrivileges(overview.settings["db2"]!, facts)?.hint ?? ""
-        #expect(hint.contains("GRANT EVENT, SET_ANY_DEFINER ON") == enables)
+        let hint = overview.eventPrivileges(overview.settings["db2"]!, facts)?.hint
+        #expect(hint?.firstMatch(of: /GRANT (.*) ON/).map { String($0.1) } == privileges)
+    }
+
+    @Test func `events are enabled by default, also after an upgrade, and a later choice stays`() {
+        var new = ClusterSettings(segmentSize: 1 << 20)
+        new.raiseFeatureLevel(to: .nine)
+        new.register(RegisteredServer(name: "db1", url: "mysql://k@db1", sealedPassword: [], serverUUID: ServerSamples.uuid("db1")), at: 1)
+        #expect(new.failover.policy == .initial && new.failover.policy.enablesEvents)
+        var upgraded = ServerSamples.settings { $0.featureLevel = .eight }
+        upgraded.raiseFeatureLevel(to: .nine)
+        #expect(upgraded.failover.policy.enablesEvents)
+        upgraded.failover.policy.enablesEvents = false
+        upgraded.raiseFeatureLevel(to: .supported)
+        #expect(!upgraded.failover.policy.enablesEvents)
     }
 
     @Test func `a server whose binlog filters are not known is not chosen`() {

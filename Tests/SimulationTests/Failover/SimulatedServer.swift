@@ -149,7 +149,7 @@ final class SimulatedServer {
         if lacksSavedSetting { facts.persisted = ["super_read_only": "ON"] }
         if let hasEnabledEvent, facts.isOpen {
             var events = ServerEvents()
-            if hasEnabledEvent { events.enabled = [Self.event] } else { events.disabledByReplication = [Self.event] }
+            if hasEnabledEvent { events.enabled = [Self.event] } else { events.stopped = [Self.event] }
             facts.events = events
         }
         facts.grants = Self.grants

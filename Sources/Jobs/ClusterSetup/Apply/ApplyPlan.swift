@@ -157,9 +157,7 @@ struct ApplyPlan {
             if file.isAutomatic == true { warnings.append("failover requires MySQL servers, but the file lists none") }
             return
         }
-        var first = FailoverPolicy()
-        first.refusalTime = .usual
-        let old = (present.servers.isEmpty ? nil : present.settings) ?? FailoverSettingsAnswer(first)
+        let old = (present.servers.isEmpty ? nil : present.settings) ?? FailoverSettingsAnswer(.initial)
         var change = file.policy
         // Release 0.6.0 does not know the key.
         if change.refusedAfter == .unlimited, old.refusedAfter == nil { change.refusedAfter = nil }

@@ -128,7 +128,8 @@ extension FailoverSettings {
         if isAutomatic != old.isAutomatic {
             events.append(HistoryEvent(.settings, "automatic failover was \(isAutomatic ? "enabled" : "disabled")"))
         }
-        if policy.asSetByPeople != old.policy.asSetByPeople {
+        // The first server brings the defaults.
+        if old.primary != nil, policy != old.policy {
             events.append(HistoryEvent(.settings, "the failover settings were changed: \(policy.summary)"))
         }
         for ended in old.maintenance where !maintenance.contains(where: { $0.server == ended.server }) {

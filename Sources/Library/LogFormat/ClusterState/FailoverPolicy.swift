@@ -10,7 +10,7 @@ package struct FailoverPolicy: Hashable, Sendable {
     package var stuckSeconds: UInt64?
     /// The most automatic changes within an hour. After that, a person has to decide.
     package var maxPerHour = UInt64(FailoverSettings.maxAutomaticChanges)
-    /// Whether the scheduled events that were enabled at a primary are enabled at the next one.
+    /// Whether the scheduled events that ran at a primary are enabled at the next one. The first registered server sets it.
     package var enablesEvents = false
     /// Whether an automatic failover may choose a server outside the zone of the primary.
     package var crossesZones: Bool = true
@@ -43,10 +43,10 @@ package struct FailoverPolicy: Hashable, Sendable {
     /// ``refusedMilliseconds``, if it is shorter than ``detectSeconds``.
     package var crashMilliseconds: UInt64? { refusedMilliseconds.flatMap { $0 < detectSeconds * 1000 ? $0 : nil } }
 
-    /// Without the default that the first server has brought.
-    package var asSetByPeople: FailoverPolicy {
-        var policy = self
-        if refusalTime == .usual { policy.refusalTime = .unset }
+    /// The policy that the first registered server brings.
+    package static var initial: FailoverPolicy {
+        var policy = FailoverPolicy()
+        (policy.refusalTime, policy.enablesEvents) = (.usual, true)
         return policy
     }
 
@@ -60,7 +60,7 @@ package struct FailoverPolicy: Hashable, Sendable {
 
     /// With the names of the options.
     package var summary: String {
-        let refused = asSetByPeople.refusalTime == .unset ? "" : ", refused-after \(refusedMilliseconds.map { "\($0)ms" } ?? "never")"
+        let refused = [.unset, .usual].contains(refusalTime) ? "" : ", refused-after \(refusedMilliseconds.map { "\($0)ms" } ?? "never")"
         let lag: String = targetLagSeconds.map { ", target-lag \($0)s" } ?? ""
         return "detect-after \(detectSeconds)s, stuck-after \(stuckSeconds.map { "\($0)s" } ?? "never"), max-per-hour \(maxPerHour), "
             + (enablesEvents ? "enable-events" : "no-enable-events") + (crossesZones ? "" : ", no-cross-zones") + refused + lag

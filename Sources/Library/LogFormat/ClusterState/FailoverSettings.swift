@@ -230,6 +230,7 @@ extension ClusterSettings {
         }
         if failover.primary == nil {
             if featureLevel >= .seven { failover.policy.refusalTime = .usual }
+            if featureLevel >= .nine { failover.policy.enablesEvents = true }
             failover.primary = PrimaryStep(
                 epoch: failover.retiredEpoch + 1, step: .open, server: server.name, former: "", target: "", cause: .first, since: now)
             failover.retiredEpoch = 0

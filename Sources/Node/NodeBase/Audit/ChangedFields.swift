@@ -70,8 +70,8 @@ extension ClusterSettings {
         if let primary = failover.primary {
             fields["primary"] = .text("\(primary.server) \(primary.step)")
             fields["failover_automatic"] = .text("\(failover.isAutomatic)")
+            if failover.policy != .initial { fields["failover_settings"] = .text(failover.policy.summary) }
         }
-        if failover.policy.asSetByPeople != FailoverPolicy() { fields["failover_settings"] = .text(failover.policy.summary) }
         for maintenance in failover.maintenance {
             fields["maintenance of \(maintenance.subject)"] = .text("until \(UnixTime.text(maintenance.until)): \(maintenance.reason)")
         }

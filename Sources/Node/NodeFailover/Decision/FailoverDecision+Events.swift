@@ -4,14 +4,14 @@ import MySQLClient
 /// Scheduled events (`CREATE EVENT`). Replication disables them at replicas, also those that were disabled anyway. So the log remembers which ones
 /// are enabled at the primary.
 extension FailoverDecision {
-    /// The events that were enabled at a former primary, and that replication has disabled at the present one.
+    /// The events that ran at a former primary, and that replication or a stopped scheduler keeps from running at the present one.
     package var stoppedEvents: [ScheduledEvents.Name] {
         let known = view.settings.scheduledEvents
         guard let (epoch, events) = eventsOfPrimary, known.epoch < epoch else { return [] }
         let names = Set(known.names)
         // Those for which the log had no room may have been enabled, too.
         func isOmitted(_ name: ScheduledEvents.Name) -> Bool { known.omittedCount > 0 && known.names.allSatisfy { $0 < name } }
-        return events.disabledByReplication.filter { names.contains($0) || isOmitted($0) }.sorted()
+        return events.stopped.filter { names.contains($0) || isOmitted($0) }.sorted()
     }
 
     private var eventsOfPrimary: (epoch: UInt64, events: ServerEvents)? {

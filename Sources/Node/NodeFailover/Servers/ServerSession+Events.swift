@@ -7,7 +7,7 @@ extension ServerSession {
     /// How long one task enables events. The next one continues.
     private static let maxTime = Duration.seconds(2)
 
-    /// Enables those of the events that replication has disabled. If one fails, the others are still enabled.
+    /// Enables those of the events that replication has disabled, and starts the scheduler. If one fails, the others are still enabled.
     func enable(_ events: [ScheduledEvents.Name]) throws(ServerTaskError) {
         let (wanted, end) = (Set(events), ContinuousClock.now + Self.maxTime)
         try run("SET SESSION lock_wait_timeout = 1")
@@ -29,6 +29,8 @@ extension ServerSession {
                 try run(statement)
             } catch { failure = failure ?? error }
         }
+        // Many sites keep the scheduler off at their replicas.
+        if try run("SELECT @@GLOBAL.event_scheduler").text(row: 0, column: 0) != "ON" { try run("SET GLOBAL event_scheduler = ON") }
         if let failure { throw failure }
     }
 }

@@ -24,30 +24,39 @@ extension ServerOverview {
 
     func stoppedEvents(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         guard case let events = decision.stoppedEvents, !events.isEmpty else { return nil }
-        let grant = Self.grantForEvents(facts).map { "Run on the primary: \($0). " } ?? ""
+        let grant = grantForEvents(facts).map { "Run on the primary: \($0). " } ?? ""
         let isEnabling = settings.policy.enablesEvents
         return ServerAlert(
             code: .eventsDisabled,
             predicate: "is the primary, but scheduled events that ran on a former primary are disabled: \(events.brief)"
                 + (isEnabling ? failure(at: server) : ""),
             hint: grant + (isEnabling ? "Kingbus is trying to enable them. " : "Run kingbus-ctl failover settings --enable-events. ")
-                + "Or enable each event on the primary with ALTER DEFINER = … EVENT … ENABLE. Disable unneeded events with ALTER EVENT.")
+                + "Or enable each event on the primary with ALTER DEFINER = … EVENT … ENABLE, and switch its event scheduler on. "
+                + "Disable unneeded events with ALTER EVENT.")
     }
 
-    /// Shows before a failover that `--enable-events` would not work.
+    /// Shows before a failover that the scheduled events would stop. A site without events needs no privilege for them.
     func eventPrivileges(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
-        guard settings.policy.enablesEvents, role(of: server) == .primary, let grant = Self.grantForEvents(facts) else { return nil }
+        guard settings.policy.enablesEvents, !settings.scheduledEvents.names.isEmpty, role(of: server) == .primary,
+            let grant = grantForEvents(facts)
+        else { return nil }
         return ServerAlert(
             code: .eventsDisabled, predicate: "does not grant the Kingbus account the privileges to see and enable all scheduled events",
             hint: "Run on the primary: \(grant). "
-                + "Or disable this feature with kingbus-ctl failover settings --no-enable-events.")
+                + "Or leave the events to an operator with kingbus-ctl failover settings --no-enable-events.")
     }
 
     /// The statement that lets Kingbus see events, and enable them with their definers; nil if it can.
-    private static func grantForEvents(_ facts: ObservedServer) -> String? {
+    ///
+    /// The statement replicates. MySQL 8.0 does not know SET_ANY_DEFINER, and 8.4 does not know SET_USER_ID, so either would stop the
+    /// applier of the other release. All releases know SUPER.
+    private func grantForEvents(_ facts: ObservedServer) -> String? {
         guard let grants = facts.grants else { return nil }
-        let definer = facts.release >= ServerVersion(8, 2, 0) ? "SET_ANY_DEFINER" : "SET_USER_ID"
-        return grants.statement(for: grants.has("SUPER") ? ["EVENT"] : ["EVENT", definer])
+        guard !["SUPER", "SET_ANY_DEFINER", "SET_USER_ID"].contains(where: { grants.has($0) }) else {
+            return grants.statement(for: ["EVENT"])
+        }
+        let hasOldServer = view.allFacts.values.contains { $0.release < ServerVersion(8, 2, 0) }
+        return grants.statement(for: ["EVENT", hasOldServer ? "SUPER" : "SET_ANY_DEFINER"])
     }
 
     /// The hooks that have failed lately, unless the same event has succeeded since.

@@ -15,7 +15,7 @@ extension ObservedServer {
         for (kind, values) in [("variable", variables), ("saved", persisted ?? [:]), ("filter", binlogFilters)] {
             lines += values.map { "\(kind) \($0.key)=\($0.value)" }
         }
-        for (kind, names) in [("enabled", events?.enabled), ("disabled", events?.disabledByReplication)] {
+        for (kind, names) in [("enabled", events?.enabled), ("disabled", events?.stopped)] {
             lines += (names ?? []).map { "\(kind) \($0.database).\($0.name)" }
         }
         lines += readers.map { "reader \($0.serverID) \($0.serverUUID) \($0.host):\($0.port)" }
