@@ -642,7 +642,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         }
         if case .receive(let address) = ended.task { logger.notice("\(name) now replicates from the node at \(address)") }
         // Try to pull from the server at once: ``Upstream`` may have refused it because it still replicated.
-        if ended.task == .endReplication || ended.task == .open { upstream.tryAgain() }
+        if [.endReplication, .endBackupAndReplication, .open].contains(ended.task) { upstream.tryAgain() }
         // These tasks switch semi-synchronous replication on. The status shows that only after ``Upstream`` has seen it.
         if [.open, .restoreWaiting, .restorePrimary].contains(ended.task) { upstream.checkServerInUse() }
     }

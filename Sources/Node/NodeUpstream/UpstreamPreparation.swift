@@ -84,7 +84,7 @@ package struct UpstreamPreparation {
     }
 
     private enum Step: Int {
-        case facts, rowLimit, sources, variables, waits, owned, executed, heartbeat, checksum, uuid, semiSync, register
+        case facts, rowLimit, sources, variables, connections, room, waits, owned, executed, heartbeat, checksum, uuid, semiSync, register
         case grants, ownGrants, roles, done
     }
 
@@ -94,6 +94,8 @@ package struct UpstreamPreparation {
     private var wasStandby = false
     /// Whether `sql_select_limit` would cut answers. Without all variables, the dump would not ask to send ACKs, and commits would wait forever.
     private var hasRowLimit = false
+    /// The number of the server's connections if this one is the one that MySQL reserves for administrators; otherwise nil.
+    private var connectionsIfReserved: UInt64?
     /// Only a ``Purpose/standby`` asks for these.
     private var grants: Grants?
     private var roles = AccountRoles.absent
@@ -132,6 +134,11 @@ package struct UpstreamPreparation {
             .sql(
                 "SHOW GLOBAL VARIABLES WHERE Variable_name IN ("
                     + (UpstreamVariables.names + SemiSyncSettings.names).map { "'\($0)'" }.joined(separator: ", ") + ")")
+        case .connections:
+            .sql(
+                "SELECT VARIABLE_VALUE, @@GLOBAL.max_connections FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Threads_connected'"
+            )
+        case .room: .sql("SET GLOBAL max_connections = GREATEST(@@GLOBAL.max_connections, \(connectionsIfReserved ?? 0))")
         case .waits: .sql("SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_%'")
         case .owned: .sql("SELECT @@GLOBAL.gtid_owned")
         case .executed: .sql("SELECT @@GLOBAL.gtid_executed")
@@ -204,7 +211,7 @@ package struct UpstreamPreparation {
     mutating func receive(_ error: ErrorPacket) throws(UpstreamFailure) {
         switch step {
         // The user may lack the privilege. The nodes of this cluster know their own replicas in any case.
-        case .sources, .variables, .waits, .grants, .ownGrants, .roles: advance()
+        case .sources, .variables, .connections, .room, .waits, .grants, .ownGrants, .roles: advance()
         default: throw failure(error)
         }
     }
@@ -220,6 +227,9 @@ package struct UpstreamPreparation {
 
     private func isUnneeded(_ step: Step) -> Bool {
         if step == .rowLimit { return !hasRowLimit }
+        // Kingbus changes only registered servers. A standby was checked at its login.
+        if step == .connections { return facts.serverUUID != ours.primaryUUID || wasStandby || ![.dump, .standby].contains(purpose) }
+        if step == .room { return connectionsIfReserved == nil }
         if step == .waits { return !isDeciding && (purpose != .probe || facts.semiSync?.isEnabled != true) }
         if step == .grants {
             return purpose != .standby || facts.version.contains("kingbus")
@@ -264,6 +274,7 @@ package struct UpstreamPreparation {
             }
             facts.variables = UpstreamVariables(variables)
             facts.semiSync = ours.acknowledging == .off ? nil : SemiSyncSettings(variables)
+        case .connections: try receiveConnections(result)
         case .waits: receiveWaits(result)
         case .owned:
             do throws(CodecError) { facts.owned = try GTIDSet(parsingOwned: result?.text(row: 0, column: 0) ?? "") } catch {
@@ -275,7 +286,7 @@ package struct UpstreamPreparation {
             try check(executed)
         case .grants: grants = result.map { Grants($0) }
         case .ownGrants: if let grants, let result { roles = AccountRoles(in: grants, answer: result) }
-        case .rowLimit, .heartbeat, .checksum, .uuid, .semiSync, .register, .roles, .done: break
+        case .rowLimit, .room, .heartbeat, .checksum, .uuid, .semiSync, .register, .roles, .done: break
         }
         advance()
     }
@@ -288,6 +299,17 @@ package struct UpstreamPreparation {
             sources[channel.sourceUUID] = sources[channel.sourceUUID] == true || channel.isConnected
         }
         facts.sources = sources
+    }
+
+    /// A connection that stays must not keep the reserved one, or no operator and no task could log in to a full primary. The dump raises
+    /// `max_connections` to get an ordinary one. A standby gives up instead: it is renewed often, and the limit would grow each time.
+    private mutating func receiveConnections(_ result: ResultSet?) throws(UpstreamFailure) {
+        guard let result, result.rows.count == 1, result.columns.count == 2,
+            let count = result.text(row: 0, column: 0).flatMap({ UInt64($0) }),
+            let limit = result.text(row: 0, column: 1).flatMap({ UInt64($0) }), count > limit
+        else { return }
+        guard purpose == .dump else { throw .retry(.upstreamTooManyConnections, "the upstream has reached max_connections") }
+        connectionsIfReserved = count
     }
 
     private mutating func receiveWaits(_ result: ResultSet?) {

@@ -54,6 +54,10 @@ package struct ClientError: Error, Hashable, Sendable {
     /// Whether the server has answered that it is shutting down.
     package var isShutdown: Bool { code == .server(.serverShutdown) || code == .refused(.serverShutdown) }
 
+    /// Whether the server could not write to its disk: EE_WRITE, ER_DISK_FULL, ER_RECORD_FILE_FULL or ER_DISK_FULL_NOWAIT. Even a query
+    /// fails in this way if it needs a temporary table.
+    package var isDiskFull: Bool { [3, 1021, 1114, 3675].contains { code == .server(ErrorCode(rawValue: $0)) } }
+
     /// Whether the same request may succeed a little later without a change by the user: the network fails, or the server restarts.
     package var isTransient: Bool {
         switch code {

@@ -75,7 +75,24 @@ private struct Scenario {
         case "is silent":
             view[name].facts = nil
             return true
-        case "has restarted": (facts.isReadOnly, facts.waitsForACK, facts.channels) = (true, false, [ReplicationChannel()])
+        case "has restarted":
+            (facts.isReadOnly, facts.waitsForACK, facts.isOffline, facts.channels) = (true, false, false, [ReplicationChannel()])
+        case "is offline", "is online": facts.isOffline = last == "offline"
+        case "is full": facts.hasFreeConnection = false
+        case "refuses logins": view[name].refusesLogin = true
+        case "has a global read lock": facts.isLocked = true
+        case "has failed": view[name].hasFailed = true
+        case "has saved that it starts without replication": facts.persisted = ["skip_replica_start": "ON"]
+        case "has purged \(last)": facts.purged = ServerSamples.set(last)
+        case "has only received \(last)": facts.channels[0].retrieved = ServerSamples.set(last)
+        case "has the rows of \(last)": view[name].evidence.inspected = ServerSamples.set(last)
+        case "has no rows of \(last)":
+            (view[name].evidence.inspected, view[name].evidence.harmless) = (ServerSamples.set(last), ServerSamples.set(last))
+        case _ where predicate.hasPrefix("stays so for "):
+            view[name].progress = ServerProgress()
+            for second in 0...(Int64(predicate.filter(\.isNumber)) ?? 0) {
+                view[name].progress.take(facts, log: LogMoment(required: view.required), at: .uptimeNanoseconds(0) + .seconds(second))
+            }
         case "is read-only": (facts.isReadOnly, facts.isSuperReadOnly) = (true, true)
         case "is writable": (facts.isReadOnly, facts.isSuperReadOnly) = (false, false)
         case "waits for ACKs", "waits for no ACK": facts.waitsForACK = last == "ACKs"

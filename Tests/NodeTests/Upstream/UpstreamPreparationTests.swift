@@ -38,6 +38,30 @@ import Testing
         #expect(String(decoding: bytes, as: UTF8.self).hasPrefix("SET SESSION sql_select_limit") == isLifted)
     }
 
+    @Test(
+        arguments: [
+            (.dump, true, "152", "SET GLOBAL max_connections = GREATEST(@@GLOBAL.max_connections, 152)"), (.dump, true, "151", nil),
+            (.dump, false, "152", nil), (.probe, true, "152", nil), (.standby, true, "152", "too_many_connections"),
+            (.standby, true, "151", nil),
+        ] as [(UpstreamPreparation.Purpose, Bool, String, String?)])
+    func `no connection stays in the place that a registered primary reserves for administrators`(
+        purpose: UpstreamPreparation.Purpose, isRegistered: Bool, connected: String, expected: String?
+    ) throws {
+        var ours = ours()
+        if isRegistered { ours.primaryUUID = Self.uuid }
+        var preparation = UpstreamPreparation(ours, for: purpose)
+        var outcome: String?
+        try preparation.receive(facts())
+        do throws(UpstreamFailure) {
+            while case .query(let bytes)? = preparation.nextRequest() {
+                let text = String(decoding: bytes, as: UTF8.self)
+                if text.hasPrefix("SET GLOBAL") { outcome = text }
+                try preparation.receive(text.contains("Threads_connected") ? row([connected, "151"]) : nil)
+            }
+        } catch { outcome = error.code }
+        #expect(outcome == expected)
+    }
+
     /// A replica's answer about its only channel.
     private func source(_ uuid: String, state: String) -> ResultSet {
         ResultSet(columns: [.text("Replica_IO_Running"), .text("Source_UUID")], rows: [[Array(state.utf8), Array(uuid.utf8)]])

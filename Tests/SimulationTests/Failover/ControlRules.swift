@@ -84,7 +84,7 @@ struct ControlRules {
         let decision = FailoverDecision(view)
         let better = decision.candidates(besides: decision.failedCandidates).first {
             settings[$0]?.zone == zone && view[$0].facts?.executed == view.log && view[$0].facts?.hasLock == false
-                && decision.twin(of: $0) == nil
+                && decision.twin(of: $0) == nil && !view[$0].refusesLogin
         }
         return better.map { "\(name) is chosen, although \($0) is in the zone \(zone)" }
     }

@@ -8,6 +8,8 @@ import NodeUpstream
 extension FailoverDecision {
     /// A candidate is near if its lag is at most this, in seconds.
     package static let nearSeconds: UInt64 = 10
+    /// A lock or a stall counts after this time, in seconds. The global read lock of `mysqldump --single-transaction` is usually shorter.
+    static let blockedSeconds: UInt64 = 3
 
     /// Servers that can become the primary, the best one first.
     package func candidates(besides excluded: Set<String>) -> [String] {

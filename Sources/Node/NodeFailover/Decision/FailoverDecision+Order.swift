@@ -20,14 +20,14 @@ extension FailoverDecision {
     private func criteria(of server: RegisteredServer) -> [Criterion] {
         let oldest = view.servers.keys.compactMap { changeable($0)?.releaseSeries }.min() ?? ServerVersion(0, 0, 0)
         let facts = changeable(server.name) ?? ObservedServer()
-        let zone = primaryZone
+        let (zone, refusal, wait) = (primaryZone, reasonForNoClients(at: server.name), reasonToWait(for: server.name))
+        let risks = facts.findings(for: .primary, .warning)
         return [
             Criterion(isWorse: server.name != view.settings.primary?.target, "it is the requested target", "it was not requested"),
             Criterion(isWorse: !facts.executed.isSubset(of: view.log), "it has no errant transactions", "it has errant transactions"),
-            // Writers would wait for it.
-            Criterion(
-                isWorse: facts.isLocked || !isNear(server.name), "it can catch up within seconds",
-                facts.isLocked ? "it has a global read lock" : "it lags by more than \(Self.nearSeconds) s"),
+            // Its promotion would not end the outage.
+            Criterion(isWorse: refusal != nil, "it accepts connections", refusal ?? ""),
+            Criterion(isWorse: wait != nil, "it can catch up within seconds", wait ?? ""),
             // Its backup would be ended.
             Criterion(isWorse: facts.hasBackupLock, "it is not running a backup", "it is running a backup"),
             // A server of an older release series may not be able to replicate from it.
@@ -38,9 +38,31 @@ extension FailoverDecision {
             Criterion(isWorse: !zone.isEmpty && server.zone != zone, "it is in zone \(zone)", "it is not in zone \(zone)"),
             Criterion(isWorse: isReturning(server), "it is replicating", "it is a former primary and has not rejoined as a replica yet"),
             Criterion(.max - server.priority, "it has the highest priority", "it has a lower priority"),
+            Criterion(
+                isWorse: !risks.isEmpty, "its settings put no commits at risk", "its settings put commits at risk (\(risks.problems))"),
             Criterion(view.required.subtracting(facts.executed).count, "it has the most transactions", "it has fewer transactions"),
         ]
     }
+
+    /// Why the application could not use a server as its primary, as a clause; nil if nothing shows that.
+    func reasonForNoClients(at name: String) -> String? {
+        guard let facts = changeable(name) else { return nil }
+        if !facts.hasFreeConnection { return "it has reached max_connections" }
+        if view[name].refusesLogin { return "a new login of the Kingbus account fails there" }
+        if facts.isStartedByPackage { return "a package upgrade is waiting for it to shut down" }
+        // Kingbus itself keeps a former primary offline.
+        return facts.isOffline && view.settings[name]?.standing == .member ? "it has offline_mode=ON" : nil
+    }
+
+    /// Why writers would wait for a server to catch up, as a clause; nil if it can do so within seconds.
+    private func reasonToWait(for name: String) -> String? {
+        if changeable(name)?.isLocked == true { return "it has a global read lock" }
+        if !isNear(name) { return "it lags by more than \(Self.nearSeconds) s" }
+        return isStalled(name) ? "it has applied nothing for \(view[name].progress.stalledSeconds) s" : nil
+    }
+
+    /// Whether a server lacks transactions, and has applied none of them for ``blockedSeconds``.
+    func isStalled(_ name: String) -> Bool { !hasEverything(name) && view[name].progress.stalledSeconds >= Self.blockedSeconds }
 
     /// Whether it is a former primary on its way back, while another server is the primary.
     package func isReturning(_ server: RegisteredServer) -> Bool { view.settings.openPrimary != nil && server.standing != .member }

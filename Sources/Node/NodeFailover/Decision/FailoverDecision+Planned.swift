@@ -20,7 +20,12 @@ extension FailoverDecision {
         if let channel = facts.channel, !channel.isReceiving {
             return "its replication I/O thread is not running" + (channel.error.isEmpty ? "" : ": \(channel.error)")
         }
-        return view[server.name].refusesLogin ? "it rejects the login of the Kingbus account" : facts.lock.map { "it has \($0)" }
+        return reasonForNoClients(at: server.name) ?? facts.lock.map { "it has \($0)" }
+    }
+
+    /// Whether a planned change could go to any server.
+    package var hasSwitchoverTarget: Bool {
+        view.settings.servers.contains { !primaryName.contains($0.name) && reasonNotToSwitch(to: $0) == nil }
     }
 
     func giveUp(at name: String, _ old: ObservedServer) -> Action {

@@ -6,12 +6,13 @@ import MySQLClient
 struct PromotionRules: ServerRuleList {
     static let rules: [Rule<Self>] = [
         Rule("wait for the chosen server's task") { $0.decision.waitForTask(of: $0.name) },
-        Rule("avoid or end a backup at the chosen server", \.endBackup),
-        Rule("wait for a global read lock in a switchover", \.waitForLock),
+        Rule("avoid a backup at the chosen server", \.avoidBackup),
+        Rule("kill the sessions that block the chosen server", \.endLocks),
+        Rule("wait for a lock at the chosen server", \.waitForLock),
         Rule("let the chosen server catch up", \.catchUp),
         Rule("make the other servers read-only") { $0.decision.closeOthers(besides: $0.name) },
         Rule("make the chosen server read-only", \.makeReadOnly),
-        Rule("stop replication at the chosen server") { $0.facts.isReplicating ? $0.perform(.endReplication) : nil },
+        Rule("stop replication at the chosen server", \.endReplication),
         Rule("switch semi-synchronous replication off at the chosen server", \.endWaiting),
         Rule("wait for the hook closed", \.waitForHook),
         Rule("note that the reset of a binlog begins", \.beginReset),
@@ -29,23 +30,42 @@ struct PromotionRules: ServerRuleList {
     private var canGoBack: Bool { view.plannedAge ?? .infinity < FailoverDecision.returnTimeout }
     private var mayEndLocks: Bool { facts.isReadOnly && !canGoBack && !record.wasRestored }
 
-    /// The primary fails during the nightly backup of its replica. Writers would wait for the whole backup.
-    private var endBackup: Action? {
-        guard facts.hasLock, mayEndLocks else { return nil }
-        let free = others.first { decision.hasEverything($0) && decision.changeable($0)?.hasLock == false }
-        guard let free, name != primary.target else { return perform(.endLocks) }
-        return .change(.choose(free))
+    /// The other candidates to which it is worth changing. A full server may have caught up sooner, but would not end the outage.
+    private var alternatives: [String] {
+        decision.reasonForNoClients(at: name) == nil ? others.filter { decision.reasonForNoClients(at: $0) == nil } : others
     }
 
-    /// A backup has begun at the target just after the old primary was closed.
+    /// The primary fails during the nightly backup of its replica, and another replica can take over at once.
+    private var avoidBackup: Action? {
+        guard facts.hasLock, mayEndLocks, name != primary.target else { return nil }
+        return alternatives.first { decision.hasEverything($0) && decision.changeable($0)?.hasLock == false }.map { .change(.choose($0)) }
+    }
+
+    /// A backup or a report blocks the only server that can take over. Writers would wait until it ends.
+    private var endLocks: Action? {
+        let isLocked = facts.hasLock && record.progress.lockSeconds >= FailoverDecision.blockedSeconds
+        let isStalled =
+            decision.isStalled(name) && facts.channel?.isApplying == true && !alternatives.contains(where: decision.hasEverything)
+        return mayEndLocks && (isLocked || isStalled) ? perform(.endLocks) : nil
+    }
+
+    /// A backup has begun just now. A switchover goes back if the lock lasts, and a failover kills its holder then.
     private var waitForLock: Action? {
-        guard facts.isLocked, facts.isReadOnly, canGoBack, name != decision.wayBack else { return nil }
-        return .wait(for: "the global read lock on \(name) to be released")
+        let isInSwitchover = facts.isLocked && facts.isReadOnly && canGoBack && name != decision.wayBack
+        guard isInSwitchover || facts.hasLock && mayEndLocks && decision.hasEverything(name) else { return nil }
+        return .wait(for: "the \(facts.isLocked ? "global read lock" : "backup lock") on \(name) to be released")
     }
 
     private var catchUp: Action? {
         guard !view.required.isSubset(of: facts.executed) else { return nil }
-        return CatchUpRules(decision: decision, server: server, facts: facts, others: others, mayEndLocks: mayEndLocks).action
+        return CatchUpRules(decision: decision, server: server, facts: facts, others: others, alternatives: alternatives).action
+    }
+
+    /// If performance_schema hides a backup lock, only the failure of STOP REPLICA shows it. No other candidate is left if this is tried again.
+    private var endReplication: Action? {
+        guard facts.isReplicating else { return nil }
+        let isBlocked = mayEndLocks && record.hasFailed && view.stepAge >= Double(FailoverDecision.blockedSeconds)
+        return perform(isBlocked ? .endBackupAndReplication : .endReplication)
     }
 
     /// A playbook has switched `read_only` off. Clients would write there before its commits wait for an ACK. An adopted server keeps its clients.
@@ -80,26 +100,24 @@ struct CatchUpRules: ServerRuleList {
         Rule("end the chosen server's wait for ACKs", \.endWaiting),
         Rule("fetch the chosen server's relay log again", \.refetchRelayLog),
         Rule("choose a server that catches up sooner", \.chooseFaster),
-        Rule("kill the sessions that block the applier", \.endLocks),
         Rule("connect the chosen server to the leader", \.connect),
         Rule("wait for the chosen server to catch up") { .wait(for: "\($0.name) to catch up") },
     ]
 
     /// After this time the server is connected to this node, in seconds.
     private static let receivingTimeout = 1.0
-    /// If the server applies nothing for this long, the sessions that block its applier are ended, in seconds.
-    private static let blockedSeconds: UInt64 = 2
 
     let decision: FailoverDecision
     let server: RegisteredServer
     let facts: ObservedServer
     /// See ``PromotionRules/others``.
     let others: [String]
-    let mayEndLocks: Bool
+    /// Those of them that the application could use, unless it could not use the chosen server either.
+    let alternatives: [String]
 
     private var channel: ReplicationChannel { facts.channel ?? ReplicationChannel() }
     /// The best other candidate that has everything.
-    private var complete: String? { others.first(where: decision.hasEverything) }
+    private var complete: String? { alternatives.first(where: decision.hasEverything) }
 
     /// Somebody has switched semi-synchronous replication on at this replica. Its applier then waits for ACKs that nobody sends.
     private var endWaiting: Action? { facts.waitsForACK ? perform(.fence) : nil }
@@ -114,13 +132,7 @@ struct CatchUpRules: ServerRuleList {
         if let complete { return .change(.choose(complete)) }
         if !channel.isApplying, !channel.error.isEmpty { return others.first.map { .change(.choose($0)) } }
         guard facts.isLocked else { return nil }
-        return others.first { decision.changeable($0)?.isLocked == false }.map { .change(.choose($0)) }
-    }
-
-    /// mysqldump has locked a table. Writers would wait for the whole dump.
-    private var endLocks: Action? {
-        guard record.progress.stalledSeconds >= Self.blockedSeconds, channel.isApplying, mayEndLocks, complete == nil else { return nil }
-        return perform(.endLocks)
+        return alternatives.first { decision.changeable($0)?.isLocked == false }.map { .change(.choose($0)) }
     }
 
     /// The server's node has failed together with the primary. Or a leader has died while it changed the source, so that the server does not

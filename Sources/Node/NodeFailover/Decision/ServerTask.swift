@@ -201,6 +201,7 @@ extension ServerTask {
         case .refetchRelayLog: try session.refetchRelayLog()
         case .skip(let gtids): try session.skip(gtids)
         case .endReplication: try session.endReplication()
+        case .endBackupAndReplication: try session.endBackupAndReplication()
         case .replicate(let lost):
             let isNew = try session.createChannel(target.login)
             if !isNew { try session.updateUnconnectedChannel(target.login) }

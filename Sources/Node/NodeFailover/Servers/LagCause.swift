@@ -24,18 +24,17 @@ package struct LagCause: Codable, Hashable, Sendable {
             let result = try connection.query("\(select) \(sql)")
             return result.rows.indices.compactMap { result.text(row: $0, column: 0) }
         }
-        var (states, tables, blockers) = ([String](), [String](), Set(try column(ServerSession.applierBlockers)))
+        func wait() throws(ClientError) -> ApplierWait? {
+            try ApplierWait.find(among: SessionList(ofReplica: connection), over: connection)
+        }
+        let first = try wait()
+        var (states, tables) = ([String](), [String]())
         for _ in 0..<samples.count {
-            states += try column("processlist_state FROM performance_schema.threads WHERE name = 'thread/sql/replica_sql'")
+            states += try column("processlist_state FROM performance_schema.threads WHERE name \(replicationThread) AND name LIKE '%sql'")
             tables += try column(searchedTables)
             try connection.query(samples.pause)
         }
-        if !blockers.isEmpty { blockers.formIntersection(try column(ServerSession.applierBlockers)) }
-        if let id = blockers.min() {
-            return LagCause(
-                text: "its applier is waiting for a lock held by session \(id)",
-                hint: "If that session is not needed, run on \(name): KILL \(id).")
-        }
+        if let first, let last = try wait() { return cause(of: last, holder: last.holders.intersection(first.holders).min(), at: name) }
         for table in Set(tables).sorted() where 2 * tables.count(where: { $0 == table }) >= samples.count {
             guard let keyless = try column(keylessTable(table)).first.map({ TerminalText.escaped($0, upTo: 400) }) else { continue }
             return LagCause(
@@ -52,11 +51,30 @@ package struct LagCause: Codable, Hashable, Sendable {
         }
         guard !states.isEmpty, let workers = try column(workerCount).first.flatMap({ Int($0) }) else { return nil }
         let hasWriteSets = ServerVersion(parsing: connection.serverVersion) >= ServerVersion(8, 3, 0)
-        return cause(ofWorkers: workers, coordinatorStates: states, at: name, hasWriteSets: hasWriteSets)
+        return cause(
+            ofWorkers: workers, coordinatorStates: states, at: name, hasWriteSets: hasWriteSets, settings: try column(settingsForWorkers))
     }
 
-    /// - Parameter hasWriteSets: whether its release always finds dependencies by WRITESET.
-    private static func cause(ofWorkers workers: Int, coordinatorStates states: [String], at name: String, hasWriteSets: Bool) -> LagCause?
+    /// - Parameter holder: a session that has blocked the applier throughout; nil if none is known.
+    private static func cause(of wait: ApplierWait, holder: UInt32?, at name: String) -> LagCause {
+        guard let holder else {
+            let state = wait.state.map { "in the state '\(TerminalText.escaped($0, upTo: 64))'" } ?? "waiting for a row lock"
+            return LagCause(
+                text: "its applier is \(state)",
+                hint: "Look for a backup, a long query or an open transaction in SHOW PROCESSLIST on \(name).")
+        }
+        return LagCause(
+            text: "its applier is waiting for \(wait.isFlush ? "a table flush that is blocked" : "a lock held") by session \(holder)",
+            hint: "If that session is not needed, run on \(name): KILL \(holder).")
+    }
+
+    /// - Parameters:
+    ///   - hasWriteSets: whether its release always finds dependencies by WRITESET.
+    ///   - settings: the statements that more workers need at this server.
+    private static func cause(
+        ofWorkers workers: Int, coordinatorStates states: [String], at name: String, hasWriteSets: Bool, settings: [String]
+    )
+        -> LagCause?
     {
         func isMostly(_ part: String) -> Bool { 2 * states.count { $0.lowercased().contains(part) } >= states.count }
         guard !isMostly("has read all relay log") else { return nil }
@@ -67,7 +85,8 @@ package struct LagCause: Codable, Hashable, Sendable {
                     + (hasWriteSets ? "" : " Or try binlog_transaction_dependency_tracking = WRITESET on the primary."))
         }
         guard workers <= 1 || isMostly("process their queues") else { return nil }
-        let more = ["SET PERSIST replica_parallel_workers = \(max(16, 2 * min(workers, 512)))", "STOP REPLICA", "START REPLICA"]
+        let more =
+            ["SET PERSIST replica_parallel_workers = \(max(16, 2 * min(workers, 512)))", "STOP REPLICA"] + settings + ["START REPLICA"]
         return LagCause(
             text: workers <= 1 ? "it has only one applier worker" : "all of its \(workers) applier workers are busy",
             hint: "If it has idle CPU cores, run on \(name): \(more.joined(separator: "; ")).")
@@ -75,6 +94,14 @@ package struct LagCause: Codable, Hashable, Sendable {
 
     // MARK: - Queries, without SELECT
 
+    /// Completes a condition on the name of a thread. With `terminology_use_previous`, the threads have their older names.
+    private static let replicationThread = "REGEXP '^thread/sql/(replica|slave)_'"
+    /// With the defaults of MySQL 8.0.26, more workers gain nothing in one database, and commit out of order in several.
+    private static let settingsForWorkers = """
+        CONCAT('SET PERSIST ', VARIABLE_NAME, ' = ', IF(VARIABLE_VALUE = 'OFF', 'ON', 'LOGICAL_CLOCK')) \
+        FROM performance_schema.global_variables WHERE VARIABLE_NAME IN ('replica_parallel_type', 'replica_preserve_commit_order') \
+        AND VARIABLE_VALUE IN ('DATABASE', 'OFF') ORDER BY VARIABLE_NAME
+        """
     private static let workers = "performance_schema.replication_applier_status_by_worker WHERE CHANNEL_NAME = ''"
     private static let workerCount = "COUNT(*) FROM \(workers)"
     private static let largeTransaction = """
@@ -83,7 +110,7 @@ package struct LagCause: Codable, Hashable, Sendable {
         ORDER BY APPLYING_TRANSACTION_IMMEDIATE_COMMIT_TIMESTAMP LIMIT 1
         """
     private static let alteration = """
-        1 FROM performance_schema.threads WHERE name LIKE 'thread/sql/replica%' \
+        1 FROM performance_schema.threads WHERE name \(replicationThread) \
         AND processlist_state IN ('altering table', 'copy to tmp table')
         """
 
@@ -91,7 +118,7 @@ package struct LagCause: Codable, Hashable, Sendable {
     /// character.
     private static let searchedTables = """
         DISTINCT CONCAT(HEX(l.object_schema), '/', HEX(l.object_name)) FROM performance_schema.metadata_locks l \
-        JOIN performance_schema.threads t ON t.thread_id = l.owner_thread_id WHERE t.name LIKE 'thread/sql/replica%' \
+        JOIN performance_schema.threads t ON t.thread_id = l.owner_thread_id WHERE t.name \(replicationThread) \
         AND l.object_type = 'TABLE' AND t.processlist_state REGEXP 'row changes .(update|delete)' LIMIT 20
         """
 

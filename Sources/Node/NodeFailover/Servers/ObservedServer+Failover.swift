@@ -15,6 +15,10 @@ extension ObservedServer {
     var lock: String? { isLocked ? "a global read lock" : hasBackupLock ? "a backup lock" : nil }
     var hasLock: Bool { isLocked || hasBackupLock }
 
+    /// Whether Debian's package has started it with a temporary file that changes an account and shuts the server down. If the first
+    /// statement is refused, the package waits forever.
+    package var isStartedByPackage: Bool { self["init_file"]?.contains(/\/tmp\.[A-Za-z0-9]{10}(\/|$)/) == true }
+
     /// Why commits that it reports to its clients can be lost, if it is the primary.
     package var weaknesses: [String] {
         var weaknesses: [String] = []

@@ -31,7 +31,7 @@ package struct ServerProgress: Hashable, Sendable {
     /// For how long a commit has waited for the server itself while no other one has ended, in seconds. A full or hanging disk looks like this,
     /// and so does the sync of a very large transaction. Time in which commits wait for an ACK or a lock, or the binary log grows, does not count.
     package private(set) var diskSeconds: UInt64 = 0
-    /// For how long a global read lock has been held, in seconds.
+    /// For how long a global read lock, or a backup lock at a read-only server, has been held, in seconds.
     private(set) var lockSeconds: UInt64 = 0
     private(set) var syncs = SyncProgress()
     package private(set) var catchUp: CatchUp = CatchUp()
@@ -139,7 +139,7 @@ package struct ServerProgress: Hashable, Sendable {
             (slowCommits, slowSince, executed, binlogBytes) = (facts.slowCommits, now, facts.executed, facts.binlogBytes)
         }
         diskSeconds = seconds(since: slowSince)
-        lockedSince = facts.isLocked ? lockedSince ?? now : nil
+        lockedSince = facts.hasLock ? lockedSince ?? now : nil
         lockSeconds = lockedSince.map(seconds) ?? 0
     }
 

@@ -1,45 +1,96 @@
+import Common
+import Logging
+import MySQLClient
 import MySQLWire
 
-/// The sessions that keep a chosen server from becoming the primary.
+/// Kills the sessions that keep a chosen server from becoming the primary.
 extension ServerSession {
-    private static let replicaThreads = "(SELECT thread_id FROM performance_schema.threads WHERE name LIKE 'thread/sql/replica%')"
-
-    /// A query for the `thread_id` of the sessions that hold a backup lock or a global read lock, or wait for one.
-    private static let backups = """
-        SELECT owner_thread_id FROM performance_schema.metadata_locks \
-        WHERE object_type IN ('BACKUP LOCK', 'BACKUP TABLES', 'GLOBAL') AND lock_type = 'SHARED'
-        """
-
-    /// The same for those that block the applier.
-    private static let blockers = [
-        // They hold a global read lock.
-        "\(backups) AND object_type = 'GLOBAL'",
-        // They hold a lock on a table for which the applier waits. Plain readers block only its DDL.
-        """
-        SELECT h.owner_thread_id FROM performance_schema.metadata_locks w JOIN performance_schema.metadata_locks h \
-        USING (object_type, object_schema, object_name) \
-        WHERE w.lock_status = 'PENDING' AND h.lock_status = 'GRANTED' AND w.owner_thread_id IN \(replicaThreads) \
-        AND (w.lock_type <> 'SHARED_WRITE' OR h.lock_type NOT IN ('SHARED', 'SHARED_HIGH_PRIO', 'SHARED_READ', 'SHARED_WRITE'))
-        """,
-        // The same for a row.
-        "SELECT blocking_thread_id FROM performance_schema.data_lock_waits WHERE requesting_thread_id IN \(replicaThreads)",
-    ]
-
-    /// A query without SELECT for the ids of the sessions that block the applier.
-    static let applierBlockers: String = sessions(of: blockers)
-
-    private static func sessions(of queries: [String]) -> String {
-        "processlist_id FROM performance_schema.threads WHERE thread_id NOT IN \(replicaThreads) "
-            + "AND thread_id IN (SELECT * FROM (\(queries.joined(separator: " UNION "))) blockers)"
+    /// The sessions that may block the server, from the fewest to all.
+    private enum Suspects: CaseIterable {
+        /// Those that performance_schema shows.
+        case holders
+        /// Those that run a long statement or have a transaction.
+        case active
+        /// An idle session can hold LOCK TABLES or a global read lock, too.
+        case clients
     }
 
-    /// Ends the sessions of a backup, and those that block the applier.
+    /// A query without SELECT for the sessions that hold a backup lock or a global read lock, or wait for one.
+    private static let backups = """
+        processlist_id FROM performance_schema.threads WHERE thread_id IN (SELECT owner_thread_id FROM performance_schema.metadata_locks \
+        WHERE object_type IN ('BACKUP LOCK', 'BACKUP TABLES', 'GLOBAL') AND lock_type = 'SHARED')
+        """
+    /// A statement that is younger than this, in seconds, cannot have caused the stall.
+    private static let longSeconds: UInt64 = 2
+    /// How often the server is checked after a kill. InnoDB renews its list of transactions only after 100 ms without a query.
+    private static let checks: (count: Int, milliseconds: UInt64) = (3, 150)
+    /// ER_RPL_CANT_STOP_REPLICA_WHILE_LOCKED_BACKUP.
+    private static let lockedForBackup = ErrorCode(rawValue: 3857)
+
+    /// Kills the sessions of a backup, and those for whose lock or flush the applier waits. If that has no effect, the holder is hidden, so it
+    /// kills more sessions. It kills none for an applier that is only busy.
+    func endLocks() throws(ServerTaskError) {
+        do throws(ClientError) {
+            let executed = try connection.query("SELECT @@GLOBAL.gtid_executed").rows
+            var killed = kill(try connection.sessionIDs(Self.backups))
+            for suspects in Suspects.allCases {
+                // A session that is killed may need a long time to exit, and is the likely holder until then.
+                guard let (sessions, holders) = try lastingBlock(after: executed, checks: killed.isEmpty ? 1 : Self.checks.count),
+                    !sessions.all.contains(where: { killed.contains($0.id) })
+                else { return }
+                killed.formUnion(kill(try ids(of: suspects, among: sessions, holders: holders)))
+            }
+        } catch { throw ServerTaskError(reason: error.reason) }
+    }
+
+    /// Like ``endReplication()``, but kills all clients if one of them holds a backup lock. Its session is idle and has no transaction.
+    func endBackupAndReplication() throws(ServerTaskError) {
+        do throws(ServerTaskError) { return try endReplication() } catch {
+            guard error.refusal == Self.lockedForBackup else { throw error }
+        }
+        do throws(ClientError) { kill(Set(try SessionList(ofReplica: connection).clients.map(\.id))) } catch {
+            throw ServerTaskError(reason: error.reason)
+        }
+        _ = stopper.pause(milliseconds: Self.checks.milliseconds)
+        try endReplication()
+    }
+
+    /// The last of some checks if all of them show a lock or a flush; nil otherwise, or if the server has applied a transaction.
     ///
-    /// - Returns: their ids.
-    func endLocks() throws(ServerTaskError) -> [String] {
-        let holders = try run("SELECT \(Self.sessions(of: [Self.backups] + Self.blockers))")
-        let ids = holders.rows.indices.compactMap { holders.text(row: $0, column: 0) }
-        for id in ids { kill(id) }
+    /// - Parameter executed: the answer with `gtid_executed` from before the first kill.
+    private func lastingBlock(after executed: [[[UInt8]?]], checks: Int) throws(ClientError) -> (SessionList, holders: Set<UInt32>)? {
+        var block: (SessionList, holders: Set<UInt32>)?
+        for _ in 0..<checks {
+            guard stopper.pause(milliseconds: Self.checks.milliseconds) else { return nil }
+            let sessions = try SessionList(ofReplica: connection)
+            let wait = try ApplierWait.find(among: sessions, over: connection)
+            if wait == nil, try !ObservedServer.hasGlobalLock(at: connection) { return nil }
+            guard try connection.query("SELECT @@GLOBAL.gtid_executed").rows == executed else { return nil }
+            block = (sessions, wait?.holders ?? [])
+        }
+        return block
+    }
+
+    private func ids(of suspects: Suspects, among sessions: SessionList, holders: Set<UInt32>) throws(ClientError) -> Set<UInt32> {
+        switch suspects {
+        case .holders: return holders
+        case .active:
+            let transactions = try connection.sessionIDs("trx_mysql_thread_id FROM information_schema.innodb_trx")
+            let active = sessions.clients.filter {
+                transactions.contains($0.id) || ["Query", "Execute"].contains($0.command) && $0.seconds >= Self.longSeconds
+            }
+            return holders.isEmpty ? Set(active.filter { !$0.isBlocked }.map(\.id)) : holders
+        case .clients: return holders.isEmpty ? Set(sessions.clients.map(\.id)) : holders
+        }
+    }
+
+    /// - Returns: the same ids.
+    @discardableResult
+    private func kill(_ ids: Set<UInt32>) -> Set<UInt32> {
+        guard !ids.isEmpty else { return ids }
+        let texts = ids.sorted().map { "\($0)" }
+        for id in texts { kill(id) }
+        target.tools.logger.warning("\(target.name): killed sessions whose locks delayed the failover: \(texts.joined(separator: ", "))")
         return ids
     }
 }

@@ -267,20 +267,12 @@ struct ServerSession {
     ///
     /// - Parameter spared: the ids of sessions that stay.
     func endOthers(besides spared: [UInt32] = []) throws(ServerTaskError) {
-        let connections = try run("SHOW PROCESSLIST")
         var batch = StatementBatch()
-        for row in connections.rows.indices {
-            guard let other = connections.text(row: row, column: "Id").flatMap({ UInt32($0) }), other != id, !spared.contains(other),
-                let user = connections.text(row: row, column: "User"), !Self.systemUsers.contains(user),
-                connections.text(row: row, column: "Command") != "Killed"
-            else { continue }
-            batch.append(Array("KILL \(other)".utf8).span.bytes)
+        for other in SessionList(try run("SHOW PROCESSLIST"), ownID: id).clients where !spared.contains(other.id) {
+            batch.append(Array("KILL \(other.id)".utf8).span.bytes)
         }
         if !batch.isEmpty { try run(&batch, failure: "failed to kill its client sessions", allowing: .noSuchThread) }
     }
-
-    /// The names that MySQL shows for its own threads, and for clients that have not logged in yet.
-    private static let systemUsers: Set = ["system user", "event_scheduler", "unauthenticated user"]
 
     // MARK: - A replica
 

@@ -40,10 +40,19 @@ extension ServerOverview {
                 alert.hint =
                     "This node may have missed a failover. Before you change \(server.name), check the status on the leader. "
                     + "If there is no leader, check read_only on all servers."
-            } else if !isPrimary(server), alert.needsCopy || alert.code == .serverHeld {
+            } else if !isPrimary(server), alert.needsCopy || alert.code == .serverHeld, hasDonor(for: server) {
                 alert.hint += " To re-clone \(server.name) and resume its replication in one step, run \(Self.clone(server))."
             }
             return alert
+        }
+    }
+
+    /// Whether another server could give its data. A clone also needs a primary, because the copy replicates before it is registered.
+    private func hasDonor(for server: RegisteredServer) -> Bool {
+        guard let primary = settings.openPrimary, !view.isPrimarySilent else { return false }
+        return settings.servers.contains { other in
+            other.name != server.name && other.standing == .member && !other.mayLackRows(view[other.name].facts)
+                && (other.name == primary.name || view[other.name].facts != nil)
         }
     }
 
@@ -309,6 +318,8 @@ extension ServerOverview {
         var steps = [first + "When this is resolved, run kingbus-ctl servers rejoin \(name)."]
         if server.isHeldForOwnTransactions {
             steps.insert("List the errant transactions with kingbus-ctl servers errant \(name).", at: 0)
+        }
+        if server.isHeldForOwnTransactions, settings.openPrimary != nil, !view.isPrimarySilent {
             steps.append(
                 "Alternatively, to keep the errant transactions on \(name) only, run kingbus-ctl servers errant \(name) --cover --force. "
                     + "This injects empty transactions on the primary, and needs no re-clone or rollback.")
@@ -329,7 +340,12 @@ extension ServerOverview {
                     hint: Remedy(["SET GLOBAL offline_mode = OFF"]).hint(at: name))
             }
             guard view[name].facts?.hasFreeConnection == false else { return nil }
-            return ServerAlert(code: .serverLogin, predicate: "has reached max_connections", hint: Self.fullHint(name))
+            return ServerAlert(code: .serverLogin, predicate: "has reached max_connections", hint: fullHint(server))
+        }
+        guard !error.isDiskFull else {
+            return ServerAlert(
+                code: .serverLogin, predicate: "cannot respond to Kingbus because its disk is full: \(error.reason)",
+                hint: "Free space on the disks of its data directory and its tmpdir.")
         }
         let hint =
             switch error.code {
@@ -345,7 +361,7 @@ extension ServerOverview {
             case .refused(.passwordExpired) where isPrimary(server):
                 "In the following statement, replace the dots with the account's current password. "
                     + accountHint(server, "IDENTIFIED BY '…' PASSWORD EXPIRE NEVER")
-            case .refused(.tooManyConnections): Self.fullHint(name)
+            case .refused(.tooManyConnections): fullHint(server)
             case .tls where error.hint != nil: error.remedy ?? ""
             case .refused(.hostBlocked): ConnectErrors.remedy.hint(at: name)
             default:
@@ -374,9 +390,11 @@ extension ServerOverview {
             ? " If it is running but all logins hang, kill \(server.name) with SIGKILL and restart it." : ""
     }
 
-    private static func fullHint(_ name: String) -> String {
-        "If this persists, kill sessions on \(name), administrators' sessions first: Kingbus needs the connection that MySQL reserves "
-            + "for administrators."
+    private func fullHint(_ server: RegisteredServer) -> String {
+        let canLeave = isPrimary(server) && loginFailures[server.name] == nil && decision.hasSwitchoverTarget
+        return "If this persists, log in to \(server.name) as an administrator, and kill sessions or raise max_connections. "
+            + "Kill administrators' sessions first: Kingbus needs the connection that MySQL reserves for administrators."
+            + (canLeave ? " Or move the application to another server with kingbus-ctl switchover." : "")
     }
 
     /// The alert about a server that has not answered this node.

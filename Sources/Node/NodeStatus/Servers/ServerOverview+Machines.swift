@@ -21,10 +21,8 @@ extension ServerOverview {
             hint: "Remove the weaker options from the server's URL in that file. Run kingbus-ctl apply.")
     }
 
-    /// Debian's package starts MySQL with a temporary file that changes an account and shuts the server down. If the first statement is
-    /// refused, the package waits forever.
     func waitingPackage(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
-        guard facts["init_file"]?.contains(/\/tmp\.[A-Za-z0-9]{10}(\/|$)/) == true else { return nil }
+        guard facts.isStartedByPackage else { return nil }
         return ServerAlert(
             code: .packageUpdate, predicate: "was started by a MySQL package upgrade, which is waiting for the server to shut down",
             hint: (isPrimary(server) ? "Run kingbus-ctl switchover. " : "") + Remedy(["SHUTDOWN"]).hint(at: server.name)

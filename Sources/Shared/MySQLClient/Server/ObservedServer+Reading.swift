@@ -188,7 +188,11 @@ extension ObservedServer {
         do throws(ClientError) {
             if scope == .all || isPrimary { try readStatus(connection, waits: waits) }
             guard release >= Self.firstWithTables else { return }
-            if scope == .all { try readTables(connection, waits: waits) } else if isPrimary { try readGlobalLock(connection) }
+            if scope == .all {
+                try readTables(connection, waits: waits)
+            } else if isPrimary {
+                isLocked = try Self.hasGlobalLock(at: connection)
+            }
         } catch { guard error.code == .server(Self.timeIsOver) else { throw error } }
     }
 
@@ -291,7 +295,7 @@ extension ObservedServer {
         if !mayDeadlock, waits || !waitsForACK || owned.isEmpty {
             persisted = try connection.permitted(Self.selectValues(from: "persisted_variables", waits: waits))?.namedValues
         }
-        try readGlobalLock(connection)
+        isLocked = try Self.hasGlobalLock(at: connection)
         // A busy primary has very many locks, and a backup there delays no failover.
         guard isReadOnly, self["performance_schema"] == "ON" else { return hasBackupLock = false }
         // XtraBackup takes LOCK TABLES FOR BACKUP at Percona Server, which has a type of its own (storage/perfschema/pfs_column_types.cc).
@@ -301,16 +305,15 @@ extension ObservedServer {
         hasBackupLock = holders?.rows.isEmpty == false
     }
 
-    private mutating func readGlobalLock(_ connection: MySQLConnection) throws(ClientError) {
+    /// Asks for ``isLocked``.
+    package static func hasGlobalLock(at connection: MySQLConnection) throws(ClientError) -> Bool {
         // The statement reads and locks no row, but waits for a global read lock as every write does. The holder of such a lock is not visible
         // without performance_schema.
-        do throws(ClientError) {
-            try connection.query("\(Self.timedSelect) 1 FROM performance_schema.setup_objects LIMIT 0 FOR UPDATE")
-            isLocked = false
-        } catch {
+        do throws(ClientError) { try connection.query("\(timedSelect) 1 FROM performance_schema.setup_objects LIMIT 0 FOR UPDATE") } catch {
             guard case .server(let code) = error.code else { throw error }
-            isLocked = code == Self.timeIsOver
+            return code == timeIsOver
         }
+        return false
     }
 
     private mutating func readStatus(_ connection: MySQLConnection, waits: Bool) throws(ClientError) {

@@ -1,0 +1,59 @@
+import MySQLClient
+import MySQLWire
+
+/// A lock or a flush for which a replica's applier waits.
+///
+/// The list of sessions shows that it waits, whatever the server's settings are. Only performance_schema shows for whom, and it hides that if
+/// it is off, if an instrument is disabled, or if the account may not read it.
+struct ApplierWait {
+    /// The state of the waiting thread, such as "Waiting for table flush"; nil if it waits for a row lock.
+    var state: String?
+    /// The ids of the sessions that block it; empty if they are hidden.
+    var holders: Set<UInt32>
+
+    private static let flushState = "Waiting for table flush"
+
+    /// Whether it waits for the sessions that had a table open before a FLUSH TABLES.
+    var isFlush: Bool { state == Self.flushState }
+
+    /// - Returns: nil if the applier does not wait for a lock or a flush.
+    static func find(among sessions: SessionList, over connection: MySQLConnection) throws(ClientError) -> ApplierWait? {
+        let appliers = sessions.all.filter(\.isReplication)
+        guard !appliers.isEmpty else { return nil }
+        let ids = appliers.map { "\($0.id)" }.joined(separator: ", ")
+        let state = appliers.first(where: \.isBlocked)?.state
+        let rowWaits =
+            "trx_mysql_thread_id FROM information_schema.innodb_trx WHERE trx_state = 'LOCK WAIT' AND trx_mysql_thread_id IN (\(ids))"
+        if state == nil, try connection.sessionIDs(rowWaits).isEmpty { return nil }
+        return ApplierWait(state: state, holders: try connection.sessionIDs(holders(blocking: ids)).subtracting(appliers.map(\.id)))
+    }
+
+    /// A query without SELECT for the sessions that block the threads with these ids.
+    private static func holders(blocking ids: String) -> String {
+        let applier = "(SELECT thread_id FROM performance_schema.threads WHERE processlist_id IN (\(ids)))"
+        // The global read lock and the backup lock have NULL as their names.
+        let pairs = """
+            SELECT h.owner_thread_id FROM performance_schema.metadata_locks w JOIN performance_schema.metadata_locks h \
+            ON h.object_type = w.object_type AND h.object_schema <=> w.object_schema AND h.object_name <=> w.object_name
+            """
+        let ordinary = "('SHARED_HIGH_PRIO', 'SHARED_READ', 'SHARED_WRITE', 'INTENTION_EXCLUSIVE')"
+        // Ordinary readers block only the applier's DDL. A stronger lock blocks all its changes, even while that lock is only requested.
+        let ofLocks = """
+            \(pairs) WHERE w.lock_status = 'PENDING' AND w.owner_thread_id IN \(applier) \
+            AND (w.lock_type NOT IN \(ordinary) AND h.lock_status = 'GRANTED' \
+            OR h.lock_type NOT IN \(ordinary) AND (h.lock_type <> 'SHARED' OR h.object_type <> 'TABLE'))
+            """
+        // After FLUSH TABLES, the applier has its lock, but waits for the sessions that opened the table before. Later readers wait with it,
+        // and an idle transaction has closed the table.
+        let ofFlush = """
+            \(pairs) JOIN performance_schema.threads wt ON wt.thread_id = w.owner_thread_id \
+            JOIN performance_schema.threads ht ON ht.thread_id = h.owner_thread_id \
+            WHERE wt.processlist_id IN (\(ids)) AND wt.processlist_state = '\(flushState)' AND h.object_type = 'TABLE' \
+            AND h.lock_status = 'GRANTED' AND NOT ht.processlist_state <=> '\(flushState)' \
+            AND (ht.processlist_command <> 'Sleep' OR h.lock_type NOT IN \(ordinary))
+            """
+        let ofRows = "SELECT blocking_thread_id FROM performance_schema.data_lock_waits WHERE requesting_thread_id IN \(applier)"
+        return
+            "processlist_id FROM performance_schema.threads WHERE thread_id IN (SELECT * FROM (\(ofLocks) UNION \(ofFlush) UNION \(ofRows)) b)"
+    }
+}

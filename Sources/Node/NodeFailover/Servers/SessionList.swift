@@ -1,0 +1,61 @@
+import MySQLClient
+import MySQLWire
+
+/// The sessions of a server, from SHOW PROCESSLIST.
+struct SessionList {
+    struct Session {
+        var id: UInt32
+        var user: String
+        var command: String
+        var state: String
+        /// For how long it has run its command.
+        var seconds: UInt64
+        /// Whether it is a thread of the receiver or the applier.
+        var isReplication: Bool
+
+        /// Whether it waits for a metadata lock, a table lock or a flush. A wait for a row lock has no state of its own.
+        var isBlocked: Bool { state.hasPrefix("Waiting for ") && (state.hasSuffix(" lock") || state.hasSuffix(" flush")) }
+        /// Whether it was killed, and has yet to exit.
+        var isKilled: Bool { command == "Killed" }
+    }
+
+    let all: [Session]
+    private let ownID: UInt32
+
+    /// The names that MySQL shows for the event scheduler, and for clients that have not logged in yet.
+    private static let otherUsers: Set<String> = ["event_scheduler", "unauthenticated user"]
+
+    /// - Parameter applierAccounts: the `PRIVILEGE_CHECKS_USER` of each channel, as `'user'@'host'`. The list shows an applier under that name.
+    init(_ rows: ResultSet, ownID: UInt32, applierAccounts: [String] = []) {
+        self.ownID = ownID
+        all = rows.rows.indices.compactMap { row in
+            func text(_ column: String) -> String { rows.text(row: row, column: column) ?? "" }
+            return UInt32(text("Id")).map {
+                Session(
+                    id: $0, user: text("User"), command: text("Command"), state: text("State"), seconds: UInt64(text("Time")) ?? 0,
+                    isReplication: text("User") == "system user" || applierAccounts.contains("'\(text("User"))'@'\(text("Host"))'"))
+            }
+        }
+    }
+
+    /// Asks a replica.
+    init(ofReplica connection: MySQLConnection) throws(ClientError) {
+        let accounts = try connection.permitted("SELECT PRIVILEGE_CHECKS_USER FROM performance_schema.replication_applier_configuration")
+        self.init(
+            try connection.query("SHOW PROCESSLIST"), ownID: connection.connectionID,
+            applierAccounts: accounts.map { rows in rows.rows.indices.compactMap { rows.text(row: $0, column: 0) } } ?? [])
+    }
+
+    /// The sessions of other clients that are not killed yet, also those of administrators and replicas.
+    var clients: [Session] { all.filter { $0.id != ownID && !$0.isReplication && !$0.isKilled && !Self.otherUsers.contains($0.user) } }
+}
+
+extension MySQLConnection {
+    /// The ids in the first column of a query; none if the server refuses it or needs too long.
+    ///
+    /// - Parameter query: without SELECT.
+    func sessionIDs(_ query: String) throws(ClientError) -> Set<UInt32> {
+        guard case .rows(let result) = try answer(to: "SELECT /*+ MAX_EXECUTION_TIME(500) */ \(query)") else { return [] }
+        return Set(result.rows.indices.compactMap { result.text(row: $0, column: 0).flatMap { UInt32($0) } })
+    }
+}
