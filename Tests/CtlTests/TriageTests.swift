@@ -10,7 +10,8 @@ import Testing
         code: .primaryStuck, subject: "db1", message: "db1 is the primary, and its clients wait",
         hint: "The other alerts say how to correct that. If commits must go on now, run kingbus-ctl bypass.")
     private static let paused: AlertAnswer = AlertAnswer(
-        code: .failoverPaused, subject: "cluster", message: "db1 is not replaced", hint: "The other alerts say how to correct that.")
+        code: .failoverPaused, subject: "cluster", message: "db1 is not replaced", hint: "The other alerts say how to correct that.",
+        variant: .consequence)
 
     /// - Parameter alerts: each one is `code:subject`.
     private func status(_ alerts: String, leader: String? = "n1", upstream: UpstreamState = .running) -> StatusAnswer {
@@ -143,10 +144,10 @@ import Testing
         #expect(hiding.isSuperset(of: urgent + (upstream == .running ? ["server_behind", "archive_paused"] : [])))
     }
 
-    @Test(arguments: [("has expired on", "certificate_expires"), ("expires on", "server_login")])
-    func `a certificate that has expired is more urgent than the login that fails`(text: String, first: String) {
+    @Test(arguments: [("expired", "certificate_expires"), (nil, "server_login")] as [(String?, String)])
+    func `a certificate that has expired is more urgent than the login that fails`(variant: String?, first: String) {
         var status = status("server_login:db1 primary_login:db1 certificate_expires:db1")
-        status.alerts[2].message = "db1 has a certificate that \(text) Monday"
+        status.alerts[2].variant = variant
         #expect(Triage(status, servers: servers()).causes.first?.code == first)
     }
 
@@ -158,13 +159,13 @@ import Testing
 
     @Test func `a failover that is prevented by a zone or by the limit stays a cause`() {
         var (status, servers) = (status("server_behind:db2 no_candidate:cluster primary_purged:db1 failover_paused:cluster"), servers())
-        (servers[2].priority, status.alerts[3].hint) = (100, "This ends in 9 min.")
+        (servers[2].priority, status.alerts[3].variant) = (100, nil)
         #expect(Triage(status, servers: servers).consequences.isEmpty)
     }
 
     @Test func `if nobody can log in, the way out of that is the most urgent`() {
         var status = status("primary_gone:db1 upstream_silent:upstream", upstream: .connecting)
-        status.alerts[1].hint = "If commits wait and must go on now, run kingbus-ctl bypass. If they wait, end db1 with SIGKILL."
+        status.alerts[1].variant = "stalled_login"
         #expect(Triage(status, servers: servers()).causes.map(\.code) == ["upstream_silent", "primary_gone"])
     }
 

@@ -157,8 +157,10 @@ package struct ClusterObserver: Sendable {
             addresses: addresses,
             matches: matches(role, state.membership),
             upstream: UpstreamStatusAnswer(upstream.status, state.settings.upstream, at: .now(), time: UnixTime.now.seconds),
-            alerts: alerts(state).map {
-                AlertAnswer(code: $0.code, subject: $0.subject ?? identity.name, message: $0.message, hint: $0.hint)
+            alerts: alerts(state).map { alert in
+                var named = alert
+                named.subject = alert.subject ?? identity.name
+                return named
             },
             replicas: replicaStatuses(state), needs: logNeeds(state))
         report.clock = UnixTime.now.seconds
@@ -409,6 +411,7 @@ extension AlertAnswer {
         self.init(
             code: UpstreamFailure.alertPrefix + failure.code, subject: AlertSubject.upstream, message: failure.message,
             hint: primary.map(failure.hint) ?? failure.hint)
+        if failure.isLoginStalled, primary != nil { variant = Variant.stalledLogin.rawValue }
     }
 }
 

@@ -38,7 +38,7 @@ package struct UpstreamFailure: Error, Hashable, Sendable {
     /// Whether the login has succeeded, and the account lacks a privilege.
     var lacksPrivilege = false
     /// Whether the server's machine has accepted the connection, and the login has not ended.
-    var isLoginStalled = false
+    package var isLoginStalled: Bool = false
     /// Whether the server has ended the dump without an error, as at a shutdown. The code is the same if the node ends a stalled dump.
     var isOrderlyEnd: Bool = false
 

@@ -288,6 +288,7 @@ import Testing
         })
         #expect(overview.alerts.map(\.code) == (text == nil ? [] : ["certificate_expires"]))
         #expect(overview.alerts.allSatisfy { $0.message.contains(text ?? "") && $0.hint.hasSuffix("on db2: ALTER INSTANCE RELOAD TLS.") })
+        #expect(overview.alerts.contains { $0.has(.certificateExpires, .expired) } == (days < 0))
     }
 
     @Test func `only a failure of TLS that a certificate causes is critical at the primary`() {

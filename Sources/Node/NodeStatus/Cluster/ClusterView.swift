@@ -196,7 +196,11 @@ package struct ClusterView: Sendable {
             ]
         }
         let alerts = report(of: member)?.alerts ?? []
-        return alerts.map { AlertAnswer(code: $0.code, subject: $0.subject, message: "\(member.name): \($0.message)", hint: $0.hint) }
+        return alerts.map { alert in
+            var named = alert
+            named.message = "\(member.name): \(alert.message)"
+            return named
+        }
     }
 
     /// Two other members that do not hear each other. If the leader fails, they cannot elect the next one.

@@ -44,7 +44,7 @@ package struct CertificateDates: Hashable, Sendable {
         return AlertAnswer(
             code: .certificateExpires,
             message: "the certificate \(file) (--\(option)) \(expiry)\(effect)",
-            hint: renewal ?? "Replace the file; the node reloads it automatically.")
+            hint: renewal ?? "Replace the file; the node reloads it automatically.", variant: now < end ? nil : .expired)
     }
 
     /// The commands that replace the certificate of a bundle; nil for other files.
@@ -58,7 +58,7 @@ package struct CertificateDates: Hashable, Sendable {
 
     /// "expires on …" or "has expired on …"; nil while a certificate with these dates can be used for a long time.
     static func expiry(from begin: Int64, to end: Int64, at now: Int64) -> String? {
-        now < end - min(warningSeconds, (end - begin) / 4) ? nil : "\(now < end ? "expires" : AlertAnswer.expiredText) on \(text(end))"
+        now < end - min(warningSeconds, (end - begin) / 4) ? nil : "\(now < end ? "expires" : "has expired") on \(text(end))"
     }
 
     private var endText: String { Self.text(end) }
@@ -85,7 +85,7 @@ package struct LinkCertificate: Hashable, Sendable {
     /// Nil while the certificate can be used for a long time.
     package func alert(at now: Int64) -> AlertAnswer? {
         CertificateDates.expiry(from: begin, to: end, at: now).map {
-            AlertAnswer(code: .certificateExpires, message: "\(name) \($0)", hint: hint)
+            AlertAnswer(code: .certificateExpires, message: "\(name) \($0)", hint: hint, variant: now < end ? nil : .expired)
         }
     }
 }

@@ -11,8 +11,11 @@ struct ServerAlert {
     var needsCopy: Bool = false
     /// Whether the server is the open primary, and was read-only at its last answer.
     var isReadOnlyPrimary: Bool = false
+    var variant: AlertAnswer.Variant?
 
-    func answer(about name: String) -> AlertAnswer { AlertAnswer(code: code, subject: name, message: "\(name) \(predicate)", hint: hint) }
+    func answer(about name: String) -> AlertAnswer {
+        AlertAnswer(code: code, subject: name, message: "\(name) \(predicate)", hint: hint, variant: variant)
+    }
 
     var problem: ServerProblem {
         ServerProblem(isReadOnlyPrimary ? .primaryReadOnly : .init(code), "it \(predicate)" + (hint.isEmpty ? "" : ". \(hint)"))

@@ -1,3 +1,4 @@
+import ClusterAPI
 import Common
 import LogFormat
 import MySQLClient
@@ -13,7 +14,8 @@ extension ServerOverview {
         return ServerAlert(
             code: .certificateExpires,
             predicate: "has a certificate that \(expiry); without a valid certificate, Kingbus cannot log in to it during a failover",
-            hint: "Replace the ssl_cert and ssl_key files. " + Remedy([MySQLURL.reloadTLS]).hint(at: server.name))
+            hint: "Replace the ssl_cert and ssl_key files. " + Remedy([MySQLURL.reloadTLS]).hint(at: server.name),
+            variant: Int64(clamping: view.now) < certificate.end ? nil : .expired)
     }
 
     /// MySQL reports the same error for a missing file, an unknown CA and an expired certificate.

@@ -116,7 +116,7 @@ extension ServerOverview {
         return FailoverDecision(view).reasonNotToReplace.map {
             AlertAnswer(
                 code: .failoverPaused, subject: AlertSubject.cluster, message: "Kingbus will not fail over if \(primary.name) fails: \($0)",
-                hint: AlertAnswer.otherAlertsHint)
+                hint: AlertAnswer.otherAlertsHint, variant: .consequence)
         }
     }
 

@@ -113,6 +113,18 @@ package struct AlertAnswer: APIObject {
     package var message: String
     @Field("What to do. Empty if the message is sufficient.")
     package var hint: String
+    @Field("Distinguishes some causes that share a code: stalled_login, expired or consequence.", .occasional)
+    package var variant: String?
+
+    /// The values of ``variant``. They decide which alert is shown first.
+    package enum Variant: String, Sendable {
+        /// `upstream_silent`: the primary accepts connections, but no login ends.
+        case stalledLogin = "stalled_login"
+        /// `certificate_expires`: the certificate has expired already.
+        case expired
+        /// `failover_paused`: another alert reports the cause.
+        case consequence
+    }
 
     /// The command that lets commits go on without the cluster.
     package static let bypassCommand: String = "kingbus-ctl bypass"
@@ -120,8 +132,6 @@ package struct AlertAnswer: APIObject {
     package static let bypassHint: String = "If commits must go on now, run \(bypassCommand)."
     /// Begins the hint of an alert whose cause has an alert of its own.
     package static let otherAlertsHint: String = "The other alerts say how to correct that."
-    /// In the message of `certificate_expires` after the end of the certificate.
-    package static let expiredText: String = "has expired"
 
     /// The command that lets the server at `host:port` replicate from the nodes.
     package static func attachCommand(for address: String) -> String {
@@ -143,9 +153,13 @@ package struct AlertAnswer: APIObject {
     }
 
     /// - Parameter subject: nil for an alert about this node. The node adds its name when it collects its alerts.
-    package init(code: AlertCode, subject: String? = nil, message: String, hint: String) {
+    package init(code: AlertCode, subject: String? = nil, message: String, hint: String, variant: Variant? = nil) {
         self.init(code: code.rawValue, subject: subject, message: message, hint: hint)
+        self.variant = variant?.rawValue
     }
+
+    /// Whether this is an alert with the code and the variant.
+    package func has(_ code: AlertCode, _ variant: Variant) -> Bool { has(code) && self.variant == variant.rawValue }
 
     /// Whether this is an alert with the code.
     package func has(_ code: AlertCode) -> Bool { self.code == code.rawValue }

@@ -56,7 +56,7 @@ struct CauseTable {
                     .noPrimary, .noCandidate, .serverReplication, .serverBehind, .serverReturning, .flowControl, .archiveBehind,
                 ], stopsUpstream: true, needsBypass: true),
             // A primary that lets nobody in looks as if it were gone. Only the alert about a stalled login has the way out.
-            Row(matches: { $0.has(.upstreamSilent) && $0.hint.contains(AlertAnswer.bypassCommand) && !isChanging && !isReading }),
+            Row(matches: { $0.has(.upstreamSilent, .stalledLogin) && !isChanging && !isReading }),
             Row(matches: { $0.has(.primaryGone) }, explains: Self.lostLink, stopsUpstream: true),
             // What a change waits for is more urgent than `no_primary`. That stays a cause, because its hint has other ways out.
             Row(matches: { isChanging && $0.has(.serverWritable) && candidate(of: $0) != nil }),
@@ -89,7 +89,7 @@ struct CauseTable {
     func has(_ codes: [AlertCode]) -> Bool { status.alerts.contains { $0.has(anyOf: codes) } }
 
     /// Whether an alert is a cause, although its code can be a consequence. The limit of failovers per hour is such a case.
-    static func hasOwnCause(_ alert: AlertAnswer) -> Bool { alert.has(.failoverPaused) && alert.hint != AlertAnswer.otherAlertsHint }
+    static func hasOwnCause(_ alert: AlertAnswer) -> Bool { alert.has(.failoverPaused) && !alert.has(.failoverPaused, .consequence) }
 
     /// Whether an alert reports that the leader's disk, or those of a majority, take nothing more.
     func stopsStoring(_ alert: AlertAnswer) -> Bool {
@@ -110,7 +110,7 @@ struct CauseTable {
 
     /// An error of TLS does not say what is wrong with a certificate. The alert about its end does.
     private func isExpiryAtLogin(_ alert: AlertAnswer) -> Bool {
-        alert.has(.certificateExpires) && alert.message.contains(AlertAnswer.expiredText)
+        alert.has(.certificateExpires, .expired)
             && status.alerts.contains { $0.has(.serverLogin) && $0.subject == alert.subject }
     }
 
