@@ -138,7 +138,7 @@ package struct UpstreamPreparation {
             .sql(
                 "SELECT VARIABLE_VALUE, @@GLOBAL.max_connections FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Threads_connected'"
             )
-        case .room: .sql("SET GLOBAL max_connections = GREATEST(@@GLOBAL.max_connections, \(connectionsIfReserved ?? 0))")
+        case .room: connectionsIfReserved.map { .sql("SET GLOBAL max_connections = \($0)") }
         case .waits: .sql("SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_%'")
         case .owned: .sql("SELECT @@GLOBAL.gtid_owned")
         case .executed: .sql("SELECT @@GLOBAL.gtid_executed")

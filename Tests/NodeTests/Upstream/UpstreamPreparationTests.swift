@@ -40,7 +40,7 @@ import Testing
 
     @Test(
         arguments: [
-            (.dump, true, "152", "SET GLOBAL max_connections = GREATEST(@@GLOBAL.max_connections, 152)"), (.dump, true, "151", nil),
+            (.dump, true, "152", "SET GLOBAL max_connections = 152"), (.dump, true, "151", nil),
             (.dump, false, "152", nil), (.probe, true, "152", nil), (.standby, true, "152", "too_many_connections"),
             (.standby, true, "151", nil),
         ] as [(UpstreamPreparation.Purpose, Bool, String, String?)])
