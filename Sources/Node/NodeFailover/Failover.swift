@@ -128,6 +128,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             primary: primaryReport, denied: status.denied, refusing: watch.refusing.sorted())
         if consensus.currentRole.isLeader {
             (report.digests, report.throttling, report.lagCauses) = (watch.digests, flowControl.report, lagCauses.current)
+            report.missedTarget = flowControl.missedTarget
         }
         return report
     }

@@ -65,6 +65,8 @@ package struct FailoverReport: Codable, Hashable, Sendable {
     package var digests: [String: UInt32]?
     /// From a leader: nil unless it delays ACKs.
     package var throttling: Throttling?
+    /// From a leader: nil unless the best candidate exceeds the target lag. Release 0.8.0 does not report it.
+    package var missedTarget: MissedTarget?
     /// From a leader: by the server's name. Releases before 0.8.0 do not report it.
     package var lagCauses: [String: LagCause]?
 
@@ -85,7 +87,7 @@ package struct FailoverReport: Codable, Hashable, Sendable {
     var news: FailoverReport {
         var report = self
         report.quietSeconds = nil
-        report.throttling = nil
+        (report.throttling, report.missedTarget) = (nil, nil)
         report.primary?.ageSeconds = 0
         report.primary?.shutdown?.ageSeconds = 0
         report.primary?.unstored = ""

@@ -112,7 +112,7 @@ extension PrimaryChangeCommand {
                         hint: "retry with a longer --timeout, or under less load", apiCode: .serverBehind)
                 }
                 if exchange(&isFirst, with: false) {
-                    report("\(error.message); flow control throttles writes until the candidate has caught up")
+                    report("\(error.message); waiting until it has caught up, while flow control may throttle writes")
                 }
             }
         }

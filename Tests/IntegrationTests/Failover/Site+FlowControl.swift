@@ -18,6 +18,15 @@ extension Site {
         return WritingClients(of: self, Array(repeating: writer, count: count))
     }
 
+    /// About 25 orders a second, each over its own connection. All of them change one row, and none may fail.
+    func orderingClients() async throws -> WritingClients {
+        try await primary.execute("INSERT INTO safe.t VALUES (0, 0)")
+        let writer = Writer(target: .primary, user: "app", pause: .milliseconds(400)) {
+            "BEGIN; INSERT INTO safe.t VALUES (\($0), 0); UPDATE safe.t SET n = n + 1 WHERE id = 0; COMMIT"
+        }
+        return WritingClients(of: self, Array(repeating: writer, count: 10))
+    }
+
     /// At the leader.
     func metric(_ name: String) async throws -> Double {
         let lines = String(decoding: try await cluster.waitForLeader().get("/metrics").body, as: UTF8.self).split(separator: "\n")

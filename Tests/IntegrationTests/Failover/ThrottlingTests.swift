@@ -101,11 +101,14 @@ extension IntegrationTests {
                 let result = try await attempt
                 #expect(result.status == .code(75) && result.errors.contains("to apply its backlog"), "\(result.errors)")
                 try await site.expectNoThrottling("a switchover that has timed out", clients)
-
-                // It catches up, and then gets a backlog whose size does not depend on the machine.
-                try await site["db2"].delayCommits(by: 0)
-                try await site["db2"].waitToKeepUp(with: site.primary)
-                try await site["db2"].execute("STOP REPLICA SQL_THREAD")
+            }
+            // It catches up without writers, so that their rate does not become usual. Then it gets a backlog whose size does not depend on
+            // the machine.
+            try await site["db2"].delayCommits(by: 0)
+            try await site["db2"].waitToKeepUp(with: site.primary)
+            try await site["db2"].execute("STOP REPLICA SQL_THREAD")
+            let begin = ContinuousClock.now
+            try await clients.write {
                 try await clients.waitForCommits(150)
                 let refusal = try await site.cluster.tryControl(["failover", "--to", "db2"])
                 #expect(refusal.errors.contains("db2: its applier is stopped"), "\(refusal.errors)")
@@ -115,40 +118,69 @@ extension IntegrationTests {
                 try await site.insist("failover", "--to", "db2", "--timeout", "100s")
                 try await clients.nextCommit(after: .now, notAt: "db1")
             }
-            let times = clients.commits.map(\.reported)
+            let times = clients.commits(after: begin).map(\.reported)
             #expect(zip(times, times.dropFirst()).allSatisfy { $1 - $0 < Duration.milliseconds(1500).ifQuiet })
             try await site.expectAll(clients)
         }
 
         @Test(
-            "a candidate that is far behind does not cost the longest delay, and none while it applies one long statement",
+            "while the candidate applies one long statement, no commit is delayed, and a switchover waits for it",
             arguments: [
                 ("INSERT INTO safe.big VALUES (SLEEP(600 * @@GLOBAL.read_only))", "one large transaction"),
                 ("ALTER TABLE safe.big ADD hash CHAR(128) AS (SHA2(REPEAT(n, 9000000), 512)) STORED", "an ALTER TABLE"),
             ])
         func longStatement(statement: String, cause: String) async throws {
-            let site = try await Site.withSlowReplicas(targetLag: "never")
+            let site = try await Site.withSlowReplicas()
             let (replica, clients) = (site["db2"], site.busyClients(count: 1))
-            func countApplied() async throws -> Int { try #require(Int(try await replica.value("SELECT n FROM safe.t WHERE id = 0"))) }
             // Only the replica gets rows, and only there does the statement take its time.
             try await site.primary.execute(
                 """
-                SET SESSION binlog_format = STATEMENT; CREATE TABLE safe.big (n INT PRIMARY KEY); INSERT INTO safe.t VALUES (0, 0);
+                SET SESSION binlog_format = STATEMENT; CREATE TABLE safe.big (n INT PRIMARY KEY);
                 INSERT INTO safe.big WITH RECURSIVE s (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < 999)
-                SELECT n FROM s WHERE @@GLOBAL.read_only;
-                \(String(repeating: "UPDATE safe.t SET n = n + 1 WHERE id = 0; ", count: 400)) \(statement)
+                SELECT n FROM s WHERE @@GLOBAL.read_only
                 """)
-            try await site.insist("failover", "settings", "--target-lag", "1s")
             try await clients.write {
-                try await site.waitFor("the longest delay", site.commitDelay) { $0 > 0.09 }
-                try await replica.delayCommits(by: 20)
-                try await site.waitFor("half of the replica's rate", site.commitDelay) { $0 < 0.08 }
-                #expect(try await countApplied() < 400)
-                try await site.waitFor("the long statement to begin", countApplied) { $0 == 400 }
-                try await site.expectNoThrottling(cause, clients)
+                try await site.waitForThrottling()
+                try await site.primary.execute("SET SESSION binlog_format = STATEMENT; \(statement)")
+                try await replica.delayCommits(by: 0)
                 try await site.waitForLagAlert("server_behind", cause)
+                try await site.expectNoThrottling(cause, clients)
+                let result = try await site.cluster.tryControl(["switchover", "--timeout", "3s"])
+                #expect(result.status == .code(75) && result.errors.contains(cause), "\(result.errors)")
             }
-            #expect(try await replica.value("SELECT COUNT(*) FROM safe.t") == "1")
+        }
+
+        @Test("orders on a shared row are not delayed for a batch job that has committed")
+        func batchJob() async throws {
+            let site = try await Site.forFailover()
+            try await site.primary.execute("CREATE TABLE safe.job (n INT); INSERT INTO safe.job VALUES (0)")
+            let clients = try await site.orderingClients()
+            try await clients.write {
+                try await clients.waitForCommits(200)
+                // Only the replica needs time for it, as for a large table without a key.
+                let step = "UPDATE safe.job SET n = n + 1 + SLEEP(0.4 * @@GLOBAL.read_only);"
+                try await site.primary.execute("SET SESSION binlog_format = STATEMENT; " + String(repeating: step, count: 100))
+                try await clients.waitForCommits(60)
+                try await site.insist("failover", "settings", "--target-lag", "1s")
+                let leader = try await site.cluster.waitForLeader()
+                try await eventually("the alert that the target is not held") {
+                    try #require(try await site.commitDelay() == 0)
+                    return try await leader.report().alerts.contains { $0.code == "flow_control" && $0.hint.contains("a batch job") }
+                }
+                #expect(try await site.cluster.tryControl(["status"]).text.contains("would wait for its apply backlog"))
+            }
+        }
+
+        @Test("flow control lets go if orders wait for each other's row lock")
+        func pileUp() async throws {
+            let site = try await Site.withSlowReplicas()
+            let clients = try await site.orderingClients()
+            try await clients.write {
+                try await site.waitForLagAlert("flow_control", "is paused, because connections or row lock waits rose")
+                try await site.expectNoThrottling("sessions that have piled up", clients)
+            }
+            try await site["db2"].delayCommits(by: 0)
+            try await site.expectAll(clients)
         }
 
         @Test("the alert about lag tells busy workers from transactions that depend on each other, and the page shows the delay")
@@ -161,12 +193,16 @@ extension IntegrationTests {
                 String(repeating: "INSERT INTO safe.t VALUES (0, 0) ON DUPLICATE KEY UPDATE n = n + 1;", count: 300))
             try await site.insist("failover", "settings", "--target-lag", "1s")
             try await clients.write {
-                let alert = try await site.waitForLagAlert("flow_control", "its transactions depend on each other")
+                try await site.waitForLagAlert("flow_control", "its transactions depend on each other")
+                let alert = try await site.waitForLagAlert("no_candidate", "depend on each other")
                 #expect(alert.hint.contains("WRITESET") == (try await replica.value("SELECT VERSION()").hasPrefix("8.0")))
-                try await site.waitForLagAlert("no_candidate", "depend on each other")
-                try await replica.delayCommits(by: 0)
-                try await replica.waitToKeepUp(with: site.primary)
-                try await replica.delayCommits(by: 500)
+            }
+            // It catches up without writers, so that their rate does not become usual.
+            try await replica.delayCommits(by: 0)
+            try await replica.waitToKeepUp(with: site.primary)
+            try await replica.delayCommits(by: 500)
+            try await clients.write {
+                try await site.waitForThrottling()
                 try await site.waitForLagAlert("flow_control", "all of its 2 applier workers are busy")
                 #expect(try await site.metric("kingbus_failover_expected_seconds") > 1)
                 try await Browser.show(try await site.cluster.waitForLeader().adminURL + "/") { page in

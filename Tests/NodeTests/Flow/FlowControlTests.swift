@@ -22,7 +22,7 @@ struct FlowControlTests {
     func `the writers get the rate of the replicas, and the lag stays near half of the target`(target: Int, clients: Int, time: Int) {
         var site = BusySiteModel(target: UInt64(target), clients: clients)
         site.clientTime = time
-        site.run(seconds: 22)
+        site.run(seconds: 28)
         for _ in 1...5 {
             site.run(seconds: 1)
             #expect((0.4...0.6).contains(site.seconds(of: "db2") / Double(target)))
@@ -137,6 +137,27 @@ struct FlowControlTests {
         #expect(!FailoverDecision(site.view).canCatchUp("db2"))
     }
 
+    @Test func `a switchover waits for a replica that applies one large transaction`() {
+        var site = throttled()
+        site.change { $0.isStalled = true }
+        site.view["db2"].facts?.owned = ServerSamples.set("db1:5000")
+        site.run(seconds: 20)
+        #expect(FailoverDecision(site.view).mustCatchUp("db2") && site.rule.limit == nil)
+    }
+
+    @Test(arguments: [(3600, 0, 0), (3600, 90, 90), (0, 90, 90), (-3600, 0, 0)] as [(Int64, Int64, UInt64)])
+    func `a wrong clock of the primary is not taken for lag`(offset: Int64, lag: Int64, expected: UInt64) throws {
+        let (clock, age) = (PrimaryClock(), UInt64(max(0, offset + lag)))
+        clock.record(primaryTime: UInt64(Int64(UnixTime.now.seconds) - offset), askedAt: .now())
+        var (facts, progress) = (ServerSamples.facts("db2"), ServerProgress())
+        var log = LogMoment(required: ServerSamples.set("db1:1-11"), ageOfFirst: { _ in age })
+        facts.channels[0].lagSeconds = age
+        clock.correct(&facts, &log)
+        progress.take(facts, log: log, at: .now())
+        // A second may begin between the two readings of the clock.
+        #expect((expected - min(expected, 1)...expected + 1).contains(try #require(progress.lagSeconds(of: facts, behind: log.required))))
+    }
+
     @Test func `a switchover waits for an old backlog, although the replica was fast a moment ago`() {
         var view = BusySiteModel(target: 10).view
         for (tenths, applied) in [(0, 10), (10, 3000), (12, 6000), (14, 9900), (16, 9901)] {
@@ -154,18 +175,20 @@ struct FlowControlTests {
         #expect(catchUp.seconds == 1 && !catchUp.isAtLimit)
     }
 
-    @Test func `an ACK is held for at most 100 ms, and is due at once when the limit ends`() {
+    @Test func `the longest delay grows to 100 ms step by step, and a held ACK is due at once when the limit ends`() {
         var (pacer, dump, now) = (ACKPacer(), DumpAssembler.Progress(), NIODeadline.uptimeNanoseconds(1 << 40))
         pacer.limit = ACKPacer.Limit(workPerSecond: 0.001, expiry: .distantFuture)
-        for count: UInt64 in 1...3 {
-            dump.transactions = count
-            _ = pacer.hold(UpstreamPosition(file: [], offset: count), after: dump, at: now)
+        var delays: [TimeAmount?] = []
+        for gap: Int64 in [0, 0, 250, 250, 1000, 4000, 5000] {
+            (dump.transactions, now) = (dump.transactions + 1, now + .milliseconds(gap))
+            _ = pacer.takeDue(at: now)
+            _ = pacer.hold(UpstreamPosition(file: [], offset: dump.transactions), after: dump, at: now)
+            delays.append(pacer.nextDue.map { $0 - now })
         }
-        let early = pacer.takeDue(at: now)
-        #expect(early == nil && pacer.nextDue == now + .milliseconds(100))
+        #expect(delays == [nil] + [2, 4, 8, 100, 100, 2].map(TimeAmount.milliseconds))
         pacer.limit = nil
         let released = pacer.takeDue(at: now)
-        #expect(released?.offset == 3 && pacer.nextDue == nil)
+        #expect(released?.offset == 7 && pacer.nextDue == nil)
     }
 
     @Test func `a candidate that begins far behind leaves the writers half of its rate`() {
@@ -216,7 +239,7 @@ struct FlowControlTests {
         let start = NIODeadline.uptimeNanoseconds(1 << 40)
         // The first one is an earlier period.
         for time in [-100] + Array(0...seconds) {
-            period.take("db2", needing: isAbove ? 3 : 1, of: 2, delay: .milliseconds(40), at: start + .seconds(time))
+            period.record("db2", needing: isAbove ? 3 : 1, of: 2, delay: .milliseconds(40), at: start + .seconds(time))
         }
         let overview = ServerSamples.overview(
             { $0.failover.policy.targetLagSeconds = 2 },
@@ -231,13 +254,33 @@ struct FlowControlTests {
         var period = ThrottlingPeriod()
         let start = NIODeadline.uptimeNanoseconds(1 << 40)
         for time: Int64 in 0...60 {
-            period.take("db2", needing: time < 60 ? 1 : 49, of: 2, delay: .milliseconds(40), at: start + .seconds(time))
+            period.record("db2", needing: time < 60 ? 1 : 49, of: 2, delay: .milliseconds(40), at: start + .seconds(time))
         }
         let overview = ServerSamples.overview(
             { $0.failover.policy.targetLagSeconds = 2 },
             reported: { $0.throttling = period.report(delay: .zero, at: start + .seconds(60 + gap)) })
         #expect(overview.alerts.map { $0.message.contains(text ?? "") } == (text == nil ? [] : [true]))
         #expect(overview.answer.commitDelaySeconds == 0)
+    }
+
+    @Test(
+        arguments: [(.usualTraffic, "their usual rate"), (.noGain, "earlier transactions"), (.pileUp, "paused")]
+            as [(MissedTarget.Reason, String)])
+    func `the alert reports why the target is not held, and does not blame the usual writers`(reason: MissedTarget.Reason, text: String) {
+        func alerts(after seconds: UInt64) -> [AlertAnswer] {
+            ServerSamples.overview(
+                { $0.failover.policy.targetLagSeconds = 2 },
+                reported: {
+                    $0.missedTarget = MissedTarget(server: "db2", reason: reason, seconds: seconds)
+                    $0.lagCauses = ["db2": LagCause(text: "its transactions depend on each other", hint: "Look for a row.")]
+                }
+            ).alerts
+        }
+        #expect(alerts(after: 9).isEmpty && alerts(after: 10).map(\.code) == ["flow_control"])
+        for alert in alerts(after: 10) {
+            #expect(alert.message.hasPrefix("db2 has exceeded the target lag of 2 s for 10 s") && alert.message.contains(text))
+            #expect(alert.message.hasSuffix("depend on each other") && alert.hint.hasPrefix("Look for a batch job"))
+        }
     }
 
     @Test func `the first polls after a stall do not take it for the replica's speed`() {

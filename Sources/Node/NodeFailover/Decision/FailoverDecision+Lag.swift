@@ -25,11 +25,12 @@ extension FailoverDecision {
         return ordered(wanted.filter { reasonNotToSwitch(to: $0) == nil }).first
     }
 
-    /// Whether a switchover waits for a server, however far it lags. A short stall or a change of the leader must not end that wait.
+    /// Whether a switchover waits for a server, however far it lags. A large transaction, a stall or a change of the leader must not end
+    /// that wait. It ends if the applier is stopped, or if the server neither receives nor applies anything.
     package func canCatchUp(_ name: String) -> Bool {
         guard view.settings.policy.targetLagSeconds != nil, view.bypasses.isEmpty, primaryName.contains(where: { observed($0) != nil })
         else { return false }
-        return makesProgress(name)
+        return view[name].facts?.channel?.isApplying == true && view[name].progress.starvedSeconds < ServerProgress.stuckSeconds
     }
 
     private func makesProgress(_ name: String) -> Bool {
@@ -64,12 +65,13 @@ extension FailoverDecision {
         // A switchover waits only for the first candidate, so that must be one that can catch up.
         guard makesProgress(name) else { return true }
         guard progress.catchUp.isAtLimit else { return false }
-        let age = max(Double(progress.stalledSeconds), Double(progress.catchUp.age.nanoseconds) / 1e9)
+        let age = max(Double(progress.stalledSeconds), progress.catchUp.age.inSeconds)
         let excess = (progress.catchUp.seconds ?? age) - Double(target) / 2
         return excess > 0 && excess > shortestCatchUp ?? .infinity
     }
 
-    /// Which server would take over if the primary crashed now, and about how long writers would wait; nil if that is not known, as during a stall.
+    /// Which server would take over if the primary crashed now, and about how long writers would wait; nil if that is not known, as during a
+    /// stall or a batch job.
     ///
     /// - Parameters:
     ///   - name: the server that would be chosen first. It applies its backlog while the crash is being detected.
@@ -84,6 +86,9 @@ extension FailoverDecision {
         let limit = max(shortest, detection + ChoiceRules.timeout)
         // Between two that are about as slow, the answer must not change with each poll.
         let faster = own > 1.25 * limit ? ordered(replacements.filter { view[$0.name].progress.catchUp.seconds ?? .infinity <= limit }) : []
-        return (faster.first ?? name, max(detection, min(own, limit)) + Self.promotionSeconds)
+        let next = faster.first ?? name
+        guard view[next].progress.reliableCatchUpSeconds(isThrottled: measured != nil) != nil || measured != nil && !catchUp.isAtLimit
+        else { return nil }
+        return (next, max(detection, min(own, limit)) + Self.promotionSeconds)
     }
 }

@@ -6,44 +6,94 @@ import NodeUpstream
 /// Decides how fast the writers may commit, so that a candidate stays within ``FailoverPolicy/targetLagSeconds``. It is a value without IO or a
 /// clock.
 ///
-///     upstream.limitCommits(to: FlowRule(decision, switchingTo: nil).limit)
+///     rule.update(decision, switchingTo: nil, delay: upstream.status.ackDelay(at: now), at: now)
+///     upstream.limitCommits(to: rule.limit)
 ///
 /// The writers get a multiple of what the candidate applies. So its catch-up time settles at half of the target, and it is never idle:
 ///
 ///     catch-up time / target    below 1/4    1/4    1/2    1 and more
 ///     multiple                  no limit     2      1      1/2
+///
+/// The application outranks the target in three ways:
+///
+/// - The writers always keep the ``UsualRate``.
+/// - Throttling begins only while the candidate ``CatchUp/isOverloaded``.
+/// - If sessions pile up on the primary, throttling pauses for a minute.
 struct FlowRule {
-    /// A candidate that begins far behind, such as a new clone, must not stop the writers for hours.
-    private static let minShare = 0.5
-    /// The target of a switchover settles at this catch-up time. Without any backlog it would show no rate, and the limit would end.
-    private static let switchoverSeconds = 0.4
+    private typealias Reason = MissedTarget.Reason
 
-    /// The candidate that sets the rate; nil if there is none, or flow control is off.
-    private(set) var server: String?
+    /// A candidate that begins far behind, such as a new clone, must not stop the writers for hours.
+    private static let minShare: Double = 0.5
+    /// The target of a switchover settles at this catch-up time. Without any backlog it would show no rate, and the limit would end.
+    private static let switchoverSeconds: Double = 0.4
+    /// Each new attempt makes a few sessions wait for a moment, so attempts must be rare.
+    private static let pauseAfterPileUp: TimeAmount = .seconds(60)
+
     /// Nil if no ACK is to be delayed.
     private(set) var limit: ACKPacer.Limit?
-    /// The servers that set the rate, or may soon. One poll a second is not enough for them.
+    /// The servers that set the rate or may soon, and the primary while its sessions matter. One poll a second is not enough for them.
     private(set) var closelyPolled: Set<String> = []
+    private(set) var period: ThrottlingPeriod = ThrottlingPeriod()
+    private(set) var excess: ExcessPeriod = ExcessPeriod()
 
-    /// - Parameter wanted: the server for which a request for a switchover waits.
-    init(_ decision: FailoverDecision, switchingTo wanted: String?) {
+    /// The primary's sessions before the first ACK of this ``period`` was delayed.
+    private var sessionsBefore: SessionCounts?
+    private var pausedUntil: NIODeadline = .distantPast
+
+    /// Call this after each poll.
+    ///
+    /// - Parameters:
+    ///   - wanted: the server for which a request for a switchover waits.
+    ///   - delay: the mean delay of the last ACKs.
+    mutating func update(_ decision: FailoverDecision, switchingTo wanted: String?, delay: TimeAmount, at now: NIODeadline) {
         let view = decision.view
-        guard decision.canThrottle, let target = view.settings.policy.targetLagSeconds.map({ Double($0) }) else { return }
+        (limit, closelyPolled) = (nil, [])
         // The hook before-change may take seconds, in which the backlog would grow again.
         let leaving = view.settings.primary.flatMap { $0.step == .leaving ? $0.target : nil }
+        guard decision.canThrottle, let primary = view.settings.openPrimary?.name,
+            let target = view.settings.policy.targetLagSeconds.map({ Double($0) })
+        else { return (excess, sessionsBefore) = (ExcessPeriod(), nil) }
         let successor = (leaving ?? wanted).flatMap { decision.switchoverTarget(named: $0.isEmpty ? nil : $0) }
         let candidates = successor.map { [$0] } ?? decision.automaticCandidates.filter { view[$0].state == .replica }
-        guard let best = candidates.min(by: { view[$0].progress.catchUp.backlog < view[$1].progress.catchUp.backlog }) else { return }
-        server = best
-        let catchUp = view[best].progress.catchUp
-        guard let seconds = catchUp.seconds ?? (catchUp.isAtLimit ? .infinity : nil), successor != nil || seconds >= target / 8 else {
-            return
+        guard let best = candidates.min(by: { view[$0].progress.catchUp.backlog < view[$1].progress.catchUp.backlog }) else {
+            return excess = ExcessPeriod()
         }
-        closelyPolled = Set(candidates.filter { view[$0].progress.catchUp.backlog <= 2 * catchUp.backlog })
+        let (progress, catchUp) = (view[best].progress, view[best].progress.catchUp)
+        let (seconds, isApplying) = (catchUp.seconds ?? (catchUp.isAtLimit ? .infinity : 0), view[best].facts?.channel?.isApplying == true)
+        if let known = catchUp.seconds { period.record(best, needing: known, of: target, delay: delay, at: now) }
+        let isThrottling = delay > .zero || period.isActive(at: now)
+        let sessions = view[primary].progress.sessions
+        watch(sessions, isThrottling: isThrottling, isDelaying: delay > .zero, at: now)
+
+        let floor = candidates.map { view[$0].progress.usualRate.protectedCommitsPerSecond }.max() ?? 0
+        let obstacle: Reason? =
+            if now < pausedUntil {
+                .pileUp
+            } else if isThrottling {
+                // Throttled writers cannot show how much they would write.
+                nil
+            } else if !catchUp.isOverloaded {
+                .noGain
+            } else {
+                catchUp.writeRate.lasting.commits <= floor ? .usualTraffic : nil
+            }
         // Slower writers help only a replica that works at its limit.
-        guard let rate = catchUp.fullRate, view[best].facts?.channel?.isApplying == true else { return }
-        guard successor != nil || seconds >= target / 4 else { return }
-        let share = max(Self.minShare, (successor == nil ? target / 2 : Self.switchoverSeconds) / seconds)
-        limit = ACKPacer.Limit(workPerSecond: share * rate, expiry: catchUp.advancedAt + CatchUp.stallTime)
+        let rate = isApplying ? catchUp.fullRate : nil
+        let allowed = rate.map { $0 * max(Self.minShare, (successor == nil ? target / 2 : Self.switchoverSeconds) / seconds) }
+        if successor != nil || seconds >= target / 8 {
+            closelyPolled = Set(candidates.filter { view[$0].progress.catchUp.backlog <= 2 * catchUp.backlog })
+            if obstacle == nil { closelyPolled.insert(primary) }
+        }
+        if let allowed, obstacle == nil, sessions != nil, successor != nil || seconds >= target / 4 {
+            limit = ACKPacer.Limit(workPerSecond: allowed, minCommitsPerSecond: floor, expiry: catchUp.advancedAt + CatchUp.stallTime)
+        }
+        guard successor == nil, isApplying else { return excess = ExcessPeriod() }
+        let reason = obstacle ?? limit.map { $0.workPerSecond < floor ? .usualTraffic : .overload }
+        excess.record(best, progress, target: target, reason: reason, isThrottling: isThrottling, at: now)
+    }
+
+    private mutating func watch(_ sessions: SessionCounts?, isThrottling: Bool, isDelaying: Bool, at now: NIODeadline) {
+        guard isThrottling, let before = sessionsBefore else { return sessionsBefore = sessions }
+        if isDelaying, sessions?.hasPiledUp(since: before) == true { pausedUntil = now + Self.pauseAfterPileUp }
     }
 }

@@ -11,13 +11,18 @@ package struct CatchUp: Hashable, Sendable {
         var transactions: UInt64
         var work: Double
         var time: NIODeadline
+        /// How fast the log grew up to here. It is infinite for what was written before the first poll, which may have been any burst.
+        var workPerSecond: Double
     }
 
     /// The time between two polls at which the replica had advanced, and what it has applied in it.
     private struct Step: Hashable {
         var duration: TimeAmount
+        var transactions: UInt64
         var work: Double
         var hasPause: Bool
+        /// The highest ``Mark/workPerSecond`` of what it has applied.
+        var writeRate: Double
 
         var isStall: Bool { duration >= CatchUp.stallTime }
     }
@@ -36,6 +41,8 @@ package struct CatchUp: Hashable, Sendable {
     /// A replica that keeps up shows only the writers' rate. It is taken to be able to apply at least this much a second.
     private static let minIdleRate = 100.0
     private static let maxMarks = 256
+    /// Writes below this share of the highest rate in the backlog are another load, such as the usual traffic after a batch job.
+    private static let sameLoadShare: Double = 2.0 / 3
 
     /// What it has yet to apply, in units of ``ACKPacer/work(transactions:bytes:)``.
     private(set) var backlog: Double = 0
@@ -47,6 +54,7 @@ package struct CatchUp: Hashable, Sendable {
     private(set) var fullRate: Double?
     /// The time of the last poll at which it had advanced, or had kept up.
     private(set) var advancedAt: NIODeadline = .distantPast
+    private(set) var writeRate: WriteRate = WriteRate()
 
     /// The end of the log at earlier polls, the oldest first. They give the bytes of the backlog without reading the log.
     private var marks: [Mark] = []
@@ -58,6 +66,36 @@ package struct CatchUp: Hashable, Sendable {
     /// For how long polls have seen the oldest transaction of the backlog.
     var age: TimeAmount { marks.first { $0.transactions > applied }.flatMap { mark in polledAt.map { $0 - mark.time } } ?? .zero }
 
+    /// Whether the writes that caused the backlog go on, and exceed what the replica applies.
+    ///
+    /// The ``fullRate`` is measured on the oldest transactions of the backlog. If those came in a burst that has ended, it says nothing about
+    /// the present ones, and slower commits would gain nothing.
+    var isOverloaded: Bool { fullRate.map { writeRate.lasting.work > max($0, Self.sameLoadShare * peakWriteRate) } ?? false }
+
+    /// Whether most of the backlog was written outside of its burst. That part may be far lighter, so ``seconds`` may be far too high.
+    var hasMixedBacklog: Bool {
+        let (threshold, appliedWork) = (Self.sameLoadShare * peakWriteRate, work(upTo: applied))
+        let others = zip(marks, marks.dropFirst()).filter { $1.transactions > applied && $1.workPerSecond < threshold }
+        return others.reduce(0) { $0 + $1.1.work - max($1.0.work, appliedWork) } > backlog / 2
+    }
+
+    /// Whether it lacks most of what was written in the last second, and no poll has shown yet how heavy that is.
+    var hasNewBacklog: Bool { !isAtLimit && backlog > max(Self.minIdleRate / 10, (writeRate.workPerSecond ?? 0) / 2) }
+
+    /// The transactions that it has applied in a second: the lower mean of the last two windows. So it rises only after a whole window has
+    /// passed without heavy transactions. It is nil unless the replica ``isAtLimit``.
+    var lowCommitsPerSecond: Double? {
+        let recent = lastSteps(in: Self.window)[...]
+        let earlier = lastSteps(in: 2 * Self.window).dropLast(recent.count)
+        return [earlier, recent].filter { Self.duration(of: $0) >= Self.minSpan }
+            .map { Double($0.reduce(0) { $0 + $1.transactions }) / Self.duration(of: $0).inSeconds }.min()
+    }
+
+    /// Of the backlog, and of the transactions on which the rate was measured.
+    private var peakWriteRate: Double {
+        (marks.filter { $0.transactions > applied }.map(\.workPerSecond) + lastSteps(in: Self.window).map(\.writeRate)).max() ?? 0
+    }
+
     /// Takes in the next poll.
     ///
     /// - Parameters:
@@ -68,11 +106,18 @@ package struct CatchUp: Hashable, Sendable {
         // The server has lost transactions, or an operator has accepted a loss.
         if count < applied || transactions < marks.last?.transactions ?? 0 { self = CatchUp() }
         isAtLimit = count < marks.last?.transactions ?? 0
-        add(Mark(transactions: transactions, work: ACKPacer.work(transactions: transactions, bytes: bytes), time: now))
+        let total = ACKPacer.work(transactions: transactions, bytes: bytes)
+        writeRate.record(transactions: transactions, work: total, at: now)
+        add(Mark(transactions: transactions, work: total, time: now, workPerSecond: writeRate.workPerSecond ?? .infinity))
         if count > applied || !isAtLimit {
             if let polledAt {
                 let hasPause = polledAt - advancedAt >= Self.pauseTime || now - advancedAt >= Self.stallTime
-                steps.append(Step(duration: now - advancedAt, work: work(upTo: count) - work(upTo: applied), hasPause: hasPause))
+                let done = work(upTo: count) - work(upTo: applied)
+                let passed = marks.prefix(marks.count { $0.transactions < count } + 1).filter { $0.transactions > applied }
+                steps.append(
+                    Step(
+                        duration: now - advancedAt, transactions: count - applied, work: done, hasPause: hasPause,
+                        writeRate: passed.map(\.workPerSecond).max() ?? 0))
             }
             advancedAt = now
         }
@@ -96,7 +141,7 @@ package struct CatchUp: Hashable, Sendable {
         let typical = short.count(where: \.hasPause) >= Self.recurring.pauses ? short : recent.filter { !$0.hasPause }
         fullRate = typical.count > 1 ? Self.rate(of: typical) : nil
         let estimate = [fullRate ?? roughRate, rateWithStalls].compactMap(\.self).min().map { backlog / $0 } ?? seconds
-        seconds = estimate.map { max($0, Double((now - advancedAt).nanoseconds) / 1e9) }
+        seconds = estimate.map { max($0, (now - advancedAt).inSeconds) }
     }
 
     /// For the first polls at the limit, and those after a stall. A single step beside a stall may have been a part of it.
@@ -126,7 +171,7 @@ package struct CatchUp: Hashable, Sendable {
 
     private static func rate(of steps: [Step]) -> Double? {
         let (work, time) = (steps.reduce(0) { $0 + $1.work }, duration(of: steps[...]))
-        return work > 0 && time >= minSpan ? work / (Double(time.nanoseconds) / 1e9) : nil
+        return work > 0 && time >= minSpan ? work / time.inSeconds : nil
     }
 
     private mutating func add(_ mark: Mark) {

@@ -54,6 +54,7 @@ package final class ServerMonitor: Sendable {
 
     private let logger: Logger
     private let log: @Sendable () -> LogMoment
+    private let clock: PrimaryClock = PrimaryClock()
     private let state = Mutex(State())
 
     /// - Parameter log: returns this node's log as it is now.
@@ -128,7 +129,7 @@ package final class ServerMonitor: Sendable {
                     watchers[server.name] = known
                 } else {
                     watchers[server.name] = ServerPoller(
-                        of: server, isHurried: state.isHurried, logger: logger, log: log,
+                        of: server, isHurried: state.isHurried, logger: logger, log: log, clock: clock,
                         onLogin: { [weak self] in self?.state.withLock { $0.onLogin }($0, $1, $2) },
                         onChange: { [weak self] in self?.changed() })
                 }

@@ -82,6 +82,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     private let name: String
     private let logger: Logger
     private let log: @Sendable () -> LogMoment
+    private let clock: PrimaryClock
     private let onChange: @Sendable () -> Void
     private let onLogin: ServerMonitor.LoginAction
     private let monitor = Monitor()
@@ -104,12 +105,13 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
 
     /// - Parameter log: returns this node's log as it is now.
     init(
-        of target: ServerTarget, isHurried: Bool, logger: Logger, log: @escaping @Sendable () -> LogMoment,
+        of target: ServerTarget, isHurried: Bool, logger: Logger, log: @escaping @Sendable () -> LogMoment, clock: PrimaryClock,
         onLogin: @escaping ServerMonitor.LoginAction, onChange: @escaping @Sendable () -> Void
     ) {
         name = target.name
         self.logger = logger
         self.log = log
+        self.clock = clock
         self.onChange = onChange
         self.onLogin = onLogin
         shared = Shared(target: target, isHurried: isHurried)
@@ -302,6 +304,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             // Without a role, a GRANT can catch the question for the saved settings, which then blocks the next dump. The logins still ask it.
             let mayDeadlock = facts.isUnattended && facts.waitsForACK && !facts.isReadOnly && roles == .empty
             try facts.poll(over: connection, mayDeadlock ? .brief : scope)
+            let countsSessions = !mayDeadlock && monitor.locked { shared.isPrimary && shared.isCloselyPolled }
+            progress.sessions = countsSessions ? try SessionCounts.read(of: facts, over: connection) ?? progress.sessions : nil
             // A person may have disabled an event just before a planned change.
             if monitor.locked({ shared.isHurried }), facts.waitsForACK, facts.executed != eventsReadAt {
                 try facts.readEvents(over: connection)
@@ -338,7 +342,10 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         if case let steady = facts.steady, steady != digested?.facts { digested = (steady, LeaderDigest.of(steady)) }
         var facts = facts
         facts.semiSyncReplicas = replicaCount.value(after: facts.semiSyncReplicas, at: askedAt)
-        progress.take(facts, log: log(), at: .now())
+        if monitor.locked({ shared.isPrimary }) { clock.record(primaryTime: facts.time, askedAt: askedAt) }
+        var log = log()
+        clock.correct(&facts, &log)
+        progress.take(facts, log: log, at: .now())
         return monitor.locked {
             var last = shared.answer
             last?.facts.time = facts.time

@@ -35,6 +35,9 @@ package struct ServerProgress: Hashable, Sendable {
     private(set) var lockSeconds: UInt64 = 0
     private(set) var syncs = SyncProgress()
     package private(set) var catchUp: CatchUp = CatchUp()
+    private(set) var usualRate: UsualRate = UsualRate()
+    /// Nil unless it is the primary, and flow control has asked for them; see ``FlowRule/closelyPolled``.
+    var sessions: SessionCounts?
 
     /// False if ``behindSeconds`` may be too low, because the node's log was old or could not be searched.
     private var isBehindKnown = true
@@ -77,7 +80,21 @@ package struct ServerProgress: Hashable, Sendable {
         takeCommits(facts, log, at: now)
         takeLoss(facts, log)
         syncs.take(facts, at: now)
-        catchUp.take(missing: log.required.subtracting(facts.executed).count, of: log.required.count, bytes: log.eventBytes, at: now)
+        let (missing, count) = (log.required.subtracting(facts.executed).count, log.required.count)
+        catchUp.take(missing: missing, of: count, bytes: log.eventBytes, at: now)
+        if facts.isReplicating, log.isCurrent { usualRate.record(missing: missing, of: count, at: now) } else { usualRate.interrupt() }
+    }
+
+    /// The catch-up time; nil if it is not known, or could be far off.
+    ///
+    /// - Parameter isThrottled: whether flow control delays commits. A change of the write rate is then no sign of another load.
+    package func reliableCatchUpSeconds(isThrottled: Bool) -> Double? {
+        guard catchUp.isAtLimit else { return catchUp.hasNewBacklog && !isThrottled ? nil : catchUp.seconds }
+        // It works on transactions that are heavier than the usual ones. Nobody knows how many of those are left.
+        let isSlowerThanUsual = catchUp.lowCommitsPerSecond ?? 0 < usualRate.commitsPerSecond
+        let mayBeTooHigh = isSlowerThanUsual || catchUp.hasMixedBacklog && !isThrottled
+        // Any failover takes about a second, so a smaller error does not matter.
+        return catchUp.seconds.flatMap { mayBeTooHigh && $0 > 1 ? nil : $0 }
     }
 
     private mutating func takeLoss(_ facts: ObservedServer, _ log: LogMoment) {

@@ -101,10 +101,12 @@ struct FailoverAPI: FailoverBackend {
             try overview.check(request)
             failover.flowControl.prepareSwitchover(to: name)
             guard .now < end, !Task.isCancelled else {
-                let time = view[name].progress.catchUp.seconds.map { "\(($0 * 10).rounded() / 10) s" } ?? "more time"
+                let time =
+                    view[name].progress.reliableCatchUpSeconds(isThrottled: false).map { "\(($0 * 10).rounded() / 10) s" } ?? "more time"
+                let cause = overview.lagCause(at: name).map { ": \($0.text)" } ?? ""
                 throw AdminError(
-                    .conflict, code: .serverBehind, message: "\(name) needs \(time) to apply its backlog",
-                    hint: "Repeat the request immediately. Flow control throttles writes in the meantime.")
+                    .conflict, code: .serverBehind, message: "\(name) needs \(time) to apply its backlog\(cause)",
+                    hint: "Repeat the request immediately. Flow control may throttle writes in the meantime.")
             }
             try? await Task.sleep(for: .milliseconds(50))
         }

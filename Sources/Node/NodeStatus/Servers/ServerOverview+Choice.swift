@@ -82,7 +82,7 @@ extension ServerOverview {
         var warnings = lossRisk.map { ["commits that the primary confirmed to clients can be lost: \($0)"] } ?? []
         if let next, settings[next].map(decision.needsReset) == true { warnings.append("the binlog files of \(next) would be deleted") }
         if let next, !isForced, decision.mustCatchUp(next) {
-            warnings.append("flow control would first throttle writes until \(next) has caught up")
+            warnings.append("\(next) would first have to catch up, and flow control may throttle writes until then")
         }
         return FailoverPlan(
             next: next, refusal: refusal, servers: servers, warning: warnings.isEmpty ? nil : warnings.joined(separator: "; "))

@@ -23,20 +23,45 @@ extension ServerOverview {
     var commitDelaySeconds: Double { Double(cluster.failover.throttling?.delayMilliseconds ?? 0) / 1000 }
 
     /// What the leader has seen at a replica that lags; nil if nothing.
-    func lagCause(at name: String) -> LagCause? { cluster.failover.lagCauses?[name] }
+    package func lagCause(at name: String) -> LagCause? { cluster.failover.lagCauses?[name] }
 
     var flowControl: AlertAnswer? {
-        guard let throttling = cluster.failover.throttling, let target = settings.policy.targetLagSeconds else { return nil }
-        guard throttling.secondsAboveTarget >= Self.overshootSeconds || throttling.seconds >= Self.longThrottlingSeconds else { return nil }
-        let (name, cause) = (throttling.server, lagCause(at: throttling.server))
-        let isAbove = throttling.catchUpSeconds > Double(target)
+        guard let target = settings.policy.targetLagSeconds else { return nil }
+        let missed = cluster.failover.missedTarget.flatMap { $0.seconds >= Self.overshootSeconds ? $0 : nil }
+        if let missed, let clause = missed.reason.explanation {
+            // The hint of the cause is about all writers, and would blame those that only wait behind the heavy transactions.
+            return flowAlert(
+                "\(missed.server) has exceeded the target lag of \(target) s for \(missed.seconds) s, and \(clause)", about: missed.server,
+                hint: "Look for a batch job or another heavy writer, and slow it down. If there is none, check the load and the disk of "
+                    + "\(missed.server).")
+        }
+        guard let throttling = cluster.failover.throttling,
+            missed != nil || throttling.secondsAboveTarget >= Self.overshootSeconds || throttling.seconds >= Self.longThrottlingSeconds
+        else { return nil }
+        let (name, isAbove) = (throttling.server, missed != nil || throttling.catchUpSeconds > Double(target))
         let delay = throttling.delayMilliseconds > 0 ? "currently by \(throttling.delayMilliseconds) ms" : "intermittently"
         let result = isAbove ? "but \(name) still needs more than the target of \(target) s to catch up" : "so that \(name) can keep up"
-        return AlertAnswer(
+        return flowAlert(
+            "flow control has delayed commits for \(throttling.seconds) s, \(delay), \(result)", about: name,
+            hint: lagCause(at: name)?.hint ?? "Check the load and the disk of \(name).")
+    }
+
+    private func flowAlert(_ message: String, about name: String, hint: String) -> AlertAnswer {
+        AlertAnswer(
             code: .flowControl, subject: AlertSubject.cluster,
-            message: "flow control has delayed commits for \(throttling.seconds) s, \(delay), \(result)"
-                + (cause.map { ": \($0.text)" } ?? ""),
-            hint: (cause?.hint ?? "Check the load and the disk of \(name).")
-                + " If you accept a longer failover, run kingbus-ctl failover settings --target-lag never.")
+            message: message + (lagCause(at: name).map { "; \(name) lags because \($0.text)" } ?? ""),
+            hint: hint + " If you accept a longer failover, run kingbus-ctl failover settings --target-lag never.")
+    }
+}
+
+extension MissedTarget.Reason {
+    /// Why flow control holds back, as a clause; nil if it does not.
+    fileprivate var explanation: String? {
+        switch self {
+        case .overload: nil
+        case .usualTraffic: "flow control does not slow commits below their usual rate"
+        case .noGain: "flow control does not delay commits, because the backlog comes from earlier transactions"
+        case .pileUp: "flow control is paused, because connections or row lock waits rose on the primary while it delayed commits"
+        }
     }
 }

@@ -1,0 +1,34 @@
+import NIOCore
+
+/// For how long flow control has delayed commits. It is a value without a clock.
+struct ThrottlingPeriod {
+    /// A shorter time without a delay does not end the period.
+    private static let maxGap = TimeAmount.seconds(5)
+
+    private var server = ""
+    private var catchUpSeconds = 0.0
+    private var times: (first: NIODeadline, last: NIODeadline)?
+    private var aboveTargetSince: NIODeadline?
+
+    /// - Parameters:
+    ///   - server: the one that sets the rate.
+    ///   - seconds: its catch-up time.
+    ///   - target: the target lag, in seconds.
+    mutating func record(_ server: String, needing seconds: Double, of target: Double, delay: TimeAmount, at now: NIODeadline) {
+        guard delay > .zero else { return }
+        if !isActive(at: now) { self = ThrottlingPeriod() }
+        (self.server, catchUpSeconds, times) = (server, seconds, (times?.first ?? now, now))
+        aboveTargetSince = seconds > target ? aboveTargetSince ?? now : nil
+    }
+
+    /// Whether an ACK was delayed in the last seconds.
+    func isActive(at now: NIODeadline) -> Bool { times.map { now - $0.last <= Self.maxGap } ?? false }
+
+    func report(delay: TimeAmount, at now: NIODeadline) -> FailoverReport.Throttling? {
+        guard let times, isActive(at: now) else { return nil }
+        func seconds(since time: NIODeadline) -> UInt64 { UInt64(clamping: (times.last - time).nanoseconds / 1_000_000_000) }
+        return FailoverReport.Throttling(
+            server: server, delayMilliseconds: UInt64(clamping: (delay.nanoseconds + 999_999) / 1_000_000),
+            catchUpSeconds: catchUpSeconds, seconds: seconds(since: times.first), secondsAboveTarget: aboveTargetSince.map(seconds) ?? 0)
+    }
+}
