@@ -214,11 +214,11 @@ enum SampleStatus {
 
     @Test("sizes are shown in a suitable unit")
     func sizes() {
-        #expect(Wording.bytes(1023) == "1023 B")
-        #expect(Wording.bytes(1536) == "1.5 KiB")
-        #expect(Wording.bytes(1 << 30) == "1.0 GiB")
-        #expect(Wording.bytes(150 << 20) == "150 MiB")
-        #expect(Wording.bytes(.max) == "15.9 EiB")
+        #expect(ByteAmount.text(1023) == "1023 B")
+        #expect(ByteAmount.text(1536) == "1.5 KiB")
+        #expect(ByteAmount.text(1 << 30) == "1.0 GiB")
+        #expect(ByteAmount.text(150 << 20) == "150 MiB")
+        #expect(ByteAmount.text(.max) == "15.9 EiB")
     }
 }
 

@@ -1,3 +1,4 @@
+import ClusterAPI
 import LogStore
 import Logging
 import NIOCore
@@ -15,7 +16,7 @@ package final class DiskGuard: @unchecked Sendable {  // Only `loop` uses the va
 
         /// The free and the required space as text, if there is too little.
         package var shortage: String {
-            "\(freeBytes) bytes free, less than the \(minimumBytes) required for --min-free and events in progress"
+            "\(ByteAmount.text(freeBytes)) free, less than the \(ByteAmount.text(minimumBytes)) required for --min-free and events in progress"
         }
 
         /// Whether there is enough space for another file of this size.
@@ -144,7 +145,7 @@ package final class DiskGuard: @unchecked Sendable {  // Only `loop` uses the va
         if space.isLow {
             logger.warning("\(log.directory) has \(space.shortage): reading from the upstream pauses")
         } else {
-            logger.info("\(log.directory) has \(free) bytes free again: reading from the upstream resumes")
+            logger.info("\(log.directory) has \(ByteAmount.text(free)) free again: reading from the upstream resumes")
         }
         onChange(space.isLow)
     }

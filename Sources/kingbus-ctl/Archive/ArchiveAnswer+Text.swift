@@ -12,7 +12,7 @@ extension ArchiveAnswer {
     /// For `status` and `top`.
     var line: String {
         var words = ["\(state)", (url ?? Wording.absent).prefix { $0 != "?" }.description]
-        if let lagSeconds, let pendingBytes { words.append("behind by \(Wording.bytes(pendingBytes)), \(Wording.seconds(lagSeconds))") }
+        if let lagSeconds, let pendingBytes { words.append("behind by \(ByteAmount.text(pendingBytes)), \(Wording.seconds(lagSeconds))") }
         return words.joined(separator: ", ").onOneLine
     }
 
@@ -22,7 +22,7 @@ extension ArchiveAnswer {
         for alert in alerts ?? [] { table.add(["alert", "\(Wording.brief(alert.message)) [\(alert.code)]"]) }
         table.add(["url", url ?? Wording.absent])
         table.add(["timeline", timeline ?? Wording.absent])
-        table.add(["size", "\(Wording.count(segments, "segment", "segments")) of \(Wording.bytes(bytes))"])
+        table.add(["size", "\(Wording.count(segments, "segment", "segments")) of \(ByteAmount.text(bytes))"])
         table.add(["oldest", oldestTime ?? Wording.absent])
         table.add(["archived", archivedGTIDSet.map(Wording.briefSet) ?? "unknown"])
         table.add(["purged", purgedGTIDSet.map(Wording.briefSet) ?? "unknown"])
@@ -33,13 +33,13 @@ extension ArchiveAnswer {
         }
         if let checkRate {
             table.add(["checked", "names and metadata " + (checkAgeSeconds.map { "\(Wording.seconds(Double($0))) ago" } ?? "not yet")])
-            let rate = checkRate == 0 ? "disabled" : "\(Wording.bytes(checkRate)) per second"
+            let rate = checkRate == 0 ? "disabled" : "\(ByteAmount.text(checkRate)) per second"
             table.add(["all bytes read", "\(readTime ?? "not yet") (\(rate))"])
         }
-        let lag = [pendingBytes.map(Wording.bytes), lagSeconds.map(Wording.seconds)].compactMap(\.self)
+        let lag = [pendingBytes.map(ByteAmount.text), lagSeconds.map(Wording.seconds)].compactMap(\.self)
         table.add(["behind by", lag.isEmpty ? "unknown" : lag.joined(separator: ", ")])
         table.add(["interval", interval.map(Wording.age) ?? Wording.absent])
-        let limits = [retainBytes.map(Wording.bytes), retainAge.map(Wording.age)].compactMap(\.self)
+        let limits = [retainBytes.map(ByteAmount.text), retainAge.map(Wording.age)].compactMap(\.self)
         table.add(["keeps", limits.isEmpty ? "everything" : "at most " + limits.joined(separator: " and ")])
         if deletionDenied == true { table.add(["deletion", "denied by the store, so purged segments remain there"]) }
         table.add(["when full", whenFull.map { "\($0)" } ?? Wording.absent])

@@ -97,7 +97,7 @@ extension ArchiveCommand {
                 let file = try fetch(part, to: "\(folder)/\(part.fileName)")
                 files.append(file)
                 guard connection.output == .table else { continue }
-                StandardStreams.write(Array("\(file.path)  \(Wording.bytes(file.bytes))\(file.downloaded ? "" : ", up to date")\n".utf8))
+                StandardStreams.write(Array("\(file.path)  \(ByteAmount.text(file.bytes))\(file.downloaded ? "" : ", up to date")\n".utf8))
             }
             if files.isEmpty {
                 LogLevel.warning.logLine(

@@ -58,7 +58,7 @@ extension ArchiveCommand {
                 let texts = [timeline.continues, timeline.earliest, timeline.latest].map { $0 ?? Wording.absent }
                 table.add(
                     [timeline.id] + texts + [
-                        "\(timeline.segmentCount)", "\(timeline.pieceCount)", Wording.bytes(timeline.bytes),
+                        "\(timeline.segmentCount)", "\(timeline.pieceCount)", ByteAmount.text(timeline.bytes),
                         timeline.lastWritten ?? Wording.absent,
                     ])
             }
@@ -71,7 +71,7 @@ extension ArchiveCommand {
                 let times = [segment.earliest, segment.latest].map { $0 ?? Wording.absent }
                 table.add(
                     ["\(segment.firstIndex)"] + times + [
-                        Wording.bytes(segment.bytes), segment.object + (segment.coldClass.map { " (in \($0))" } ?? ""),
+                        ByteAmount.text(segment.bytes), segment.object + (segment.coldClass.map { " (in \($0))" } ?? ""),
                     ])
             }
             return table

@@ -26,7 +26,7 @@ extension ArchiveCommand {
                 + (archive.keys > 0 ? ", and the cluster discards the archive's decryption keys" : "")
                 + (archive.state == .off || archive.pendingBytes == 0
                     ? ""
-                    : ". The nodes may immediately purge unarchived data\(archive.pendingBytes.map { ": \(Wording.bytes($0))" } ?? "")")
+                    : ". The nodes may immediately purge unarchived data\(archive.pendingBytes.map { ": \(ByteAmount.text($0))" } ?? "")")
             guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             return try printArchive(try await client.changeArchive(API.turnArchiveOff, NoParameters()))
         }

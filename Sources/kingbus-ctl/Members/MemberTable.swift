@@ -38,7 +38,7 @@ enum MemberTable {
             table.add([
                 member.name, member.shownRole, member.reachable ? "yes" : "no", number(member.present?.matchIndex),
                 number(member.present?.appliedIndex), member.peer, member.mysql ?? Wording.absent, member.admin ?? Wording.absent,
-                member.present?.diskFreeBytes.map(Wording.bytes) ?? Wording.absent, member.shownVersion,
+                member.present?.diskFreeBytes.map(ByteAmount.text) ?? Wording.absent, member.shownVersion,
             ])
         }
         return table.text

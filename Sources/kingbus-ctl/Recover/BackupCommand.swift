@@ -74,7 +74,7 @@ struct BackupCommand: AsyncParsableCommand {
             let object = JSONResult(copiedBytes: result.copiedBytes, lastIndex: result.recovered.lastIndex, gtidSet: gtids)
             StandardStreams.write(try JSON.encode(object) + [UInt8(ascii: "\n")])
         case .table:
-            var table = Table(["copied", Wording.bytes(result.copiedBytes)])
+            var table = Table(["copied", ByteAmount.text(result.copiedBytes)])
             table.add(["last entry", "\(result.recovered.lastIndex)"])
             table.add(["transactions", Wording.set(gtids)])
             if let url = result.recovered.state?.settings.archive?.url {

@@ -75,7 +75,7 @@ struct ConsumersCommand: AsyncParsableCommand {
                 let consumer = try answer.decoded().consumers.first { $0.name == self.name }
                 let name = name.onOneLine
                 let advice = "there is no user '\(name)' yet; the consumer needs one: kingbus-ctl users add \(ShellText.word(name))\n"
-                return "up to \(consumer.map { Wording.bytes($0.holdBytes) } ?? Wording.absent) of log will be retained for \(name)\n"
+                return "up to \(consumer.map { ByteAmount.text($0.holdBytes) } ?? Wording.absent) of log will be retained for \(name)\n"
                     + (consumer?.isUser == false ? advice : "")
             }
             return .success
@@ -108,7 +108,7 @@ struct ConsumersCommand: AsyncParsableCommand {
             }
             let last = try await client.call(API.briefSegments).last?.bytes ?? 0
             if confirmation.dryRun || consumer.behindBytes > last {
-                let change = "Removes the consumer \(name.onOneLine), for which \(Wording.bytes(consumer.behindBytes)) of log is retained"
+                let change = "Removes the consumer \(name.onOneLine), for which \(ByteAmount.text(consumer.behindBytes)) of log is retained"
                 guard try connection.dialogue(with: confirmation).allows(change) else { return .success }
             }
             let answer = try await client.request(API.removeConsumer(name))
@@ -126,7 +126,7 @@ extension ConsumersAnswer {
             table.add([
                 consumer.name, consumer.state == .purged ? "purged: the log that it needs is gone" : "\(consumer.state)",
                 consumer.connected ? "yes" : consumer.isUser == false ? "no: there is no such user" : "no",
-                Wording.transactions(consumer.lagTransactions), Wording.bytes(consumer.behindBytes), Wording.bytes(consumer.holdBytes),
+                Wording.transactions(consumer.lagTransactions), ByteAmount.text(consumer.behindBytes), ByteAmount.text(consumer.holdBytes),
                 consumer.expandCompressed ? "yes" : "no",
             ])
         }

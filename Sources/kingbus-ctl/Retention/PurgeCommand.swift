@@ -125,7 +125,7 @@ extension PurgeAnswer {
         let isPlan = dryRun && segments > 0
         var lines = [segments == 0 ? "nothing to purge" : "\(isPlan ? "would purge" : "purged") \(summary)"]
         lines.append("replicas \(isPlan ? "could no longer fetch" : "cannot fetch"): \(Wording.set(purgedGTIDSet))")
-        for hold in heldBy { lines.append("held back by \(hold.owner): \(Wording.bytes(hold.bytes))") }
+        for hold in heldBy { lines.append("held back by \(hold.owner): \(ByteAmount.text(hold.bytes))") }
         if heldBy.contains(where: { $0.kind == .backup }) {
             lines.append("verify a newer backup first (restore --drill), or use --force; this backup can then no longer be rolled forward")
         }
@@ -139,7 +139,7 @@ extension PurgeAnswer {
                 continue
             }
             if hold.kind == .archive {
-                lines.append("the archive \(dryRun ? "would have" : "has") a gap of \(Wording.bytes(hold.bytes))")
+                lines.append("the archive \(dryRun ? "would have" : "has") a gap of \(ByteAmount.text(hold.bytes))")
                 continue
             }
             lines.append("\(hold.owner) \(dryRun ? "would lose" : "lost") segments that it needs: its backlog exceeds its retention limit")

@@ -80,9 +80,9 @@ struct RetentionCommand: AsyncParsableCommand {
 
 extension RetentionAnswer {
     var text: String {
-        var table = Table(["size", retainBytes.map { "at most \(Wording.bytes($0))" } ?? "no limit"])
+        var table = Table(["size", retainBytes.map { "at most \(ByteAmount.text($0))" } ?? "no limit"])
         table.add(["age", retainAge.map { "at most \(Wording.age($0))" } ?? "no limit"])
-        if let segmentSize { table.add(["files", "rotated after \(Wording.bytes(segmentSize))"]) }
+        if let segmentSize { table.add(["files", "rotated after \(ByteAmount.text(segmentSize))"]) }
         return table.text
     }
 }

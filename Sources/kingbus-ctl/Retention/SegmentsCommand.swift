@@ -52,10 +52,10 @@ struct SegmentsCommand: RepeatedCommand {
         for (segment, own) in zip(segments, added.dropFirst() + [last]) {
             let transactions = own.map(Wording.set) ?? Wording.absent
             table.add([
-                "\(segment.firstIndex)", Wording.bytes(segment.bytes), segment.path, segment.beganAt ?? Wording.absent, transactions,
+                "\(segment.firstIndex)", ByteAmount.text(segment.bytes), segment.path, segment.beganAt ?? Wording.absent, transactions,
             ])
         }
-        table.add(["", Wording.bytes(segments.reduce(0) { $0 + $1.bytes }), "in total"])
+        table.add(["", ByteAmount.text(segments.reduce(0) { $0 + $1.bytes }), "in total"])
         return table.text
     }
 }

@@ -68,7 +68,7 @@ struct StatusText {
         if upstream.state == .running {
             words.append(upstream.listens == true ? "listen-only" : upstream.semiSync ? "semi-sync" : "no semi-sync")
         }
-        if let bytes = upstream.lagBytes { words.append("behind by \(Wording.bytes(bytes))") }
+        if let bytes = upstream.lagBytes { words.append("behind by \(ByteAmount.text(bytes))") }
         if let seconds = upstream.lagSeconds { words.append(Wording.seconds(seconds)) }
         var rows = [("upstream", words.joined(separator: ", "))]
         if let reason = upstream.reason, !status.hasUpstreamFailure { rows.append(("", Wording.brief(reason))) }

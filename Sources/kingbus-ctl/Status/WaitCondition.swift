@@ -92,8 +92,8 @@ struct WaitCondition {
 
     private func obstacle(at replica: ReplicaStatus, _ index: UInt64, _ members: [MemberStatus]) -> String? {
         guard replica.lagTransactions == 0 else {
-            let transactions = replica.lagTransactions.map { "\($0)" } ?? "an unknown number of"
-            return "replica \(replica.id) on \(replica.node) lags by \(transactions) transactions"
+            let transactions = replica.lagTransactions.map { Wording.transactions($0) } ?? "an unknown number of transactions"
+            return "replica \(replica.id) on \(replica.node) lags by \(transactions)"
         }
         // The status of a node's replicas is as old as that node's last report.
         let applied = members.first { $0.name == replica.node }?.appliedIndex ?? 0

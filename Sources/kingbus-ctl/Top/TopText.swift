@@ -63,7 +63,7 @@ struct TopText {
             let behind = applied.map { Wording.count(status.commitIndex - min($0, status.commitIndex), "entry", "entries") }
             table.add([
                 member.name, member.shownRole, state.text, applied.map { "\($0)" } ?? Wording.absent, behind ?? Wording.absent,
-                member.present?.diskFreeBytes.map(Wording.bytes) ?? Wording.absent, member.shownVersion,
+                member.present?.diskFreeBytes.map(ByteAmount.text) ?? Wording.absent, member.shownVersion,
             ])
         }
         return zip(table.lines, [true] + states.map(\.isGood)).map { $1 ? $0 : palette.bad($0) }
@@ -130,7 +130,7 @@ struct TopText {
         for consumer in view.consumers {
             table.add([
                 consumer.name, "\(consumer.state)", consumer.connected ? "yes" : "no", Wording.transactions(consumer.lagTransactions),
-                Wording.bytes(consumer.behindBytes),
+                ByteAmount.text(consumer.behindBytes),
                 Wording.rate(view.rate(of: consumer)),
             ])
         }

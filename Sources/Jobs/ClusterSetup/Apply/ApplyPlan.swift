@@ -105,9 +105,9 @@ struct ApplyPlan {
     private mutating func planRetention() async throws(ToolError) {
         let (present, wanted) = (try await client.call(API.retention), file.retention)
         let changes = [
-            Self.difference("retain-bytes", present.retainBytes, wanted.retainBytes.map { $0.amount?.count }, Wording.bytes),
+            Self.difference("retain-bytes", present.retainBytes, wanted.retainBytes.map { $0.amount?.count }, ByteAmount.text),
             Self.difference("retain-age", present.retainAge, wanted.retainAge.map { $0.amount?.seconds }, Wording.age),
-            Self.difference("segment-size", present.segmentSize, wanted.segmentSize.map { $0.count }, Wording.bytes),
+            Self.difference("segment-size", present.segmentSize, wanted.segmentSize.map { $0.count }, ByteAmount.text),
         ].compactMap(\.self)
         if !changes.isEmpty, mayChange, let purge = try await wanted.largestPurge(client) {
             warnings.append("the new retention limits immediately purge \(purge.summary) on all nodes")
@@ -144,9 +144,9 @@ struct ApplyPlan {
                 ? nil : "store the credentials",
             wanted.whenFull.flatMap { $0 == present.whenFull ? nil : "when-full \($0)" },
             Self.difference("interval", present.interval, wanted.interval.map { $0.seconds }, Wording.age),
-            Self.difference("retain-bytes", present.retainBytes, wanted.retainBytes.map { $0.amount?.count }, Wording.bytes),
+            Self.difference("retain-bytes", present.retainBytes, wanted.retainBytes.map { $0.amount?.count }, ByteAmount.text),
             Self.difference("retain-age", present.retainAge, wanted.retainAge.map { $0.amount?.seconds }, Wording.age),
-            Self.difference("check-rate", present.checkRate, wanted.checkRate.map { $0.count }, Wording.bytes),
+            Self.difference("check-rate", present.checkRate, wanted.checkRate.map { $0.count }, ByteAmount.text),
         ].compactMap(\.self)
         if !changes.isEmpty, mayChange { warnings += try await command.losses(wanted, client).map { "archive: \($0)" } }
         add(changes.map { "archive: \($0)" }) { [client] () throws(ToolError) in _ = try await command.perform(wanted, client) }

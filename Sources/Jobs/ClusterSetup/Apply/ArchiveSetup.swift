@@ -104,7 +104,7 @@ package struct ArchiveSetup {
             losses.append("Removes the key \(forgetKey); replicas can then no longer read the segments encrypted with it")
         }
         if mayMeanMonths, let seconds = settings.retainAge?.amount?.seconds {
-            losses.append("Keeps the archive for only \(seconds / 60) minutes; m means minutes, not months")
+            losses.append("Keeps the archive for only \(Wording.count(seconds / 60, "minute", "minutes")); m means minutes, not months")
         }
         return losses
     }

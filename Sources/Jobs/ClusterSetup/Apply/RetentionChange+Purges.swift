@@ -23,5 +23,5 @@ extension RetentionChange {
 
 extension PurgeAnswer {
     /// The number and size of the segments, without a full stop.
-    package var summary: String { "\(segments) segment\(segments == 1 ? "" : "s") (\(Wording.bytes(bytes)))" }
+    package var summary: String { "\(segments) segment\(segments == 1 ? "" : "s") (\(ByteAmount.text(bytes)))" }
 }

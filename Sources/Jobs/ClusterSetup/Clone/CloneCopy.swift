@@ -183,7 +183,7 @@ package struct CloneCopy {
 
     /// - Returns: when to report again.
     private func report(_ state: State) -> ContinuousClock.Instant {
-        if case .copying(let done, let all) = state, all > 0 { report("\(Wording.bytes(done)) of \(Wording.bytes(all)) copied") }
+        if case .copying(let done, let all) = state, all > 0 { report("\(ByteAmount.text(done)) of \(ByteAmount.text(all)) copied") }
         return Deadline.now + .seconds(10)
     }
 

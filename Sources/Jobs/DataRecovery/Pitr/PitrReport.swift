@@ -100,7 +100,8 @@ struct PitrReport: Encodable {
         if let previous, !skipped.contains(previous) { add(next == nil ? "last in the log" : "last before recovery point", previous) }
         if let next { add("first after recovery point", next) }
         guard !isAtCut else { return table.text + "\n\(server) is already at the \(place). Nothing was changed.\n" }
-        let earlier = removalCount > removals.count ? "\(removalCount - removals.count) earlier statements also remove data.\n" : ""
+        let more = UInt64(clamping: removalCount - removals.count)
+        let earlier = more > 0 ? "\(Wording.count(more, "earlier statement also removes", "earlier statements also remove")) data.\n" : ""
         let skipping = skippedCount == 0 ? "" : ", and skips \(skippedCount)"
         return table.text + earlier
             + "\n\(server) \(isResumed ? "resumes with" : "needs") \(Wording.transactions(transactions))\(skipping): "

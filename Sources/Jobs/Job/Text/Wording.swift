@@ -3,21 +3,6 @@ import FoundationEssentials
 
 /// Numbers and sets as text for people.
 package enum Wording {
-    /// `1.5 GiB`.
-    package static func bytes(_ count: UInt64) -> String {
-        let units = ["KiB", "MiB", "GiB", "TiB", "PiB", "EiB"]
-        guard count >= 1024 else { return "\(count) B" }
-        var scaled = count
-        var tenths: UInt64 = 0
-        var unit = -1
-        while scaled >= 1024 {
-            tenths = scaled / 1024 * 10 + scaled % 1024 * 10 / 1024
-            scaled /= 1024
-            unit += 1
-        }
-        return scaled >= 100 ? "\(scaled) \(units[unit])" : "\(tenths / 10).\(tenths % 10) \(units[unit])"
-    }
-
     /// A GTID set; `(empty)` for the empty one.
     package static func set(_ text: String) -> String { text.isEmpty ? "(empty)" : text }
 

@@ -1,4 +1,5 @@
 import Common
+import Job
 import Terminal
 
 extension UndoEngine {
@@ -50,7 +51,7 @@ extension UndoEngine {
         try target.query("ROLLBACK")
         logLine(
             .notice,
-            "compared \(verification.comparedCount) rows and keys of \(summary.transactionCount) transactions on \(target.name)")
+            "compared \(verification.comparedCount) rows and keys of \(Wording.transactions(summary.transactionCount)) on \(target.name)")
         guard verification.conflictCount == 0 else {
             let expected = isUndone ? "their state before the changes" : "their state after the changes"
             throw ToolError(.conflict, file: target.name, "\(verification.conflictCount) rows or keys differ from \(expected)")

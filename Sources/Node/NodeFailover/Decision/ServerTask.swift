@@ -140,8 +140,8 @@ extension ServerTask {
         case .goOffline: "enter offline mode"
         case .findHarmless: "be checked for transactions that were rolled back on another server"
         case .fence: "be fenced"
-        case .examine(let surplus, _): "send \(surplus.count) errant transactions for inspection"
-        case .undo(let surplus): "roll back \(surplus.count) errant transactions"
+        case .examine(let surplus, _): "send \(surplus.errantCount) for inspection"
+        case .undo(let surplus): "roll back \(surplus.errantCount)"
         case .cover: "inject empty transactions for errant GTIDs"
         case .resetBinlog: "reset its binlog"
         case .replicate: "start replicating"
@@ -209,4 +209,9 @@ extension ServerTask {
         case .enableEvents(let events): try session.enable(events)
         }
     }
+}
+
+extension GTIDSet {
+    /// `1 errant transaction`, `2 errant transactions`.
+    var errantCount: String { "\(count) errant transaction\(count == 1 ? "" : "s")" }
 }

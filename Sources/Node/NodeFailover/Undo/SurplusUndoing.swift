@@ -122,7 +122,7 @@ struct SurplusUndoing {
             }
             throw failure
         }
-        target.tools.logger.notice("\(target.name): rolled back \(part.gtids.count) errant transactions; they are saved \(copy.place)")
+        target.tools.logger.notice("\(target.name): rolled back \(part.gtids.errantCount); a copy is saved \(copy.place)")
     }
 
     /// Runs `body` with ``ExclusiveWrites``, and makes the server read-only again, also after a failure.

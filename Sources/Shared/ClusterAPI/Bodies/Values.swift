@@ -80,6 +80,21 @@ package struct ByteAmount: Codable, Hashable, Sendable {
 
     package func encode(to encoder: any Encoder) throws { try count.encode(to: encoder) }
 
+    /// A size for people, such as `1.5 GiB`.
+    package static func text(_ count: UInt64) -> String {
+        let units = ["KiB", "MiB", "GiB", "TiB", "PiB", "EiB"]
+        guard count >= 1024 else { return "\(count) B" }
+        var scaled = count
+        var tenths: UInt64 = 0
+        var unit = -1
+        while scaled >= 1024 {
+            tenths = scaled / 1024 * 10 + scaled % 1024 * 10 / 1024
+            scaled /= 1024
+            unit += 1
+        }
+        return scaled >= 100 ? "\(scaled) \(units[unit])" : "\(tenths / 10).\(tenths % 10) \(units[unit])"
+    }
+
     /// If a size of the log or the disk is smaller than this, its unit was probably forgotten. No segment is that small.
     package static let smallestLikely: UInt64 = 1 << 20
 

@@ -165,7 +165,7 @@ final class DataDirectory: Backup {
         guard byteCount + SpaceMonitor.reservedBytes <= free else {
             throw .unusable(
                 path,
-                "needs \(Wording.bytes(byteCount)) for a working copy, but \(server.folder.path) has only \(Wording.bytes(free)) free",
+                "needs \(ByteAmount.text(byteCount)) for a working copy, but \(server.folder.path) has only \(ByteAmount.text(free)) free",
                 "use --temp-dir to specify a directory with more space")
         }
         if let reason = try attempt("auto") {

@@ -232,7 +232,9 @@ struct DrillJob: PlannedJob {
             if shape.columns != columns {
                 found[table] = "has different columns"
             } else if ours != theirs {
-                found[table] = ours.rows == theirs.rows ? "has different values" : "has \(ours.rows) rows instead of \(theirs.rows)"
+                found[table] =
+                    ours.rows == theirs.rows
+                    ? "has different values" : "has \(Wording.count(UInt64(clamping: ours.rows), "row", "rows")) instead of \(theirs.rows)"
             }
         }
         return found

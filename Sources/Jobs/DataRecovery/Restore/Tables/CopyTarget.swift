@@ -1,3 +1,4 @@
+import ClusterAPI
 import Common
 import Job
 import MySQLClient
@@ -141,7 +142,8 @@ struct CopyTarget {
         func execute(_ statement: RawSpan) throws(ToolError) {
             guard statement.byteCount <= maxBytes else {
                 throw ToolError(
-                    .failure, "a row of \(shape.name.plain) needs \(Wording.bytes(UInt64(statement.byteCount))), more than \(name) accepts",
+                    .failure,
+                    "a row of \(shape.name.plain) needs \(ByteAmount.text(UInt64(statement.byteCount))), more than \(name) accepts",
                     hint: "increase max_allowed_packet on that server, and run the command again")
             }
             guard case .refused(let error) = try session.answer(to: statement) else { return }
