@@ -107,9 +107,13 @@ struct KingbusNode: AsyncParsableCommand {
     var serverId: String?
     @Option(help: "For a new cluster: the server_uuid of Kingbus (default: the cluster ID).")
     var serverUuid: String?
-    @Option(help: "For a new cluster: the size of a log segment file, such as 64MiB (default: 1GiB).")
+    @Option(help: "For a new cluster: the size of a log segment file, such as 64MiB (default: 1GiB, or less on a small disk).")
     var segmentSize: String?
-    @Option(help: "For a new cluster: purge the oldest segments while the log exceeds this size, such as 100GiB (default: keep all).")
+    @Option(
+        help: """
+            For a new cluster: purge the oldest segments while the log exceeds this size, such as 100GiB; or none (default without \
+            --retain-age: three quarters of the free space on the smallest disk).
+            """)
     var retainBytes: String?
     @Option(help: "For a new cluster: purge a segment this long after its last event arrived, such as 12h or 7d (default: keep all).")
     var retainAge: String?

@@ -115,7 +115,7 @@ extension NodeConfiguration {
         guard segmentSize ?? .max >= ClusterSettings.minSegmentSize else {
             throw NodeError("--segment-size must be at least 1MiB", exitCode: 64)
         }
-        retainBytes = try options.retainBytes.map { try Quantities.bytes($0, option: "retain-bytes") }
+        retainBytes = try options.retainBytes.map { $0 == "none" ? .unlimited : .at(try Quantities.bytes($0, option: "retain-bytes")) }
         retainAge = try options.retainAge.map { try Quantities.seconds($0, option: "retain-age") }
         minimumFree = try MinimumFree(parsing: options.minFree ?? "5%")
         electionTimeoutNanoseconds = try Quantities.nanoseconds(options.electionTimeout ?? "1000ms", option: "election-timeout")

@@ -34,7 +34,7 @@ extension AdminRoutes {
             errant: ErrantAPI(committed: committed, failover: failover, observer: observer, proposer: proposer, logger: logger),
             balancers: BalancersAPI(failover: failover, observer: observer),
             failover: FailoverAPI(committed: committed, failover: failover, observer: observer, proposer: proposer),
-            retention: RetentionAPI(committed: committed, proposer: proposer, purger: purger),
+            retention: RetentionAPI(committed: committed, observer: observer, proposer: proposer, purger: purger),
             consumers: ConsumersAPI(committed: committed, observer: observer, proposer: proposer),
             users: UsersAPI(
                 sealer: sealer, committed: committed, definitions: mysql.definitions, logins: mysql.logins, observer: observer,

@@ -13,7 +13,7 @@ extension PeerHello {
         self.init(
             clusterID: local.clusterID, name: local.name, incarnation: local.incarnation, expected: expected,
             initialCluster: local.initialCluster, peer: local.peer, mysql: local.mysql, admin: local.admin,
-            segmentSize: local.segmentSize, run: local.run, isProbe: isProbe, supportedLevel: .supported)
+            segmentSize: local.segmentSize, run: local.run, isProbe: isProbe, supportedLevel: .supported, logRoomBytes: local.logRoomBytes)
     }
 
     /// Version (2), flags (1): bit 0 a cluster's id follows, bit 1 a certain member is expected, bit 2 a visit; then the fields. Each
@@ -71,7 +71,7 @@ struct PeerAnswer: Sendable, Hashable {
     var hello: PeerHello?
 
     /// Flags (1): bit 0 refused, bit 1 a hello follows; then the code and message of a refusal, then the hello, and the number of the supported
-    /// feature level (8). Older releases send no level, and ignore it.
+    /// feature level (8), and the room for the log (8) if it is known. Older releases do not send the last fields, and ignore them.
     func encoded() -> [UInt8] {
         var bytes: [UInt8] = [(refusal == nil ? 0 : 1) | (hello == nil ? 0 : 2)]
         if let refusal {
@@ -81,6 +81,7 @@ struct PeerAnswer: Sendable, Hashable {
         if let hello {
             hello.encode(into: &bytes)
             bytes.append(littleEndian: hello.supportedLevel.rawValue)
+            if let room = hello.logRoomBytes { bytes.append(littleEndian: room) }
         }
         return bytes
     }
@@ -102,6 +103,7 @@ struct PeerAnswer: Sendable, Hashable {
         hello = flags & 2 == 0 ? nil : try PeerHello(from: &reader)
         // A newer release can also read everything that this one writes.
         if reader.remaining >= 8 { hello?.supportedLevel = FeatureLevel(rawValue: try reader.uint64()) ?? .supported }
+        if reader.remaining >= 8 { hello?.logRoomBytes = try reader.uint64() }
         guard refusal != nil || hello != nil else { throw CodecError(.invalid, at: 0, "a response with neither a refusal nor a hello") }
     }
 }

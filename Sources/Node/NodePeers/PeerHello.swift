@@ -37,6 +37,8 @@ package struct PeerHello: Sendable, Hashable {
     var isProbe = false
     /// What the node can read of a cluster's log. Only known from an answer.
     package var supportedLevel = FeatureLevel.one
+    /// The size to which the log could grow on the node's disk when it started. Only known from an answer of release 0.9.0 or newer.
+    package var logRoomBytes: UInt64?
 
     var identity: PeerIdentity { PeerIdentity(name: name, incarnation: incarnation) }
 }

@@ -40,6 +40,8 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
         var run: PeerRun
         /// The members of the cluster that this node has left with `--force-new-cluster`, also itself with its former data directory.
         package var formerMembers: Set<PeerIdentity>
+        /// See ``PeerHello/logRoomBytes``. Nil unless this node has started with an empty log.
+        package var logRoomBytes: UInt64?
 
         package init(
             name: String, incarnation: UInt64, clusterID: SourceID? = nil, initialCluster: String, peer: String, mysql: String,

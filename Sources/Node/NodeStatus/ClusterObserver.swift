@@ -136,7 +136,7 @@ package struct ClusterObserver: Sendable {
         if isRemoved() { return [AlertAnswer(removed: identity.name)] }
         let servers = serverOverview(view)
         return view.alerts(at: servers.primaryState) + (archiveOverview(view)?.alerts ?? []) + servers.alerts + drillOverview(view).alerts
-            + proxies.alerts()
+            + proxies.alerts() + view.retentionAlerts(committed.snapshot.state.settings)
     }
 
     // MARK: - This node's report
@@ -179,6 +179,7 @@ package struct ClusterObserver: Sendable {
         report.secret = secret
         report.fingerprints = sharedFiles.value.reduce(into: [:]) { $0[$1.key.rawValue] = sealer.fingerprint(of: $1.value) }
         report.diskMinimumBytes = diskGuard.space.minimumBytes
+        report.logRoomBytes = logRoom(diskGuard.space).byteCount
         report.archive = state.settings.archive.flatMap { settings in
             guard let archive = archiver.value?.report else { return nil }
             let parts = archive.writing == nil ? [] : log.catalog.segments().filter { $0.firstIndex >= settings.archivedBelow }
@@ -304,18 +305,21 @@ package struct ClusterObserver: Sendable {
             + (state.settings.failover.primary == nil ? "" : " \(AlertAnswer.bypassHint)")
     }
 
-    /// The alert if the log cannot grow to its limit. Its hint leaves room for the segment by which the log passes the limit.
+    private func logRoom(_ space: DiskGuard.Space) -> LogRoom {
+        LogRoom(space, storedBytes: log.catalog.segments().reduce(0) { $0 + $1.byteCount })
+    }
+
+    /// The alert if the log cannot grow to its limit.
     private func smallDisk(_ settings: ClusterSettings, _ space: DiskGuard.Space) -> AlertAnswer? {
-        guard let limit = settings.retainBytes, space.freeBytes > 0, !space.isLow else { return nil }
-        let room = log.catalog.segments().reduce(0) { $0 + $1.byteCount } + space.freeBytes - space.minimumBytes
-        guard limit > room else { return nil }
+        guard let limit = settings.sizeLimit, space.freeBytes > 0, !space.isLow, case let room = logRoom(space), limit > room.byteCount
+        else { return nil }
         let effect = settings.archive == nil ? "" : ", unless the oldest segments are already archived"
         return AlertAnswer(
             code: .diskTooSmall,
             message:
-                "the cluster log may grow to \(limit) bytes, but \(log.directory) has room for only \(room); when the disk is full, "
-                + "no more events are stored, and semi-sync commits block\(effect)",
-            hint: "Run kingbus-ctl retention set --retain-bytes \(max((room / 4 * 3) >> 20, 1))MiB. Or give the node a larger disk.")
+                "the cluster log may grow to \(ByteAmount.text(limit)), but \(log.directory) has room for only "
+                + "\(ByteAmount.text(room.byteCount)); when the disk is full, no more events are stored, and semi-sync commits block\(effect)",
+            hint: "\(room.advice) Or give the node a larger disk.")
     }
 
     /// Members that this leader hears but cannot reach. They look healthy, but get no events.
@@ -344,7 +348,7 @@ package struct ClusterObserver: Sendable {
                 code: .consumerPurged, subject: consumer.name,
                 message:
                     "the binlogs that consumer '\(consumer.name)' needs next were purged: "
-                    + "it lagged by more than the \(consumer.holdBytes) bytes retained for it, or a purge was forced",
+                    + "it lagged by more than the \(ByteAmount.text(consumer.holdBytes)) retained for it, or a purge was forced",
                 hint:
                     "Reinitialize the consumer and reconnect it, or remove it with "
                     + "kingbus-ctl consumers remove \(ShellText.word(consumer.name)). "

@@ -71,7 +71,9 @@ extension NodeConfiguration {
         if case .bytes(let count) = minimumFree, count > 0, count < ByteAmount.smallestLikely {
             warnings.append("--min-free is only \(count) bytes, so the disk can fill up; add a unit, as in 5% or 10GiB")
         }
-        if let warning = retainBytes.flatMap({ ByteAmount(count: $0).warning(asLimit: "--retain-bytes") }) { warnings.append(warning) }
+        if let warning = retainBytes?.amount.flatMap({ ByteAmount(count: $0).warning(asLimit: "--retain-bytes") }) {
+            warnings.append(warning)
+        }
         if let retainAge, retainAge < Self.minRetainAge {
             warnings.append("--retain-age is only \(retainAge) s, so almost no binlog is kept; use a duration such as 12h or 7d")
         }

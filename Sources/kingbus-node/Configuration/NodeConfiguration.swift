@@ -1,3 +1,4 @@
+import ClusterAPI
 import Common
 import LogFormat
 import Logging
@@ -47,8 +48,8 @@ struct NodeConfiguration: Sendable {
     var serverUUID: SourceID?
     /// Nil if the option was not given.
     var segmentSize: UInt64?
-    /// Nil for no limit.
-    var retainBytes: UInt64?
+    /// Nil if the option is not set.
+    var retainBytes: Limit<UInt64>?
     /// In seconds; nil for no limit.
     var retainAge: UInt64?
     var minimumFree: MinimumFree

@@ -4,6 +4,7 @@ import LogStore
 import MySQLWire
 import NodeBase
 import NodeConsensus
+import NodeResources
 
 /// Creates a cluster's first entry.
 enum Bootstrap {
@@ -12,14 +13,13 @@ enum Bootstrap {
     /// - Parameters:
     ///   - members: all members, including this node.
     ///   - level: the highest feature level that all of them support.
+    ///   - rooms: see ``NodeConfiguration/firstSettings(rooms:)``.
     /// - Returns: the entry, which is durable.
     static func seed(
-        _ log: Log, _ members: [Member], _ level: FeatureLevel, _ configuration: NodeConfiguration, _ sealer: Sealer
+        _ log: Log, _ members: [Member], _ level: FeatureLevel, rooms: [LogRoom?], _ configuration: NodeConfiguration, _ sealer: Sealer
     ) throws -> LogEntry {
         let clusterID = try makeUUID()
-        var settings = ClusterSettings(
-            segmentSize: configuration.segmentSize ?? NodeConfiguration.defaultSegmentSize, retainBytes: configuration.retainBytes,
-            retainAge: configuration.retainAge)
+        var settings = configuration.firstSettings(rooms: rooms)
         settings.keyCheck = try sealer.makeKeyCheck()
         settings.featureLevel = level
         settings.name = configuration.clusterName ?? ""

@@ -5,6 +5,7 @@ import Logging
 import NodeBase
 import NodeConsensus
 import NodePeers
+import NodeResources
 
 /// Creates or finds the cluster of a node that has an empty data directory.
 ///
@@ -86,7 +87,8 @@ actor Formation {
             try Task.checkCancellation()
             if first == nil, mayCreate {
                 let level = found.map(\.supportedLevel).min() ?? .supported
-                first = try Bootstrap.seed(log, members(found), level, configuration, sealer)
+                let rooms: [LogRoom?] = [try configuration.room(for: log)] + found.map { $0.logRoomBytes.map(LogRoom.init(byteCount:)) }
+                first = try Bootstrap.seed(log, members(found), level, rooms: rooms, configuration, sealer)
                 break
             }
             try await pause(phase)

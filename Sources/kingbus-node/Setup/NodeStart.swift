@@ -6,6 +6,7 @@ import NIOPosix
 import NodeBase
 import NodeConsensus
 import NodePeers
+import NodeResources
 import Terminal
 
 /// Everything that a node needs to run: a log that belongs to a cluster, and connections to the other members.
@@ -52,6 +53,7 @@ struct NodeStart {
         let core = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         var own = Peers.Local(configuration, recovered.identity, recovered.state?.clusterID, PeerRun(log))
         own.formerMembers = Set(recovered.formerMembers.map { PeerIdentity(name: $0.name, incarnation: $0.incarnation) })
+        if recovered.state == nil { own.logRoomBytes = try configuration.room(for: log).byteCount }
         let peers = Peers(
             listen: configuration.peerListen, tls: try configuration.peerTLS.map { try PeerTLS($0) }, local: own, catalog: log.catalog,
             spoolDirectory: log.spoolDirectory, group: core, logger: logger,

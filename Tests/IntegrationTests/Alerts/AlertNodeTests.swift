@@ -45,7 +45,7 @@ extension IntegrationTests {
             "a disk is reported when it is nearly full, and before if it will be so within a day",
             .enabled("needs to mount a file system, as root may outside most containers") { await SmallDisk.isPermitted() })
         func disk() async throws {
-            let node = try NodeProcess("n1", upstreamPort: nil, as: .init(), flags: ["--min-free", "4MiB"])
+            let node = try NodeProcess("n1", upstreamPort: nil, as: .init(), flags: ["--min-free", "4MiB", "--retain-bytes", "none"])
             try FileManager.default.createDirectory(atPath: node.dataDirectory, withIntermediateDirectories: false)
             let disk = try await SmallDisk(on: node.dataDirectory, bytes: 24 << 20)
             try await node.start()

@@ -81,7 +81,7 @@ extension IntegrationTests {
         func followerGoesOn() async throws {
             let primary = try await MySQLServer.start("primary")
             try await prepare(primary)
-            let cluster = try NodeCluster(upstreamPort: primary.port, flags: ["--min-free", "6MiB"])
+            let cluster = try NodeCluster(upstreamPort: primary.port, flags: ["--min-free", "6MiB", "--retain-bytes", "none"])
             let full = cluster["n3"]
             try FileManager.default.createDirectory(atPath: full.dataDirectory, withIntermediateDirectories: false)
             let disk = try await SmallDisk(on: full.dataDirectory, bytes: 24 << 20)
@@ -110,6 +110,23 @@ extension IntegrationTests {
             #expect(full.errorLines(with: "is ready for connections").count == 1, "it was not started again")
         }
 
+        @Test("a new cluster without options keeps its log within the smallest disk of its members")
+        func defaultLimit() async throws {
+            let primary = try await MySQLServer.start("primary")
+            try await prepare(primary)
+            let cluster = try NodeCluster(upstreamPort: primary.port, flags: ["--min-free", "4MiB"])
+            let small = cluster["n3"]
+            try FileManager.default.createDirectory(atPath: small.dataDirectory, withIntermediateDirectories: false)
+            let disk = try await SmallDisk(on: small.dataDirectory, bytes: 32 << 20)
+            try await cluster.startAll()
+            let limits = try await cluster.control("retention", "show")
+            #expect(limits.contains(/at most 2[01]\.0 MiB/) && limits.contains("rotated after 5.0 MiB"), "\(limits)")
+
+            for _ in 0..<60 { try await write(to: primary) }
+            try await small.waitToHold(try await primary.executedGTIDSet())
+            #expect(small.errorLines(with: "reading from the upstream pauses").isEmpty, "\(disk.path): \(small.errors)")
+        }
+
         private func prepare(_ primary: MySQLServer) async throws {
             try await primary.create()
             try await primary.execute("CREATE DATABASE shop; CREATE TABLE shop.t (id INT PRIMARY KEY AUTO_INCREMENT, note LONGTEXT)")
@@ -122,7 +139,8 @@ extension IntegrationTests {
         }
 
         private func nodeOnSmallDisk(_ primary: MySQLServer, minimumFree: String) async throws -> (NodeProcess, SmallDisk) {
-            let node = try NodeProcess("n1", upstreamPort: primary.port, as: .init(), flags: ["--min-free", minimumFree])
+            let flags = ["--min-free", minimumFree, "--retain-bytes", "none"]
+            let node = try NodeProcess("n1", upstreamPort: primary.port, as: .init(), flags: flags)
             try FileManager.default.createDirectory(atPath: node.dataDirectory, withIntermediateDirectories: false)
             return (node, try await SmallDisk(on: node.dataDirectory, bytes: 24 << 20))
         }

@@ -60,7 +60,8 @@ serviceAccount:
 # If true, there is no updater and no Role. After an upgrade, you then delete the pods yourself.
 manualUpdates: false
 
-# The volume of each node. Without retention, the log grows until the volume is full. The manual has the steps to enlarge it.
+# The volume of each node. A new cluster keeps a log of three quarters of its space, unless options has retain-bytes or retain-age.
+# The manual has the steps to enlarge it.
 storage:
   size: 100Gi
   className: ""

@@ -52,7 +52,7 @@ package struct Purger: Sendable {
         await rememberHold()
         let settings = consensus.committed.snapshot.state.settings
         do throws(AdminError) {
-            guard try await !dropArchived(settings), settings.retainBytes != nil || settings.retainAge != nil else { return }
+            guard try await !dropArchived(settings), settings.sizeLimit != nil || settings.retainAge != nil else { return }
             let plan = try await purgePlan { self.backupHold(of: $0, settings).count }
             try await carryOut(plan)
             if plan.floor == nil, settings.archive?.whenFull == .purge, plan.holding.contains(where: { $0.holder.kind == .archive }) {
@@ -93,7 +93,7 @@ package struct Purger: Sendable {
 
     /// How many of the first segments exceed the limits. May block.
     private func surplus(of parts: [LogPart], _ settings: ClusterSettings) -> Int {
-        max(settings.retainBytes.map(parts.surplus) ?? 0, settings.retainAge.map { expired(parts, age: $0) } ?? 0)
+        max(settings.sizeLimit.map(parts.surplus) ?? 0, settings.retainAge.map { expired(parts, age: $0) } ?? 0)
     }
 
     /// How many of the first segments exceed the limits, and are not kept for the proved backup. May block.

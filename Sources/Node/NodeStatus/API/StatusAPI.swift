@@ -48,7 +48,6 @@ package struct StatusAPI: StatusBackend {
                     ? "the cluster only listens: it reads the binlog, but sends no semi-sync ACKs; "
                         + "to enable them, run kingbus-ctl servers add, or kingbus-ctl upstream acknowledge on"
                     : nil,
-                failover.primary == nil ? nil : state.settings.retentionWarning,
             ]
             .compactMap(\.self) + servers.readerWarnings
         answer.warnings = warnings.isEmpty ? nil : warnings
@@ -69,7 +68,7 @@ package struct StatusAPI: StatusBackend {
 }
 
 extension ClusterSettings {
-    /// The risk for a primary whose commits wait for the cluster; nil if the log has a limit.
+    /// The risk for a primary whose commits wait for the cluster; nil if an operator has decided on a limit.
     package var retentionWarning: String? {
         guard retainBytes == nil, retainAge == nil else { return nil }
         return "the cluster log has no retention limit, and all commits block when the nodes' disks are full; "

@@ -2,6 +2,7 @@ import ClusterAPI
 import Common
 import LogFormat
 import NodeBase
+import NodeResources
 
 /// The archive's state and alerts, from the cluster's settings and the members' reports.
 struct ArchiveOverview {
@@ -24,7 +25,7 @@ struct ArchiveOverview {
     init?(_ settings: ClusterSettings, _ view: ClusterView, at now: UInt64) {
         guard let archive = settings.archive else { return nil }
         self.settings = archive
-        hasLocalLimits = settings.retainBytes != nil || settings.retainAge != nil
+        hasLocalLimits = settings.sizeLimit != nil || settings.retainAge != nil
         self.view = view
         self.now = now
         reports = view.freshReports.reduce(into: [:]) { reports, report in
@@ -101,7 +102,7 @@ struct ArchiveOverview {
     private var behindAlert: AlertAnswer? {
         guard !settings.isDetached else { return nil }
         guard let writer, writer.lagSeconds >= max(Self.behindSeconds, 3 * Double(settings.intervalMilliseconds) / 1000) else { return nil }
-        var message = "the archive is \(Self.text(seconds: writer.lagSeconds)) and \(writer.pendingBytes) bytes behind"
+        var message = "the archive is \(Self.text(seconds: writer.lagSeconds)) and \(ByteAmount.text(writer.pendingBytes)) behind"
         message += ", and the nodes do not purge unarchived segments"
         let purges = settings.whenFull == .purge && hasLocalLimits
         if let (name, seconds) = firstFullDisk(writer, minimums: purges ? 2 : 1) {

@@ -59,6 +59,8 @@ package struct ClusterReport: Codable, Hashable, Sendable {
     var fingerprints: [String: String]?
     /// The free space that `--min-free` requires. Releases before 0.5.0 do not report it.
     var diskMinimumBytes: UInt64?
+    /// See `LogRoom`. Releases before 0.9.0 do not report it.
+    var logRoomBytes: UInt64?
     /// Nil if the node knows no archive.
     var archive: ReportedArchive?
     /// `--zone`; nil if it is not set.
