@@ -84,7 +84,8 @@ struct BinlogInspect: ParsableCommand {
     @Option(
         name: [.long, .customShort("c")],
         help: ArgumentHelp(
-            "Read the log and the archive of this cluster instead of inputs. Use the same name as with kingbus-ctl.", valueName: "name"))
+            "Read the log and the archive of this cluster instead of inputs. Use the same name or directory as with kingbus-ctl.",
+            valueName: "name"))
     var cluster: String?
 
     @Option(help: "Output format.")

@@ -33,7 +33,7 @@ struct ClusterInput {
         if !status.hasLeader { logLine("\(name) has no leader, so \(status.node) may be missing the latest transactions") }
         url.user = ClusterAccess.replicaUser
         (self.url, passwordFile) = (url.withoutPassword, access.replicaPasswordFile)
-        (self.name, self.port) = (name, "\(HostPort(host: url.host, port: url.port))")
+        (self.name, self.port) = (access.name ?? name, "\(HostPort(host: url.host, port: url.port))")
     }
 
     /// The error with a better hint, if the node has refused the login.

@@ -35,7 +35,8 @@ extension Flashback {
             nodes.append(url)
         }
         return ClusterLog(
-            nodes: nodes, passwordFile: access.replicaPasswordFile, passwordHint: NodeBundle.passwordHint(cluster: name), skipped: skipped)
+            nodes: nodes, passwordFile: access.replicaPasswordFile, passwordHint: NodeBundle.passwordHint(cluster: access.name ?? name),
+            skipped: skipped)
     }
 
     /// The time in seconds since 1970 at which a dump must begin, and the transactions that it leaves out; nil if the log begins later.

@@ -69,7 +69,7 @@ struct Flashback: ParsableCommand {
     @Option(
         name: [.long, .customShort("c")],
         help: ArgumentHelp(
-            "With --repair: read the log and archive of this cluster (its name in kingbus-ctl) instead of the primary's binlog.",
+            "With --repair: read the log and archive of this cluster (its name or directory, as in kingbus-ctl) instead of the primary's binlog.",
             valueName: "name"))
     var cluster: String?
 

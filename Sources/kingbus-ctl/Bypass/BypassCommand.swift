@@ -97,11 +97,7 @@ struct BypassCommand: CtlCommand {
             guard !end else {
                 return try await access.connect(logLevel: connection.logLevel) { client async throws(ToolError) in try await run(client) }
             }
-            let paths = access.name.map { KnownClusters().files(describing: $0, access) } ?? []
-            let folder = (connection.cluster ?? Environment()["KINGBUS_CLUSTER"]).flatMap { $0.contains("/") ? $0 : nil }
-            let described =
-                cluster ?? folder.flatMap { try? ClusterFile(in: $0) }
-                ?? paths.compactMap { try? ClusterFile(reading: $0) }.first { $0.name == access.name }
+            let described = cluster ?? ClusterFile(describing: access, connection)
             let servers = BypassJob.Servers(
                 named: (try? logins()) ?? [], listed: described?.logins(passwordFile: passwordFile) ?? [],
                 passwordFile: passwordFile ?? access.passwordFile, invocation: invocation(access, clusterFile: described?.path))

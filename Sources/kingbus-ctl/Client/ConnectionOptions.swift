@@ -63,10 +63,15 @@ extension ClusterAccess {
     ///
     /// An empty value means none: `KINGBUS_CA= kingbus-ctl …` trusts the system's CAs, even if the file names another CA.
     ///
-    /// - Parameter installed: the folder into which `kingbus-node install` writes.
-    init(_ options: ConnectionOptions, environment: Environment = Environment(), installed: String = NodeBundle.folder) throws(ToolError) {
+    /// - Parameters:
+    ///   - installed: the folder into which `kingbus-node install` writes.
+    ///   - workingDirectory: where another cluster would make the name ambiguous; nil if the user has not chosen the name.
+    init(
+        _ options: ConnectionOptions, environment: Environment = Environment(), installed: String = NodeBundle.folder,
+        workingDirectory: String? = "."
+    ) throws(ToolError) {
         self.init(endpoints: [])
-        let clusters = KnownClusters(environment, installed: installed)
+        let clusters = KnownClusters(environment, installed: installed, workingDirectory: workingDirectory ?? ".")
         name = (options.cluster ?? environment["KINGBUS_CLUSTER"]).flatMap { $0.isEmpty ? nil : $0 }
         if let folder = name, folder.contains("/") {
             let file = try ClusterFile(in: folder)
@@ -94,6 +99,7 @@ extension ClusterAccess {
         passwordFile = file[.passwordFile]
         if admin ?? file[.admin] == nil { (knownNames, isDefault) = (clusters.names, true) }
         endpoints = try AdminClient.endpoints(parsing: admin ?? file[.admin] ?? AdminClient.defaultEndpoint)
+        if let name, options.admin == nil, workingDirectory != nil { try clusters.requireUnambiguous(name, nodes: endpoints) }
         // The file's token is only for the nodes that the file names. Another cluster must not get it.
         let named = try file[.admin].map { (text) throws(ToolError) in try AdminClient.endpoints(parsing: text) } ?? []
         let isForThese = named.isEmpty || endpoints.allSatisfy(named.contains)

@@ -54,7 +54,9 @@ struct ApplyCommand: CtlCommand {
             let outcome = try await access.connect(logLevel: connection.logLevel) { client async throws(ToolError) in
                 try await run(client)
             }
-            if !confirmation.dryRun, let warning = KnownClusters().add(cluster.name, access, file: file) { warn(warning) }
+            if !confirmation.dryRun, let remark = KnownClusters().add(cluster.name, access, file: file, hasConnected: true) {
+                report(remark)
+            }
             return outcome
         }
     }

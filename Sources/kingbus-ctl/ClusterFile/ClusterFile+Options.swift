@@ -2,9 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import ClusterSetup
 import Common
-import FoundationEssentials
 import Job
-import Terminal
 
 /// Reads a cluster's file with the parser of `archive set` for its archive.
 extension ClusterFile {
@@ -19,27 +17,21 @@ extension ClusterFile {
         if let admin = connection.admin { access.endpoints = try AdminClient.endpoints(parsing: admin) }
         access.tokenFile = connection.tokenFile ?? access.tokenFile ?? Environment()["KINGBUS_TOKEN_FILE"].flatMap { $0.isEmpty ? nil : $0 }
         access.authority = connection.tlsCa ?? access.authority ?? Environment()["KINGBUS_CA"].flatMap { $0.isEmpty ? nil : $0 }
-        // A file of `export` does not have the paths of this machine.
-        guard let path = KnownClusters().path(of: name), let known = try? ConfigurationFile(reading: path, home: Environment()["HOME"]),
-            let nodes = try? known[.admin].map(AdminClient.endpoints(parsing:)), access.endpoints.allSatisfy(nodes.contains)
-        else { return access }
-        (access.tokenFile, access.authority) = (access.tokenFile ?? known[.tokenFile], access.authority ?? known[.authority])
-        access.passwordFile = access.passwordFile ?? known[.passwordFile]
-        return access
+        return KnownClusters().completed(access, of: name)
     }
 
-    /// Reads the only cluster's file in a folder.
-    init(in folder: String) throws(ToolError) {
-        let names = ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).filter {
-            $0.hasSuffix(".yaml") || $0.hasSuffix(".yml")
+    /// Reads the only cluster configuration file in a directory.
+    init(in folder: String) throws(ToolError) { try self.init(in: folder, parseArchive: Self.archiveSetup) }
+
+    /// The file of the cluster that `-c` selects; nil if this host has none.
+    init?(describing access: ClusterAccess, _ connection: ConnectionOptions) {
+        let folder = (connection.cluster ?? Environment()["KINGBUS_CLUSTER"]).flatMap { $0.contains("/") ? $0 : nil }
+        let paths = access.name.map { KnownClusters().files(describing: $0, access) } ?? []
+        let named = folder.flatMap { try? ClusterFile(in: $0) }
+        guard let file = named ?? paths.compactMap({ try? ClusterFile(reading: $0) }).first(where: { $0.name == access.name }) else {
+            return nil
         }
-        let paths = names.sorted().map { "\(folder)/\($0)" }.filter { (try? TextFile.read($0))?.contains(/(?m)^\s*cluster:/) == true }
-        guard paths.count == 1 else {
-            throw ToolError(
-                .usage, "\(folder) has \(paths.isEmpty ? "no" : "more than one") cluster configuration file",
-                hint: "specify the directory that kingbus-ctl init created")
-        }
-        try self.init(reading: paths[0])
+        self = file
     }
 
     static func archiveSetup(_ arguments: [String]) throws(ToolError) -> ArchiveSetup {

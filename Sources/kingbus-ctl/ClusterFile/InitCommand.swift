@@ -4,7 +4,6 @@ import ClusterSetup
 import Common
 import Job
 import LogFormat
-import Terminal
 
 struct InitCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -69,12 +68,11 @@ struct InitCommand: AsyncParsableCommand {
             if let trust, change.isUnderWay ? lacking?.isEmpty == true : replace.contains(.authority) {
                 try change.requireNewest(in: trust)
             }
+            KnownClusters().forgetIfDeleted(name)
             try folder.write(renewal: renew ? .init(replaced: replace, endsAuthorityChange: lacking?.isEmpty == true) : nil)
-            if let warning = KnownClusters().add(name, try ClusterFile(reading: folder.file).access) {
-                LogLevel.warning.logLine(warning, tool: "kingbus-ctl", threshold: .notice)
-            }
+            let remark = KnownClusters().add(name, try ClusterFile(reading: folder.file).access)
             let steps = file.map { renewalSteps(folder, lacking: lacking, trust: trust) + passwordSteps($0) } ?? nextSteps(folder)
-            StandardStreams.write(Array(steps.utf8))
+            StandardStreams.write(Array((steps + (remark.map { $0 + "\n" } ?? "")).utf8))
         } catch {
             error.report(as: .table)
             throw ExitCode(error.code.exitCode)

@@ -25,7 +25,7 @@ struct ClusterLine: Encodable, Sendable {
             for name in names {
                 var options = options
                 options.cluster = name
-                let access = Result { () throws(ToolError) in try ClusterAccess(options) }
+                let access = Result { () throws(ToolError) in try ClusterAccess(options, workingDirectory: nil) }
                 group.addTask { await line(of: name, access, logLevel) }
             }
             return await group.reduce(into: []) { $0.append($1) }.sorted { $0.name < $1.name }

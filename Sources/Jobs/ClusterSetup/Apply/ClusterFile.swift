@@ -38,10 +38,11 @@ package struct ClusterFile {
     package let path: String
     /// Relative paths begin here.
     private let folder: String
-    private let parseArchive: ArchiveParser
+    /// Nil if the reader does not need the archive.
+    private let parseArchive: ArchiveParser?
 
     /// - Throws: with the line and the cause.
-    package init(reading path: String, parseArchive: @escaping ArchiveParser) throws(ToolError) {
+    package init(reading path: String, parseArchive: ArchiveParser?) throws(ToolError) {
         let text: String?
         do throws(ToolError) { text = try TextFile.read(path) } catch { throw ToolError(.usage, "\(error)") }
         guard let text else {
@@ -50,7 +51,7 @@ package struct ClusterFile {
         try self.init(parsing: text, path: path, parseArchive: parseArchive)
     }
 
-    package init(parsing text: String, path: String, parseArchive: @escaping ArchiveParser) throws(ToolError) {
+    package init(parsing text: String, path: String, parseArchive: ArchiveParser?) throws(ToolError) {
         (self.path, self.parseArchive) = (path, parseArchive)
         self.folder = path.lastIndex(of: "/").map { String(path[...$0]) } ?? ""
         do throws(Problem) { try read(try YAMLNode(parsing: text)) } catch {
@@ -87,6 +88,11 @@ package struct ClusterFile {
         }
     }
 
+    /// Each account of Kingbus at a server, with the file of its password.
+    package var passwordFiles: [(user: String, path: String)] {
+        logins(passwordFile: nil).compactMap { login in login.passwordFile.map { (login.url.user, $0) } }
+    }
+
     private mutating func read(_ root: YAMLNode) throws(Problem) {
         let keys = [
             "cluster", "nodes", "token-file", "tls-ca", "retain-bytes", "retain-age", "segment-size", "password-file", "servers",
@@ -95,10 +101,7 @@ package struct ClusterFile {
         for (key, node) in try root.settings(keys) {
             switch key {
             case "cluster": name = try node.parsed(key, "a name with \(ClusterSettings.nameRule)") { ClusterSettings.isName($0) ? $0 : nil }
-            case "nodes":
-                access.endpoints = try node.items(key).map { (item) throws(Problem) in
-                    try item.parsed(key, "HOST, HOST:PORT or a URL", Self.endpoint)
-                }
+            case "nodes": access.endpoints = try Self.readNodes(node)
             case "token-file": access.tokenFile = try resolved(node, key)
             case "tls-ca": access.authority = try resolved(node, key)
             case "password-file": access.passwordFile = try resolved(node, key)
@@ -125,6 +128,18 @@ package struct ClusterFile {
     private static let age: YAMLNode.Kind<AgeAmount> = (
         "a duration such as 30s, 12h or 7d", { QuantityText.seconds($0).map(AgeAmount.init) }
     )
+
+    /// The nodes of a cluster configuration file, even if its other keys have mistakes. Nil for any other file.
+    static func nodes(in path: String) -> [String]? {
+        guard let text = try? TextFile.read(path), case .mapping(let entries)? = (try? YAMLNode(parsing: text))?.content,
+            entries.contains(where: { $0.key == "cluster" }), let nodes = entries.first(where: { $0.key == "nodes" })
+        else { return nil }
+        return (try? readNodes(nodes.value)).flatMap { $0.isEmpty ? nil : $0 }
+    }
+
+    private static func readNodes(_ node: YAMLNode) throws(Problem) -> [String] {
+        try node.items("nodes").map { (item) throws(Problem) in try item.parsed("nodes", "HOST, HOST:PORT or a URL", endpoint) }
+    }
 
     private static func endpoint(_ text: String) -> String? {
         if text.contains("://") { return (try? AdminClient.endpoints(parsing: text))?.first }
@@ -231,6 +246,7 @@ package struct ClusterFile {
 
     /// The keys are the options of `archive set`.
     private mutating func readArchive(_ node: YAMLNode) throws(Problem) {
+        guard let parseArchive else { return }
         let keys = ["url", "key-file", "credentials-file", "interval", "retain-bytes", "retain-age", "when-full", "check-rate", "insecure"]
         var arguments: [String] = []
         for (key, node) in try node.settings(keys, short: "url") {

@@ -12,10 +12,11 @@ package struct KnownClusters {
     /// Nil if there is no home directory.
     private let folder: String?
     private let installed: String
+    private let workingDirectory: String
 
     /// - Parameter installed: the folder into which `kingbus-node install` writes.
-    package init(_ environment: Environment = Environment(), installed: String = NodeBundle.folder) {
-        self.installed = installed
+    package init(_ environment: Environment = Environment(), installed: String = NodeBundle.folder, workingDirectory: String = ".") {
+        (self.installed, self.workingDirectory) = (installed, workingDirectory)
         folder = ConfigurationFile.path(environment).map { $0.dropLast("ctl.yaml".count) + "clusters" }
     }
 
@@ -36,8 +37,15 @@ package struct KnownClusters {
 
     /// The nodes and the files that a tool needs to read a cluster's log.
     ///
-    /// - Throws: ``ToolError`` with the code `usage` if the cluster is not known.
+    /// - Parameter name: the value of `-c`: a name, or a directory.
+    /// - Throws: ``ToolError`` with the code `usage` if the cluster is not known, or if the name is ambiguous.
     package func access(to name: String) throws(ToolError) -> ClusterAccess {
+        if name.contains("/") {
+            let file = try ClusterFile(in: name, parseArchive: nil)
+            var access = completed(file.access, of: file.name)
+            access.name = file.name
+            return access
+        }
         let file = try path(of: name).map { (path) throws(ToolError) in try ConfigurationFile(reading: path, home: Environment()["HOME"]) }
         guard let file, let admin = file[.admin] else {
             throw ToolError(
@@ -47,7 +55,43 @@ package struct KnownClusters {
         var access = ClusterAccess(
             endpoints: try AdminClient.endpoints(parsing: admin), tokenFile: file[.tokenFile], authority: file[.authority])
         access.replicaPasswordFile = replicaPasswordFile(of: name, in: file)
+        try requireUnambiguous(name, nodes: access.endpoints)
         return access
+    }
+
+    /// Refuses a name if the working directory has a cluster of that name with other nodes. An operator in the directory of staging would
+    /// otherwise change production. One common node shows that both are the same cluster, as in an older copy of its directory.
+    ///
+    /// - Parameter nodes: the admin addresses to which the name leads.
+    package func requireUnambiguous(_ name: String, nodes: [String]) throws(ToolError) {
+        let directory = "\(workingDirectory)/\(name)"
+        for (place, paths) in [(directory, ClusterFile.paths(in: directory)), ("\(workingDirectory)/", ["\(directory).yaml"])] {
+            let described = paths.compactMap(ClusterFile.nodes(in:)).flatMap(\.self)
+            guard !described.isEmpty, Set(described).isDisjoint(with: nodes) else { continue }
+            throw ToolError(
+                .usage,
+                "-c \(name) is ambiguous: it refers to \(Wording.list(nodes)), but \(place) describes a cluster at \(Wording.list(described))",
+                hint: "use -c \(place) for the cluster in that directory; for the other cluster, run the command in another directory",
+                apiCode: .otherCluster)
+        }
+    }
+
+    /// Adds the files that this host has for the same nodes. A file of `export` does not have the paths of this host.
+    package func completed(_ access: ClusterAccess, of name: String) -> ClusterAccess {
+        guard let (known, nodes) = entry(of: name), access.endpoints.allSatisfy(nodes.contains) else { return access }
+        var access = access
+        (access.tokenFile, access.authority) = (access.tokenFile ?? known[.tokenFile], access.authority ?? known[.authority])
+        access.passwordFile = access.passwordFile ?? known[.passwordFile]
+        access.replicaPasswordFile = access.replicaPasswordFile ?? replicaPasswordFile(of: name, in: known)
+        return access
+    }
+
+    /// Nil if the cluster is not known, or its file cannot be used.
+    private func entry(of name: String) -> (file: ConfigurationFile, nodes: [String])? {
+        guard let path = path(of: name), let file = try? ConfigurationFile(reading: path, home: Environment()["HOME"]),
+            let nodes = try? file[.admin].map(AdminClient.endpoints(parsing:))
+        else { return nil }
+        return (file, nodes)
     }
 
     /// The file with the password of `repl`; nil if none is known.
@@ -59,7 +103,7 @@ package struct KnownClusters {
         return file[.replicaPasswordFile] ?? (Glibc.access(path, R_OK) == 0 ? path : nil)
     }
 
-    /// Where the file that describes a cluster may be: at the end of the link that ``add(_:_:file:)`` makes, or beside the other files of `init`.
+    /// Where the file that describes a cluster may be: at the end of the link that ``add(_:_:file:hasConnected:)`` makes, or beside the other files of `init`.
     package func files(describing name: String, _ cluster: ClusterAccess) -> [String] {
         let link = folder.flatMap { try? FileManager.default.destinationOfSymbolicLink(atPath: "\($0)/\(name).link") }
         let beside = [cluster.passwordFile, cluster.tokenFile].compactMap { path in
@@ -68,16 +112,42 @@ package struct KnownClusters {
         return [link].compactMap(\.self) + beside
     }
 
-    /// Makes a cluster known. The file of another cluster with this name stays.
+    /// Whether a name may lead to this cluster from now on.
+    private func isAvailable(_ name: String, for cluster: ClusterAccess, hasConnected: Bool) -> Bool {
+        guard let (known, nodes) = entry(of: name) else { return true }
+        guard !Set(nodes).isDisjoint(with: cluster.endpoints) else { return false }
+        // New keys for the same nodes may never be installed there.
+        return hasConnected || Self.keys(in: known) == [cluster.tokenFile, cluster.authority].compactMap { $0.map(TextFile.absolute) }
+    }
+
+    /// Forgets a name whose keys were deleted with their directory. Call this before a new cluster gets its files: in the same place, they
+    /// would look like the keys of the old nodes.
+    package func forgetIfDeleted(_ name: String) {
+        guard let folder, let known = entry(of: name)?.file, case let keys = Self.keys(in: known), !keys.isEmpty,
+            keys.allSatisfy({ Glibc.access($0, F_OK) != 0 && errno == ENOENT })
+        else { return }
+        for suffix in ["yaml", "link"] { unlink("\(folder)/\(name).\(suffix)") }
+    }
+
+    /// The paths of the token and of the CA.
+    private static func keys(in file: ConfigurationFile) -> [String] {
+        [file[.tokenFile], file[.authority]].compactMap(\.self).filter { !$0.isEmpty }.map(TextFile.absolute)
+    }
+
+    /// Makes a cluster known. A name that leads to another cluster stays as it is.
     ///
-    /// - Parameter file: the one that describes the cluster.
-    /// - Returns: a warning if `-c` does not lead to this cluster afterwards.
-    package func add(_ name: String, _ cluster: ClusterAccess, file: String? = nil) -> String? {
+    /// - Parameters:
+    ///   - file: the one that describes the cluster.
+    ///   - hasConnected: whether the nodes have just accepted this token and this CA. Only then do they replace other keys.
+    /// - Returns: a sentence for the user if `-c` does not lead to these files afterwards.
+    package func add(_ name: String, _ cluster: ClusterAccess, file: String? = nil, hasConnected: Bool = false) -> String? {
         guard let folder else { return nil }
         let path = "\(folder)/\(name).yaml"
-        let present = try? ConfigurationFile(reading: path, home: nil)[.admin].map(AdminClient.endpoints(parsing:))
-        guard present.map({ !Set($0).isDisjoint(with: cluster.endpoints) }) != false else {
-            return "-c \(name) refers to different nodes; remove \(path) if that cluster no longer exists"
+        forgetIfDeleted(name)
+        guard isAvailable(name, for: cluster, hasConnected: hasConnected) else {
+            let directory = file.map { TextFile.absolute($0) }.flatMap { path in path.lastIndex(of: "/").map { String(path[...$0]) } }
+            return "-c \(name) keeps its nodes and keys, which are in \(self.path(of: name) ?? path); "
+                + "select this directory with -c \(ShellText.word(directory ?? "./\(name)"))"
         }
         let files = [
             ("token-file", cluster.tokenFile), ("tls-ca", cluster.authority), ("password-file", cluster.passwordFile),

@@ -1,0 +1,25 @@
+import Common
+import FoundationEssentials
+import Terminal
+
+/// Finds the cluster configuration file in a directory, for `-c ./shop`.
+extension ClusterFile {
+    /// Reads the only cluster configuration file in a directory.
+    package init(in folder: String, parseArchive: ArchiveParser?) throws(ToolError) {
+        let paths = Self.paths(in: folder)
+        guard paths.count == 1 else {
+            throw ToolError(
+                .usage, "\(folder) has \(paths.isEmpty ? "no" : "more than one") cluster configuration file",
+                hint: "specify the directory that kingbus-ctl init created")
+        }
+        try self.init(reading: paths[0], parseArchive: parseArchive)
+    }
+
+    /// The cluster configuration files in a directory, in order. Empty if the directory does not exist.
+    static func paths(in folder: String) -> [String] {
+        let names = ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).filter {
+            $0.hasSuffix(".yaml") || $0.hasSuffix(".yml")
+        }
+        return names.sorted().map { "\(folder)/\($0)" }.filter { (try? TextFile.read($0))?.contains(/(?m)^\s*cluster:/) == true }
+    }
+}
