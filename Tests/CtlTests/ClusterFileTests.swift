@@ -153,6 +153,24 @@ import Testing
         #expect(#expect(throws: ToolError.self) { try ApplyPlan.indexOfPrimary([replica, passive]) }?.message.hasSuffix("from c") == true)
     }
 
+    @Test func `a rotation updates each password file of its account once, and none that another account needs`() throws {
+        let text = """
+            cluster: shop
+            nodes: [kb1]
+            password-file: all
+            servers:
+              db1: {url: 'mysql://kingbus@db1', password-file: one}
+              db2: mysql://kingbus@db2
+              db3: {url: 'mysql://kingbus@db3', password-file: both}
+              db4: {url: 'mysql://other@db4', password-file: both}
+              db5: {url: 'mysql://other@db5', password-file: five}
+            """
+        let listed = try ClusterFile(parsing: text, path: "shop/shop.yaml").passwordFiles
+        let files = PasswordFiles(of: "kingbus", named: "shop/all", listed: listed)
+        #expect(files.updated == ["shop/all", "shop/one"] && files.shared == ["shop/both"])
+        #expect(PasswordFiles(of: "kingbus", named: nil, listed: listed).updated == ["shop/one", "shop/all"])
+    }
+
     @Test func `a name leads to its own addresses, whatever the variables say`() throws {
         let folder = try TemporaryFolder()
         let environment = Environment(variables: ["XDG_CONFIG_HOME": folder.path("."), "KINGBUS_ADMIN": "http://other:1"])

@@ -10,7 +10,7 @@ struct RotateCommand: CtlCommand {
         abstract: "Rotate the passwords that the cluster manages, without interrupting writes.",
         discussion: """
             The argument 'servers' selects the password of the Kingbus account on the MySQL servers. The command writes the new password \
-            to the cluster's password-file. The old password stays valid until all servers have the new one.
+            to the cluster's password-file, and to that of each server. The old password stays valid until all servers have the new one.
 
             The argument 'replicas' selects the password that the registered servers use to log in to the nodes. Every backup or clone of \
             a server's data directory contains that password.
@@ -22,7 +22,7 @@ struct RotateCommand: CtlCommand {
               kingbus-ctl -c shop rotate replicas --yes
 
             EXIT CODES
-              0 the old passwords no longer work, 2 a server is unreachable or delayed: run the command again later
+              0 the old passwords no longer work, 2 a server is unreachable or delayed: run the command again later; or a file does not have the new password
             """
     )
 
@@ -41,6 +41,7 @@ struct RotateCommand: CtlCommand {
         let access = try ClusterAccess(connection)
         let job = try await RotateJob(
             passwords.isEmpty ? RotateJob.Password.allCases : passwords, file: passwordFile ?? access.passwordFile,
+            listed: ClusterFile(describing: access, connection)?.passwordFiles ?? [],
             cluster: connection.cluster, replicaPasswordFile: access.replicaPasswordFile, client)
         return try await job.run(in: connection.dialogue(with: confirmation)) == false ? .degraded : .success
     }

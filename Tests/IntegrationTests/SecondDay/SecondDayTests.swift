@@ -40,6 +40,22 @@ extension IntegrationTests {
             #expect(try await !site.reads("mysql://kingbus.servers@\(site.hosts[0]):3307", password: password))
         }
 
+        @Test("a rotation reaches the password file of each server, so that a bypass works without the nodes")
+        func ownPasswordFiles() async throws {
+            let site = try await ShortWay(in: try TemporaryFolder("team"))
+            try await site.start()
+            let old = site.secret("shop/kingbus.password")
+            for server in site.servers { _ = try site.folder.writePrivate(old, to: "shop/\(server.name).password") }
+            let text = site.folder.text("shop/shop.yaml").replacing(/(db\d): (mysql:\S+)/) {
+                "\($0.1): {url: '\($0.2)', password-file: \($0.1).password}"
+            }
+            _ = try site.folder.write(text, to: "shop/shop.yaml")
+            try await site.succeed("-c", "shop", "rotate", "servers", "--yes")
+            #expect(site.secret("shop/kingbus.password") != old)
+            for host in site.hosts { await site.kill(host) }
+            try await site.succeed("-c", "shop", "bypass", "--yes")
+        }
+
         @Test("a colleague notices a rotation, and a replica from before it comes back with the command of its alert")
         func afterRotation() async throws {
             let site = try await ShortWay(in: try TemporaryFolder("team"))

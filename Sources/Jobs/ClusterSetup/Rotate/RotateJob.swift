@@ -30,6 +30,8 @@ package struct RotateJob: PlannedJob {
     private let client: AdminClient
     private let passwords: [Password]
     private let file: String
+    /// The other files of the cluster configuration file that have the password.
+    private var copies: [String] = []
     private var changes: [String] = []
     private var warnings: [String] = []
     /// Whether an earlier run has stored a new password for some servers only.
@@ -57,14 +59,20 @@ package struct RotateJob: PlannedJob {
     }
 
     /// - Parameters:
-    ///   - file: gets the new password of Kingbus's user.
+    ///   - file: gets the new password of Kingbus's user; nil for the first one of `listed` that has it.
+    ///   - listed: see ``ClusterFile/passwordFiles``.
     ///   - cluster: the value of `-c`, for the commands that it prints.
     ///   - replicaPasswordFile: see ``ClusterAccess/replicaPasswordFile``.
-    package init(_ passwords: [Password], file: String?, cluster: String?, replicaPasswordFile: String?, _ client: AdminClient)
-        async throws(ToolError)
-    {
-        (self.client, self.passwords, self.file) = (client, passwords, file ?? "")
+    package init(
+        _ passwords: [Password], file: String?, listed: [(user: String, path: String)], cluster: String?, replicaPasswordFile: String?,
+        _ client: AdminClient
+    ) async throws(ToolError) {
+        (self.client, self.passwords) = (client, passwords)
         let (status, servers) = (try await client.call(API.status), try await client.call(API.servers))
+        let primary = servers.servers.first { $0.name == servers.primary.server }
+        account = (Self.user(at: primary) ?? "", primary?.name ?? "")
+        let files = PasswordFiles(of: account.user, named: file, listed: listed)
+        (self.file, copies) = (files.updated.first ?? "", Array(files.updated.dropFirst()))
         guard status.hasRotation else {
             throw ToolError(
                 .failure, "rotate requires release \(FeatureLevel.seven.release) or newer on all nodes",
@@ -74,12 +82,16 @@ package struct RotateJob: PlannedJob {
             throw ToolError(.failure, "no server is registered", hint: "see kingbus-ctl upstream set and kingbus-ctl users passwd")
         }
         if passwords.contains(.servers) {
-            guard file != nil else {
+            guard !files.updated.isEmpty else {
                 throw ToolError(
                     .usage, "there is no file to save the new password in, and kingbus-ctl bypass needs that password",
                     hint: "specify a file with --password-file")
             }
             try await planServers(servers)
+            warnings += files.shared.map {
+                "\($0) keeps the old password of \(account.user), because another account uses that file; "
+                    + "set the password-file of the servers with \(account.user) to \(files.updated[0])"
+            }
         }
         if Set(passwords) == Set(Password.allCases), case let users = try await client.call(API.users).users, !users.isEmpty {
             let readers = users.map { ($0.name, $0.name == ClusterAccess.replicaUser ? replicaPasswordFile : nil) }
@@ -106,18 +118,18 @@ package struct RotateJob: PlannedJob {
         isUnfinished = !plan.behind.isEmpty
         let change =
             isUnfinished || access(pendingFile, F_OK) == 0
-            ? "finish the password change that is in progress" : "set a new password on the primary, and write it to \(file)"
+            ? "finish the password change that is in progress"
+            : "set a new password on the primary, and write it to \(Wording.list([file] + copies))"
         changes.append("\(Wording.list(plan.accounts)): \(change); the old password stops working")
-        func user(_ server: ServerStatus?) -> String? { server?.url.flatMap { try? MySQLURL(parsing: $0).user } }
-        let primary = servers.servers.first { $0.name == servers.primary.server }
-        account = (user(primary) ?? "", primary?.name ?? "")
-        let others = servers.servers.filter { user($0) != user(primary) }.map(\.name)
+        let others = servers.servers.filter { Self.user(at: $0) != account.user }.map(\.name)
         if !others.isEmpty { warnings.append("Kingbus uses a different account on \(Wording.list(others)); its password is not rotated") }
     }
 
+    private static func user(at server: ServerStatus?) -> String? { server?.url.flatMap { try? MySQLURL(parsing: $0).user } }
+
     package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool { try dialogue.allows(changes, warnings: warnings) }
 
-    /// - Returns: false if the old password of Kingbus's user still works, or the file does not have the new one.
+    /// - Returns: false if the old password of Kingbus's user still works, or a file does not have the new one.
     package func perform(in dialogue: Dialogue) async throws(ToolError) -> Bool {
         var (lines, changed, behind): ([String], [Password], [String]) = ([], [], [])
         var isDone = true
@@ -125,7 +137,8 @@ package struct RotateJob: PlannedJob {
             behind = try await changeAtServers()
             // The run may have finished the change of a colleague.
             let hasPassword = try await age(of: file) == .present
-            isDone = behind.isEmpty && hasPassword
+            let failures = hasPassword ? try updateCopies() : copies.map { "\($0) does not have the new password" }
+            isDone = behind.isEmpty && hasPassword && failures.isEmpty
             let advice =
                 hasPassword
                 ? "share \(file) with the other operators"
@@ -136,6 +149,7 @@ package struct RotateJob: PlannedJob {
                     ? "the Kingbus account has a new password on all servers; kingbus-ctl bypass needs it, so \(advice)"
                     : "the old password still works, because the new one has not reached \(Wording.list(behind)); "
                         + "when it has, run: kingbus-ctl rotate servers")
+            lines += failures
         }
         if passwords.contains(.replicas) {
             let late = try await client.requestWithRetries(API.changeReplicaPassword, NoParameters()).decoded().behind
@@ -166,7 +180,11 @@ package struct RotateJob: PlannedJob {
             try TextFile.write((request.password ?? "") + "\n", to: pendingFile, mode: 0o600)
         }
         var answer = try await client.requestWithRetries(API.changeServerPassword, request).decoded()
-        if let password = request.password { try save(password) }
+        if let password = request.password {
+            try save(password)
+            // The run may be interrupted after the old password has stopped working. It reports the failures at its end.
+            _ = try updateCopies()
+        }
         let deadline = Deadline(after: Self.replicationTime, pollingEvery: .milliseconds(500))
         while !answer.behind.isEmpty, await deadline.pause() {
             answer = try await client.requestWithRetries(API.changeServerPassword, request).decoded()
@@ -182,6 +200,19 @@ package struct RotateJob: PlannedJob {
     }
 
     private func isReading() async throws(ToolError) -> Bool { try await client.call(API.status).upstream.state == .running }
+
+    /// Copies the password from ``file``. A file that cannot be written does not stop the others.
+    ///
+    /// - Returns: a line for each file that still has the old password.
+    private func updateCopies() throws(ToolError) -> [String] {
+        let password = try SecretFile.read(file)
+        return copies.filter { (try? SecretFile.read($0)) != password }.compactMap { copy in
+            do throws(ToolError) { try TextFile.write(password + "\n", to: copy, mode: 0o600) } catch {
+                return "\(copy) does not have the new password; copy \(file) there (\(error))"
+            }
+            return nil
+        }
+    }
 
     /// Replaces the password in its file, and in the `user.sql` of `init` beside it.
     private func save(_ password: String) throws(ToolError) {
