@@ -156,7 +156,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
     /// Whether commits at the primary wait for an ACK, or will as soon as the cluster has caught up. The nodes need their connections before that.
     package var isAwaited: Bool { openPrimary.flatMap(watch.lastAnswer) != nil }
 
-    /// Whether SHOW REPLICAS at the primary lacks this node. Each new standby of another node takes the cluster's row, and removes it when it ends.
+    /// Whether SHOW REPLICAS at the primary lacks this node. The standby of a follower before release 0.9.0 takes the cluster's row.
     package var isUnlisted: Bool {
         guard let readers = openPrimary.flatMap({ watch.answers[$0] })?.facts.readers else { return false }
         let serverID = committed.snapshot.state.serverID

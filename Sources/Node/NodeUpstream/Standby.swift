@@ -161,7 +161,10 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
 
     private func connect(to candidate: Int, at target: Upstream.Target) {
         let upstream = upstream
-        let handler = upstream.makeHandler(target, upstream.ours(upstream.committed.snapshot.state), for: .standby) { _ in
+        var ours = upstream.ours(upstream.committed.snapshot.state)
+        // All nodes have one server_id, and so one row in SHOW REPLICAS. A follower would take it from the leader, and remove it when it stops.
+        ours.registersStandby = upstream.status.state == .running
+        let handler = upstream.makeHandler(target, ours, for: .standby) { _ in
             // No answer of a server can cause this call: a connection with this purpose never begins a dump by itself.
             preconditionFailure("a standby is told what to dump when it begins")
         }

@@ -25,6 +25,8 @@ package struct UpstreamPreparation {
         var heartbeatNanoseconds: UInt64
         /// The address at which clients connect to this node, for the upstream's SHOW REPLICAS.
         var address: HostPort?
+        /// Whether a ``Purpose/standby`` registers as a replica.
+        var registersStandby: Bool = true
         /// The `server_uuid` of each replica that is connected to a node of this cluster.
         var followers: Set<String> = []
         /// Servers from which Kingbus does not pull until a person allows it.
@@ -239,7 +241,7 @@ package struct UpstreamPreparation {
         if step == .roles { return roles != .empty }
         return switch purpose {
         case .dump: wasStandby && (step == .variables || step == .register) || step == .semiSync && facts.semiSync == nil
-        case .standby: [.heartbeat, .checksum, .semiSync].contains(step)
+        case .standby: [.heartbeat, .checksum, .semiSync].contains(step) || step == .register && !ours.registersStandby
         case .probe: step != .done && step.rawValue > Step.executed.rawValue
         case .wake: step == .register
         case .compare: step != .done && step.rawValue > Step.checksum.rawValue

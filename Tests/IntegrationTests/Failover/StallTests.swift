@@ -260,19 +260,23 @@ extension IntegrationTests {
             }
         }
 
-        @Test("SHOW REPLICAS at the primary names the leader again after a follower has restarted and died")
+        @Test("SHOW REPLICAS at the primary names the leader while a follower restarts and dies")
         func listedNode() async throws {
             let site = try await Site.forFailover(count: 1)
             let leader = try await site.cluster.waitForLeader()
             let follower = site.cluster.others(than: leader.name)[0]
+            func ports() async throws -> [String] { try await site.primary.query("SHOW REPLICAS").map { $0[2] } }
+            try await eventually("the leader in SHOW REPLICAS") { try await ports() == ["\(leader.mysqlPort)"] }
             await follower.kill()
             try await follower.start()
-            try await site.waitFor("its standby", { try await follower.report() }) { !$0.alerts.contains { $0.code == "no_standby" } }
+            try await follower.waitToReport("its standby") { $0.upstream.semiSync && $0.alerts.isEmpty }
+            #expect(try await ports() == ["\(leader.mysqlPort)"])
             await follower.kill()
-            try await eventually("a running node in SHOW REPLICAS") {
-                let ports = try await site.primary.query("SHOW REPLICAS").map { $0[2] }
-                return site.cluster.running.contains { ports == ["\($0.mysqlPort)"] }
-            }
+            #expect(try await ports() == ["\(leader.mysqlPort)"])
+
+            try await follower.start()
+            try await site.cluster.transferLeadership(to: follower.name)
+            try await eventually("the new leader in SHOW REPLICAS") { try await ports() == ["\(follower.mysqlPort)"] }
         }
     }
 }
