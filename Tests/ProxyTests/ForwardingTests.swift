@@ -1,3 +1,4 @@
+import ClusterAPI
 import NIOCore
 import Synchronization
 import TestSupport
@@ -96,7 +97,9 @@ import Testing
         let db1 = try await ScriptedServer("db1")
         let port = try await TestedPort(to: db1, limit: 1)
         let first = try await port.connect(expecting: "db1")
+        #expect(port.switchboard.refusals.isEmpty)
         #expect(try await port.refusal() == "1040 kingbus-ctl proxy: too many connections: the proxy's open files limit allows 1")
+        #expect(port.switchboard.refusals == [RoutingQuery.Sender.itself: 1040])
         try await db1.accepted[0].channel.close()
         try await first.channel.close()
         try await port.waitForClients(0)

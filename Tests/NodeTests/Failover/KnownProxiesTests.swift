@@ -33,6 +33,15 @@ import Testing
         #expect(other.alerts(at: start).isEmpty)
     }
 
+    @Test func `a proxy at its limit of open files is an alert that names the limit`() {
+        let node = KnownProxies()
+        var full = sender(1)
+        full.refusals = [RoutingQuery.Sender.itself: 1040]
+        node.note(full, epoch: 4, at: start)
+        #expect(node.alerts(at: start).map(\.code) == ["proxy_refused"])
+        #expect(node.alerts(at: start).allSatisfy { $0.message.hasSuffix("limit of open files") && $0.hint.hasPrefix("Raise LimitNOFILE") })
+    }
+
     @Test func `a farewell to one node reaches the others, and a delayed report does not undo it`() {
         let (reached, other) = (KnownProxies(), KnownProxies())
         other.note(sender(1), epoch: 4, at: start)

@@ -1,3 +1,5 @@
+import ClusterAPI
+import MySQLWire
 import NIOCore
 import Synchronization
 
@@ -36,7 +38,7 @@ final class Switchboard: Sendable {
     /// The number of clients, including those that wait.
     var count: Int { state.withLock { $0.connections.count } }
 
-    /// The codes of the errors that servers have just sent instead of a greeting, by the server's name.
+    /// The codes of the errors that servers have just sent instead of a greeting, by the server's name; also that of this proxy.
     var refusals: [String: UInt16] { state.withLock { $0.refusals }.filter { .now() - $0.value.at < Self.refusalTime }.mapValues(\.code) }
 
     func follow(_ directions: Directions) {
@@ -84,7 +86,10 @@ final class Switchboard: Sendable {
     /// - Returns: false if the limit is reached.
     func add(_ connection: ForwardedConnection) -> Bool {
         state.withLock { state in
-            guard state.connections.count < limit else { return false }
+            guard state.connections.count < limit else {
+                state.refusals[RoutingQuery.Sender.itself] = (ErrorCode.tooManyConnections.rawValue, .now())
+                return false
+            }
             state.connections[ObjectIdentifier(connection)] = connection
             // It was accepted just before its port was closed.
             guard state.directions.isStopping else { return true }

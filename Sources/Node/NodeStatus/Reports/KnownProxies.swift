@@ -78,20 +78,26 @@ package final class KnownProxies: Sendable {
 
     func alerts(at now: NIODeadline = .now()) -> [AlertAnswer] { silenceAlerts(at: now) + refusalAlerts(at: now) }
 
-    /// One for each proxy to which a server sends an error instead of a greeting.
+    /// One for each proxy to which a server sends an error instead of a greeting, or which has no open file left for a client.
     private func refusalAlerts(at now: NIODeadline) -> [AlertAnswer] {
         recent(at: now).filter { !$0.sender.isStopping && now - $0.at < Self.maxSilence }.compactMap { entry in
             guard let refusals = entry.sender.refusals?.sorted(by: { $0.key < $1.key }), !refusals.isEmpty else { return nil }
             let causes = refusals.map { Self.cause(of: ErrorCode(rawValue: $0.value), at: $0.key) }
             return AlertAnswer(
                 code: .proxyRefused, subject: entry.sender.name,
-                message: "connections from the proxy \(entry.sender.name) are refused: \(causes.map(\.text).joined(separator: "; "))",
+                message: "connections through the proxy \(entry.sender.name) are refused: \(causes.map(\.text).joined(separator: "; "))",
                 hint: causes.map(\.hint).joined(separator: " "))
         }
     }
 
     private static func cause(of code: ErrorCode, at server: String) -> (text: String, hint: String) {
-        switch code {
+        guard server != RoutingQuery.Sender.itself else {
+            return (
+                "the proxy has reached its limit of open files",
+                "Raise LimitNOFILE for the proxy and restart it, or use smaller pools. Each client needs two open files."
+            )
+        }
+        return switch code {
         case .hostBlocked:
             ("\(server) has blocked the proxy's host (max_connect_errors)", ConnectErrors.remedy.hint(at: server))
         case .tooManyConnections: ("\(server) has too many connections", "Raise max_connections on \(server), or use smaller pools.")

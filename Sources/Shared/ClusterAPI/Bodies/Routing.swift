@@ -59,6 +59,8 @@ package struct RoutingQuery: Hashable, Sendable {
         package static let maxNameBytes: Int = 128
         /// The most ``refusals``.
         package static let maxRefusals: Int = 4
+        /// The key in ``refusals`` for the clients that the proxy itself refuses. No server can have this name, and it sorts before them all.
+        package static let itself: String = "(proxy)"
 
         /// Its machine and its port for writers, as in `app1:6446`, in visible ASCII characters.
         package var name: String
