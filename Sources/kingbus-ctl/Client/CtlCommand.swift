@@ -133,6 +133,9 @@ extension CtlCommand {
     /// Prints a warning on stderr, unless the log level hides it.
     func warn(_ message: String) { LogLevel.warning.logLine(message, tool: "kingbus-ctl", threshold: connection.logLevel) }
 
+    /// Prints on stderr what the command waits for. With `--output json`, stderr has only the error.
+    func reportProgress(_ message: String) { if connection.output == .table { report(message) } }
+
     /// Prints on stderr what the command is doing, unless the log level hides it.
     func report(_ message: String) { LogLevel.notice.logLine(message, tool: "kingbus-ctl", threshold: connection.logLevel) }
 }

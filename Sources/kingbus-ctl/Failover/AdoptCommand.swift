@@ -36,13 +36,13 @@ struct AdoptCommand: CtlCommand {
         let deadline = ContinuousClock.now + (timeout?.duration ?? .seconds(60))
         let answer = try await client.request(API.adoptServer(name))
         var progress = FailoverProgress(epoch: try answer.decoded().epoch, beganAt: .now)
-        let primary = try await progress.waitForPrimary(client, answer.endpoint, until: deadline)
+        let primary = try await progress.waitForPrimary(client, answer.endpoint, until: deadline, report: reportProgress)
         guard primary.name == name else {
             throw ToolError(
                 .failure, "\(primary.name) is the primary instead of \(name), because another server was selected in the meantime",
                 hint: "kingbus-ctl servers list shows its problems")
         }
-        try await FailoverProgress.waitForWrites(to: name, client, until: deadline)
+        try await FailoverProgress.waitForWrites(to: name, client, until: deadline, report: reportProgress)
         try print(try await client.request(API.primary)) { "\(name) is the primary\n" }
         return .success
     }

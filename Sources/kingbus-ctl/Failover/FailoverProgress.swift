@@ -14,12 +14,19 @@ struct FailoverProgress {
     /// A node may not know of the request yet. If the primary is still the same after this time, the change was aborted.
     private static let startTimeout = Duration.seconds(3)
 
+    /// A usual change is over within this time, and needs no report of its steps.
+    private static let quietTime: Duration = .seconds(3)
+
     /// The epoch of the primary that is to be left.
     let epoch: UInt64
     let beganAt: ContinuousClock.Instant
     private var hasBegun = false
     /// What the change last waited for.
     private var waitedFor: String?
+    /// The last ``waitedFor`` that was reported to the user.
+    private var reported: String?
+    /// Whether the leader has given the change up.
+    private(set) var isAborted: Bool = false
 
     private var reason: String { waitedFor.map { "it waited for \($0)" } ?? "the former primary is still in use" }
 
@@ -36,6 +43,7 @@ struct FailoverProgress {
             let problems = answer.servers.first { $0.name == primary.server }?.codedProblems ?? []
             // The server's last answer may be from before it was opened again.
             let causes = problems.filter { $0.code != .advice && $0.code != .primaryReadOnly }.map(\.text)
+            isAborted = true
             return .aborted(primary: primary.server ?? "the former primary", problems: causes)
         }
         hasBegun = true
@@ -43,6 +51,12 @@ struct FailoverProgress {
         let isMoment = primary.step == .leaving && answer.waitsFor == primary.server && waitedFor != nil
         if let waitsFor = answer.waitsFor, !isMoment { waitedFor = waitsFor }
         return .waiting(for: reason)
+    }
+
+    /// What a slow change waits for; nil if the user knows that already.
+    mutating func news(at now: ContinuousClock.Instant) -> String? {
+        guard now - beganAt >= Self.quietTime, let waitedFor, exchange(&reported, with: waitedFor) != waitedFor else { return nil }
+        return "waiting for \(waitedFor)"
     }
 
     /// The error for ``Outcome/aborted(primary:problems:)``.
@@ -77,7 +91,7 @@ extension FailoverProgress {
 
     /// - Parameter endpoint: the node that has accepted the request. Others may not know of it yet.
     mutating func waitForPrimary(
-        _ client: AdminClient, _ endpoint: String, until deadline: ContinuousClock.Instant
+        _ client: AdminClient, _ endpoint: String, until deadline: ContinuousClock.Instant, report: (String) -> Void
     ) async throws(ToolError) -> (name: String, epoch: UInt64) {
         while true {
             let answer = try await Self.ask(client, endpoint)
@@ -87,6 +101,7 @@ extension FailoverProgress {
                 let history = try? await client.request(API.history(limit: 20), from: answer.endpoint, within: .seconds(2)).decoded()
                 throw abortError(primary: name, problems: problems, history: history?.events ?? [])
             case .waiting(let reason):
+                if let line = news(at: .now) { report(line) }
                 guard .now < deadline else {
                     throw ToolError(
                         .timedOut, "no new primary has been promoted yet: \(reason)",
@@ -107,14 +122,26 @@ extension FailoverProgress {
     }
 
     /// Waits until one node reports that the server accepts writes. All nodes are asked, because each checks the server at other times.
+    ///
+    /// - Parameter isNew: false if the server was the primary before. No change is then under way that could bring it back.
     static func waitForWrites(
-        to name: String, _ client: AdminClient, until deadline: ContinuousClock.Instant
+        to name: String, isNew: Bool = true, _ client: AdminClient, until deadline: ContinuousClock.Instant, report: (String) -> Void
     ) async throws(ToolError) {
+        var reportTime: ContinuousClock.Instant? = .now + quietTime
         while true {
             for endpoint in client.endpoints {
                 if (try? await client.request(API.primaryCheck(name), from: endpoint, within: .seconds(1))) != nil { return }
             }
             guard .now < deadline else { break }
+            if let time = reportTime, .now >= time {
+                reportTime = nil
+                if !isNew, let servers = try? await client.call(API.servers).servers, isUnreached(name, among: servers) {
+                    var error = notWritable(name, among: servers)
+                    error.code = .failure
+                    throw error
+                }
+                report("waiting for \(name) to accept writes")
+            }
             try? await Task.sleep(for: Self.pollInterval)
         }
         for endpoint in client.endpoints {
@@ -124,9 +151,13 @@ extension FailoverProgress {
         throw notWritable(name, among: nil)
     }
 
+    private static func isUnreached(_ name: String, among servers: [ServerStatus]) -> Bool {
+        servers.first { $0.name == name }?.reachedBy.isEmpty == true
+    }
+
     /// - Parameter servers: nil if no node has listed them.
     static func notWritable(_ name: String, among servers: [ServerStatus]?) -> ToolError {
-        guard servers?.first(where: { $0.name == name })?.reachedBy.isEmpty == true else {
+        guard isUnreached(name, among: servers ?? []) else {
             return ToolError(
                 .timedOut, "\(name) is the primary, but does not accept writes yet", hint: "kingbus-ctl servers list shows its problems")
         }

@@ -24,7 +24,7 @@ struct PrimaryChangeOptions: ParsableArguments {
     @Flag(help: "Skip the prompt. It appears only on a terminal: for a forced failover, or if the change could harm the application.")
     var yes = false
 
-    @Flag(help: "Before a reboot: move the MySQL primary and the Kingbus leader to other hosts if they run on this host.")
+    @Flag(help: "Before a reboot: move the MySQL primary and the Kingbus leader off this host. Waits for long writes to finish.")
     var away = false
 
     @Option(
@@ -66,7 +66,7 @@ extension PrimaryChangeCommand {
         if wasAsked { begin = .now }
         if !force, let former = known.server, former != to {
             try await confirmRisks(at: former, lockouts: await lockouts(client, leaving: former), in: connection.dialogue) {
-                (try? await plan(client).writes) ?? []
+                ((try? await plan(client).writes) ?? []).filter { !options.away || !$0.blocksSwitchover }
             }
             // The primary may have failed while the prompt was open.
             if connection.dialogue.canAsk { try await checkPrimary(client) }
@@ -74,12 +74,9 @@ extension PrimaryChangeCommand {
         }
         var deadline = begin + (options.timeout?.duration ?? .seconds(60))
         let request = FailoverRequest(to: to, force: force ? true : nil, epoch: known.epoch)
-        let answer = try await send(request, client, until: &deadline)
-        let left = try answer.decoded().epoch
-        var progress = FailoverProgress(epoch: left, beganAt: .now)
-        let primary = try await progress.waitForPrimary(client, answer.endpoint, until: deadline)
-        try await FailoverProgress.waitForWrites(to: primary.name, client, until: deadline)
+        let (left, primary) = try await change(request, client, until: &deadline)
         let isChange = left >= known.epoch || known.server == nil
+        try await FailoverProgress.waitForWrites(to: primary.name, isNew: isChange, client, until: deadline, report: reportProgress)
         if let failure = FailoverProgress.failure(primary: primary.name, wanted: to, former: isChange ? known.server : nil) {
             throw failure
         }
@@ -94,6 +91,27 @@ extension PrimaryChangeCommand {
             StandardStreams.write(Array(text.utf8))
         }
         return outcome
+    }
+
+    /// Requests the change, and waits until another server is the primary.
+    ///
+    /// - Returns: also the epoch that was left.
+    private func change(_ request: FailoverRequest, _ client: AdminClient, until deadline: inout ContinuousClock.Instant)
+        async throws(ToolError) -> (left: UInt64, primary: (name: String, epoch: UInt64))
+    {
+        var wait: StatementWait? = options.away ? StatementWait(from: .now, until: deadline) : nil
+        while true {
+            try await wait?.run(report: reportProgress) { (try? await plan(client).writes) ?? [] }
+            let answer = try await send(request, client, until: &deadline)
+            let left = try answer.decoded().epoch
+            var progress = FailoverProgress(epoch: left, beganAt: .now)
+            do throws(ToolError) {
+                return (left, try await progress.waitForPrimary(client, answer.endpoint, until: deadline, report: reportProgress))
+            } catch {
+                guard progress.isAborted, wait?.beginAgain(at: .now) == true else { throw error }
+                reportProgress("\(error.message); trying once more")
+            }
+        }
     }
 
     /// Repeats the request while flow control lets the next primary catch up. The leader takes seconds for each such answer.
@@ -118,7 +136,7 @@ extension PrimaryChangeCommand {
         }
     }
 
-    /// Asks before a forced change, but only on a terminal, so that scripts need no `--yes`.
+    /// Asks before a forced change, but only on a terminal. Elsewhere, `--force` is the consent.
     ///
     /// - Parameters:
     ///   - primary: nil if there is none now.
@@ -148,7 +166,7 @@ extension PrimaryChangeCommand {
             for line in lockouts { warn(line) }
             return
         }
-        let sessions = await writes().map { "session \($0.id) of \($0.user) (\($0.statement ?? "a transaction"), \($0.seconds) s)" }
+        let sessions = await writes().map(\.summary)
         let risk = "These running writes on \(primary) would delay the switchover or be killed by it: \(sessions.joined(separator: ", "))"
         let risks = (sessions.isEmpty ? [] : [risk]) + lockouts
         if !risks.isEmpty { try dialogue.confirm(risks.joined(separator: "; ")) }
@@ -169,7 +187,7 @@ extension PrimaryChangeCommand {
         lockouts(among: (try? await client.call(API.status).alerts) ?? [], leaving: primary)
     }
 
-    private func plan(_ client: AdminClient) async throws(ToolError) -> FailoverPlan {
+    func plan(_ client: AdminClient) async throws(ToolError) -> FailoverPlan {
         var request = FailoverRequest(to: to, force: force ? true : nil)
         request.dryRun = true
         guard let plan = try await client.call(API.changePrimary, request).plan else {
