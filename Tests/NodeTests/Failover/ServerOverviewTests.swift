@@ -8,6 +8,7 @@ import Testing
 @testable import NodeAdmin
 @testable import NodeBase
 @testable import NodeFailover
+@testable import NodeOperations
 @testable import NodeStatus
 
 /// What is reported to people and load balancers about the registered servers.
@@ -48,6 +49,18 @@ import Testing
         #expect(answer.warningsBesidesRetention == ["a"])
         answer.warningCodes = ["no_retention", "of_a_newer_node"]
         #expect(answer.warningsBesidesRetention == ["retention"])
+    }
+
+    @Test func `the dry run of a failover says that a backup is killed, and that of a switchover does not`() {
+        var overview = ServerSamples.overview(seen: { $0["db2"].facts!.isLocked = true })
+        #expect(overview.lockWarning(at: "db2", isForced: true)?.contains("global read lock: the session that holds it") == true)
+        #expect(overview.lockWarning(at: "db2", isForced: false) == nil && overview.lockWarning(at: "db3", isForced: true) == nil)
+        overview.view.isPrimarySilent = true
+        #expect(overview.lockWarning(at: "db2", isForced: false) != nil)
+    }
+
+    @Test func `one errant transaction is counted in the singular`() {
+        #expect(["db1:1", "db1:1-2"].map { ServerSamples.set($0).errantCount } == ["1 errant transaction", "2 errant transactions"])
     }
 
     @Test func `transactions are compared with the log`() {

@@ -12,7 +12,7 @@ extension ObservedServer {
     package var isYetToBeOpened: Bool { isReadOnly && (!waitsForACK || hasSavedSwitch) }
 
     /// The lock that would delay its opening, with an article; nil if there is none.
-    var lock: String? { isLocked ? "a global read lock" : hasBackupLock ? "a backup lock" : nil }
+    package var lock: String? { isLocked ? "a global read lock" : hasBackupLock ? "a backup lock" : nil }
     var hasLock: Bool { isLocked || hasBackupLock }
 
     /// Whether Debian's package has started it with a temporary file that changes an account and shuts the server down. If the first

@@ -105,6 +105,15 @@ struct ErrantAPI: ErrantBackend {
 }
 
 extension ServerOverview {
+    /// - Throws: 409 if the server is known to accept writes.
+    func requireReadOnly(_ name: String) throws(AdminError) {
+        guard view[name].facts?.isReadOnly == false else { return }
+        throw AdminError(
+            .conflict, code: .serverWritable, message: "\(name) is writable",
+            hint: "If it is meant to be the primary, run kingbus-ctl servers adopt \(name). "
+                + "Otherwise run on \(name): SET GLOBAL super_read_only = ON.")
+    }
+
     /// The primary at which the GTIDs of a server can be covered now.
     ///
     /// - Throws: 409 with the reason.
@@ -117,12 +126,7 @@ extension ServerOverview {
                 hint: "kingbus-ctl servers list shows the progress.")
         }
         // Its clients may take it for the primary. An adoption would then leave out the covered transactions.
-        guard view[name].facts?.isReadOnly != false else {
-            throw AdminError(
-                .conflict, code: .serverWritable, message: "\(name) is writable",
-                hint: "If it is meant to be the primary, run kingbus-ctl servers adopt \(name). "
-                    + "Otherwise run on \(name): SET GLOBAL super_read_only = ON.")
-        }
+        try requireReadOnly(name)
         guard let primary = settings.openPrimary, settings.primary?.step == .open, view[primary.name].facts?.isReadOnly == false,
             view.isPulling
         else {

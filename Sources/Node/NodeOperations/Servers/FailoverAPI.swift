@@ -144,6 +144,9 @@ struct FailoverAPI: FailoverBackend {
     private func planFailover(_ request: FailoverRequest) async throws(AdminError) -> FailoverAnswer {
         let overview = observer.serverOverview()
         var plan = try overview.plan(for: request)
+        if let next = plan.next, let kill = overview.lockWarning(at: next, isForced: request.force == true) {
+            plan.warning = [plan.warning, kill].compactMap(\.self).joined(separator: "; ")
+        }
         // A forced change waits for no write.
         if request.force != true, let primary = overview.settings.openPrimary {
             do throws(NodeError) {
@@ -155,5 +158,13 @@ struct FailoverAPI: FailoverBackend {
         var answer = FailoverAnswer(epoch: overview.settings.primary?.epoch ?? 0)
         answer.plan = plan
         return answer
+    }
+}
+
+extension ServerOverview {
+    /// What a failover does to a backup at the next primary; nil if none runs there. A switchover kills no session.
+    func lockWarning(at name: String, isForced: Bool) -> String? {
+        guard isForced || settings.openPrimary == nil || view.isPrimarySilent, let lock = view[name].facts?.lock else { return nil }
+        return "\(name) has \(lock): the session that holds it would be killed, and its backup would fail"
     }
 }

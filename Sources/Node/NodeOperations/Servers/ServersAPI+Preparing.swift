@@ -60,8 +60,10 @@ extension ServersAPI: HandoverBackend {
             ReaderAnswer(serverUUID: $0.serverUUID.isEmpty ? nil : $0.serverUUID, warning: "\($0.risk(at: name)). \($0.advice)")
         }
         answer.changes = takeover.changes(isNew: admission.known == nil) + passwordChange
-        answer.warnings = takeover.warnings.map { "\(name): \($0)" }
-        answer.warningCodes = takeover.warnings.map { _ in HandoverAnswer.WarningCode.serverSettings.rawValue }
+        // Only a new server and a copy get durable settings.
+        let risks = takeover.warnings + (admission.known != nil && role != .copy ? Self.syncWarnings(inventory.facts) : [])
+        answer.warnings = risks.map { "\(name): \($0)" }
+        answer.warningCodes = risks.map { _ in HandoverAnswer.WarningCode.serverSettings.rawValue }
         if admission.known?.isLeaving == true { answer.changes.append("resume managing it") }
         if role == .replica, settings.failover.servers.isEmpty {
             try admission.checkSettings(takeover.expected, isFirst: false, serverIDs: [:])
@@ -129,6 +131,15 @@ extension ServersAPI: HandoverBackend {
     func requireLevel() async throws(AdminError) {
         guard await !proposer.waitForLevel(.six) else { return }
         throw AdminError(ClusterSettings.LevelError(name: "this", level: .six), observer.clusterView().obstacles(to: .six))
+    }
+
+    /// The risk at a registered server whose syncs an operator has relaxed, now or for its next start.
+    static func syncWarnings(_ facts: ObservedServer) -> [String] {
+        guard case let names = facts.relaxedSyncVariables, !names.isEmpty else { return [] }
+        return [
+            "it does not sync each commit, so it is suspect (it may be missing rows) after any crash; "
+                + "run on it: SET \(names.map { "PERSIST \($0) = 1" }.joined(separator: ", "))"
+        ]
     }
 
     /// What a person should know before the commits of the first server wait for the cluster.

@@ -115,6 +115,11 @@ struct ServersAPI: ServersBackend {
 
     func rejoinServer(_ name: String) async throws(AdminError) -> ServersAnswer {
         guard let server = committed.snapshot.state.settings.failover[name] else { throw .unknownServer(name) }
+        // Its clients could commit more before the rollback than the operator has agreed to discard.
+        if [.member, .held].contains(server.standing), committed.snapshot.state.settings.failover.primary?.server != name {
+            await failover.awaitNewAnswer(of: name)
+            try observer.serverOverview().requireReadOnly(name)
+        }
         // The attempt would only take the server away from its readers.
         if server.standing == .held, server.isHeldForOwnTransactions, let later = await failover.transactionAfterSurplus(of: server) {
             throw AdminError(
