@@ -67,9 +67,9 @@ extension Flashback {
     }
 
     private func job() throws -> UndoJob {
-        let dialogue = Dialogue(tool: "flashback", logLevel: logLevel, isDryRun: target.dryRun, isConfirmed: target.isConfirmed)
+        let dialogue = Dialogue(tool: "flashback", logLevel: logLevel, isDryRun: target.dryRun, isConfirmed: target.yes)
         var job = UndoJob(try engine(), inputs: inputs.isEmpty && target.wholeRows ? [target.url ?? ""] : inputs, dialogue: dialogue)
-        job.needsYes = target.wholeRows
+        job.needsWholePeriod = target.wholeRows
         job.target = target.settings
         job.repairSettings = target.repairSettings
         job.outputFile = outputFile

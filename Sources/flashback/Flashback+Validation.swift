@@ -95,7 +95,7 @@ extension Flashback {
         guard target.column.isEmpty || changes.isEmpty || changes.contains(.update) else {
             throw ValidationError("--column is only for updates; omit --type")
         }
-        guard !inputs.contains("-") || target.isConfirmed else {
+        guard !inputs.contains("-") || target.yes else {
             throw ValidationError("--repair cannot prompt while it reads the binlog from stdin; specify a file, or add --yes")
         }
     }

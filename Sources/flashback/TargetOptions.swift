@@ -55,7 +55,7 @@ struct TargetOptions: ParsableArguments {
                 + "any column. No list is shown."))
     var wholeRows = false
 
-    @Flag(help: "Do not prompt. --repair requires this without a terminal; --apply prompts only on a terminal.")
+    @Flag(help: "Do not prompt. Without a terminal, --repair and --apply require this.")
     var yes = false
 
     @Option(
@@ -84,8 +84,7 @@ struct TargetOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Alias for --repair URL --whole-rows. It requires an input, and prompts only on a terminal. With --on-conflict, it means "
-                + "--repair --yes.",
+            "Alias for --repair URL --whole-rows. It requires an input. With --on-conflict, it means --repair URL.",
             valueName: "URL"))
     var apply: String?
 
@@ -124,8 +123,6 @@ struct TargetOptions: ParsableArguments {
 
     /// The server's URL.
     var url: String? { repair ?? apply ?? verify }
-    /// Whether the work begins without a question. `--apply --on-conflict` means `--repair --yes`.
-    var isConfirmed: Bool { yes || apply != nil && mode == .repair }
 
     /// Nil without a server.
     var mode: UndoMode? {

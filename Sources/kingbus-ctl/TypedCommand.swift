@@ -53,7 +53,12 @@ struct TypedCommand {
     func parsed() throws -> any ParsableCommand {
         if let problem { throw ValidationError(problem) }
         if asksForFailoverHelp { throw CleanExit.message(FailoverCommand.Help.helpMessage()) }
-        return try KingbusCtl.command(from: arguments)
+        do { return try KingbusCtl.command(from: arguments) } catch {
+            // A script may give --yes to every command. It has no effect on a command that asks nothing.
+            guard let place = arguments.prefix(while: { $0 != "--" }).firstIndex(of: "--yes") else { throw error }
+            guard let command = try? KingbusCtl.command(from: Array(arguments[..<place] + arguments[(place + 1)...])) else { throw error }
+            return command
+        }
     }
 
     private var asksForFailoverHelp: Bool {

@@ -41,16 +41,13 @@ import Testing
     }
 
     @Test(arguments: [true, false], [true, false])
-    func `a forced failover and a rejoin ask only on a terminal, and not with --yes`(hasTerminal: Bool, yes: Bool) async throws {
+    func `a forced failover asks only on a terminal, and not with --yes`(hasTerminal: Bool, yes: Bool) async throws {
         let options: [String] = yes ? ["--yes"] : []
-        let dialogue = ScriptedUser(answers: hasTerminal ? ["n", "n"] : nil).dialogue()
+        let dialogue = ScriptedUser(answers: hasTerminal ? ["n"] : nil).dialogue()
         let forced = try FailoverCommand.Now.parse(["--force"] + options)
-        let rejoin = try ServersCommand.Rejoin.parse(["db1"] + options)
         let goesOn: Bool = yes || !hasTerminal
         let changes: Bool = (try? await forced.confirm(leaving: "db1", in: dialogue) { nil }) != nil
-        let rejoins: Bool = (try? rejoin.propose(in: dialogue)) == true
         #expect(changes == goesOn)
-        #expect(rejoins == goesOn)
         let asksIfPlanned = try await FailoverCommand.Now.parse(options).confirm(leaving: "db1", in: dialogue) { nil }
         #expect(!asksIfPlanned)
     }
@@ -105,6 +102,34 @@ import Testing
                 .waiting(for: "the former primary is still in use"), .waiting(for: "it waited for db2"), .waiting(for: "it waited for db2"),
                 .done("db2", epoch: 5),
             ])
+    }
+
+    @Test func `a slow change reports each thing that it waits for once`() {
+        let begin = ContinuousClock.now
+        var progress = FailoverProgress(epoch: 4, beganAt: begin)
+        let news: [String?] = [(1, "db2"), (4, "db2"), (5, "db2"), (6, "the hook")].map { (seconds: Int, reason: String) in
+            _ = progress.take(answer(.chosen, "db2", epoch: 5, waitsFor: reason), at: begin + .seconds(seconds))
+            return progress.news(at: begin + .seconds(seconds))
+        }
+        #expect(news == [nil, "waiting for db2", nil, "waiting for the hook"])
+    }
+
+    @Test func `a handover waits for a statement but not for an idle transaction, and makes no hopeless attempt`() {
+        let begin = ContinuousClock.now
+        var wait = StatementWait(from: begin, until: begin + .seconds(60))
+        func step(after seconds: Int, _ writes: LongWrite...) -> StatementWait.Step {
+            wait.step(with: writes, at: begin + .seconds(seconds))
+        }
+        let alter = LongWrite(id: 7, user: "app", seconds: 9, rows: 0, statement: "ALTER")
+        let idle = LongWrite(id: 8, user: "app", seconds: 90, rows: 5, statement: nil)
+        let young = LongWrite(id: 9, user: "app", seconds: 1, rows: 5, statement: "UPDATE")
+        #expect(step(after: 0) == .wait(for: nil))
+        #expect(step(after: 2, idle) == .proceed)
+        #expect(step(after: 49, idle, alter) == .wait(for: alter))
+        #expect(step(after: 50, alter) == .giveUp(alter))
+        #expect(step(after: 50, young) == .proceed)
+        let attempts: [Bool] = [5, 15].map { wait.beginAgain(at: begin + .seconds($0)) }
+        #expect(attempts == [true, false])
     }
 
     @Test("a change is aborted when the former primary is in use again")

@@ -191,11 +191,11 @@ import ToolArguments
         #expect(message.contains(advice) && !message.contains("secret"), "\(message)")
     }
 
-    @Test("--apply with --on-conflict is a repair that does not ask")
+    @Test("--apply with --on-conflict is a repair, and is not consent")
     func applyAsRepair() throws {
         let target = try Flashback.parse(["--apply", "mysql://a@db1", "--on-conflict", "skip", "--since", "-1m", "--part-rows", "all"])
             .target
-        #expect(target.mode == .repair && target.url == "mysql://a@db1" && target.isConfirmed && target.partRows?.count == nil)
+        #expect(target.mode == .repair && target.url == "mysql://a@db1" && !target.yes && target.partRows?.count == nil)
     }
 
     @Test("--help fits on a screen and a half and names real options; no example of --help-all is broken")

@@ -20,8 +20,10 @@ import Testing
         }
     }
 
-    @Test func `an apply needs no yes without a terminal, and none after the option`() throws {
-        for dialogue: Dialogue in [.scripted(), .scripted(answer: "y"), .scripted(answer: "n", isConfirmed: true)] {
+    @Test func `an apply needs the answer yes, or the option`() throws {
+        #expect(#expect(throws: ToolError.self) { try apply(in: .scripted()) }?.code == .usage)
+        #expect(server.commits.isEmpty)
+        for dialogue: Dialogue in [.scripted(isConfirmed: true), .scripted(answer: "y"), .scripted(answer: "n", isConfirmed: true)] {
             server.values = TableServer.wrong
             try apply(in: dialogue)
             #expect(server.values == TableServer.old)

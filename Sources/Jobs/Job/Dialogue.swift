@@ -95,7 +95,8 @@ package struct Dialogue: Sendable {
     ///
     /// - Parameters:
     ///   - change: what the job is about to do, as a sentence without a full stop.
-    ///   - needsYes: false for what a released command did without a question. It asks only if ``canAsk``.
+    ///   - needsYes: false only if the change discards no data and accepts no missing data, or if an option such as `--run` is the consent.
+    ///     It then asks only if ``canAsk``.
     /// - Throws: `usage` if `--yes` is needed and missing; `failure` if the user declines.
     package func allows(_ change: String, needsYes: Bool = true) throws(ToolError) -> Bool {
         if isDryRun {

@@ -36,8 +36,8 @@ package struct UndoJob {
     package var repairSettings = RepairSettings()
     /// Where a repair reads the log, in the place of its inputs; nil without `--cluster`.
     package var clusterLog: ClusterLog?
-    /// Whether ``UndoMode/apply`` needs `--yes` without a terminal, as a repair does.
-    package var needsYes = false
+    /// Whether ``UndoMode/apply`` with `--yes` refuses an input that begins after `--since`, as a repair does.
+    package var needsWholePeriod: Bool = false
     /// The file for SQL or a binlog; nil for stdout.
     package var outputFile: String?
     /// Whether ``UndoMode/check`` prints JSON.
@@ -103,7 +103,7 @@ package struct UndoJob {
     /// Checks, writes, applies or verifies.
     private func run(on server: Target?) throws(ToolError) -> Outcome {
         var undo = engine
-        let log: RepairLog? = if let server, needsYes, dialogue.isConfirmed { try RepairLog(of: self, on: server) } else { nil }
+        let log: RepairLog? = if let server, needsWholePeriod, dialogue.isConfirmed { try RepairLog(of: self, on: server) } else { nil }
         try log?.checkBeginning()
         if let server, mode == .apply { undo.runs = try RunProgress.all(on: server) }
         if let kept = try keptTransactions?() {
@@ -140,8 +140,7 @@ package struct UndoJob {
     private func apply(_ plan: Plan, _ undo: UndoEngine, on server: Target) throws(ToolError) -> Outcome {
         try announce(plan, undo)
         try undo.checkSelection()
-        var job = try ApplyJob(undo, plan, on: server, isDryRun: dialogue.isDryRun, logLine: logLine)
-        job.needsYes = needsYes
+        let job = try ApplyJob(undo, plan, on: server, isDryRun: dialogue.isDryRun, logLine: logLine)
         guard job.obstacles.isEmpty else { return refuse(job.obstacles) }
         if try job.propose(in: dialogue) { try job.perform(in: dialogue) }
         return .done

@@ -42,7 +42,7 @@ struct ConsumersCommand: AsyncParsableCommand {
             discussion: """
                 From now on, the cluster retains the log that the consumer has not read yet, up to --hold-bytes beyond the normal \
                 retention. If the consumer falls further behind, the log is purged even though the consumer still needs it, and \
-                kingbus-ctl status reports this.
+                kingbus-ctl status reports this. The command prompts for confirmation if it lowers the limit below the consumer's backlog.
 
                 EXAMPLES
                   kingbus-ctl consumers add cdc
@@ -51,6 +51,7 @@ struct ConsumersCommand: AsyncParsableCommand {
         )
 
         @OptionGroup var connection: ConnectionOptions
+        @OptionGroup var confirmation: Confirmation
 
         @Argument(help: "The user that the consumer logs in as.")
         var name: String
@@ -67,8 +68,24 @@ struct ConsumersCommand: AsyncParsableCommand {
                 """)
         var expandCompressed = false
 
+        /// What the user must confirm; nil if the new limit still covers the backlog of the consumer.
+        ///
+        /// - Parameter newestBytes: the size of the newest segment, which is never purged.
+        func risk(for consumer: ConsumerStatus, newestBytes: UInt64) -> String? {
+            guard let limit = holdBytes?.count, limit < consumer.holdBytes, consumer.behindBytes > max(limit, newestBytes) else {
+                return nil
+            }
+            return
+                "Lowers the limit of the consumer \(name.onOneLine) below the \(ByteAmount.text(consumer.behindBytes)) of log that it needs"
+        }
+
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             if let warning = holdBytes?.warning(asLimit: "--hold-bytes") { warn(warning) }
+            var change: String? = confirmation.dryRun ? "Retains the log for the consumer \(name.onOneLine)" : nil
+            if holdBytes != nil, let present = try await client.call(API.consumers).consumers.first(where: { $0.name == name }) {
+                change = risk(for: present, newestBytes: try await client.call(API.briefSegments).last?.bytes ?? 0) ?? change
+            }
+            if let change, try !connection.dialogue(with: confirmation).allows(change) { return .success }
             let addition = ConsumerAddition(name: name, holdBytes: holdBytes, expandCompressed: expandCompressed ? true : nil)
             let answer = try await client.request(API.addConsumer, addition)
             try print(answer) { () throws(ToolError) in

@@ -61,27 +61,36 @@ struct ServersCommand: AsyncParsableCommand {
 
         @OptionGroup var connection: ConnectionOptions
 
-        @Flag(help: "Do not ask for confirmation. The command prompts for a suspect server, and on a terminal for the primary.")
+        @Flag(
+            help:
+                "Do not ask for confirmation. The command asks for a suspect server and for the primary; without a terminal, these need --yes."
+        )
         var yes = false
 
         @Argument(help: "The server.")
         var name: String
+
+        /// What the user must confirm; nil for nothing.
+        static func risk(ofRemoving server: ServerStatus, isLast: Bool) -> String? {
+            let name = server.name
+            let risks: [String] = [
+                server.isSuspect == true
+                    ? "\(name) may be missing rows, and Kingbus forgets this when it is removed; add it again only with --clone" : nil,
+                isLast
+                    ? "Load balancers that poll the nodes will stop routing to \(name), and its commits will still wait for the cluster"
+                    : nil,
+            ].compactMap(\.self)
+            return risks.isEmpty ? nil : risks.joined(separator: ". ")
+        }
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let servers = try await client.call(API.servers).servers
             guard let server = servers.first(where: { $0.name == name }) else {
                 throw ToolError(.failure, "there is no server '\(name)'", hint: "kingbus-ctl servers list shows all servers")
             }
-            if server.isSuspect == true {
-                var dialogue = connection.dialogue
-                dialogue.isConfirmed = yes
-                _ = try dialogue.allows(
-                    "\(name) may be missing rows, and Kingbus forgets this when it is removed; add it again only with --clone")
-            }
-            if servers.count == 1, !yes, StandardStreams.hasTerminal {
-                try connection.dialogue.confirm(
-                    "Load balancers that poll the nodes will stop routing to \(name), and its commits will still wait for the cluster")
-            }
+            var dialogue = connection.dialogue
+            dialogue.isConfirmed = yes
+            if let risk = Self.risk(ofRemoving: server, isLast: servers.count == 1) { _ = try dialogue.allows(risk) }
             let notes = try await client.remove(server, isLast: servers.count == 1)
             try print(try await client.request(API.servers)) {
                 "\(client.clusterName.map { "\($0): " } ?? "")\(name) removed\n" + notes.map { $0 + "\n" }.joined()
@@ -103,37 +112,33 @@ struct ServersCommand: AsyncParsableCommand {
 
                 EXAMPLES
                   kingbus-ctl servers rejoin db1
+                  kingbus-ctl servers rejoin db1 --yes
                 """
         )
 
         @OptionGroup var connection: ConnectionOptions
-
-        @Flag(help: "Print what the command would do, without changing anything.")
-        var dryRun = false
-
-        @Flag(help: "Do not ask for confirmation. The command prompts only on a terminal.")
-        var yes = false
+        @OptionGroup var confirmation: Confirmation
 
         @Argument(help: "The server.")
         var name: String
 
-        /// Whether to go on. Scripts need no `--yes`.
+        /// Whether to go on.
         ///
-        /// - Throws: if a person declines.
+        /// - Throws: if the user declines, or cannot be asked.
         func propose(isSuspect: Bool = false, in dialogue: Dialogue) throws(ToolError) -> Bool {
             var dialogue = dialogue
-            (dialogue.isDryRun, dialogue.isConfirmed) = (dryRun, yes)
+            (dialogue.isDryRun, dialogue.isConfirmed) = (confirmation.dryRun, confirmation.yes)
             let change =
                 isSuspect
                 ? "Puts \(name) back in service, ALTHOUGH IT MAY BE MISSING ROWS. If it is also held (kept from replicating), "
                     + "rolls back its errant transactions"
                 : "If \(name) is held (kept from replicating), rolls back its errant transactions and resumes replication"
-            return try dialogue.allows(change, needsYes: false)
+            return try dialogue.allows(change)
         }
 
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
             let known = try await client.call(API.servers).servers.first { $0.name == name }
-            if dryRun, known == nil { throw ToolError(.failure, "no server '\(name)' is registered", apiCode: .unknownServer) }
+            if known == nil { throw ToolError(.failure, "no server '\(name)' is registered", apiCode: .unknownServer) }
             guard try propose(isSuspect: known?.isSuspect == true, in: connection.dialogue) else { return .success }
             let answer = try await client.request(API.rejoinServer(name))
             let server = try answer.decoded().servers.first { $0.name == name }

@@ -140,18 +140,29 @@ struct UpstreamCommand: AsyncParsableCommand {
         )
 
         @OptionGroup var connection: ConnectionOptions
+        @OptionGroup var confirmation: Confirmation
 
         @Option(help: ArgumentHelp("The transactions, as a GTID set.", valueName: "set"))
         var gtid: String
 
-        @Flag(help: "Accept the gap even if no upstream server reports the transactions as purged.")
+        @Flag(help: "Accept the gap even if no upstream server reports the transactions as purged. Needs no --yes.")
         var force = false
 
         func validate() throws {
             guard try !GTIDSet(typed: gtid).isEmpty else { throw ValidationError("--gtid is an empty set") }
         }
 
+        /// Whether to go on.
+        ///
+        /// - Throws: if the user declines, or cannot be asked.
+        func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
+            var dialogue = dialogue
+            (dialogue.isDryRun, dialogue.isConfirmed) = (confirmation.dryRun, confirmation.yes || force)
+            return try dialogue.allows("Skips \(Wording.brief(gtid)); the cluster log and its replicas will never get these transactions")
+        }
+
         func run(_ client: AdminClient) async throws(ToolError) -> CtlOutcome {
+            guard try propose(in: connection.dialogue) else { return .success }
             let answer = try await client.request(API.skipTransactions, UpstreamSkip(gtidSet: gtid.asTypedGTIDSet, force: force))
             try print(answer) { "skipped: \(gtid)\n" }
             return .success

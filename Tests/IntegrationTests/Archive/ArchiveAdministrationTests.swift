@@ -74,7 +74,7 @@ extension IntegrationTests {
             let objects = archived.place.files(containing: "/segments/")
             try await cluster.control("consumers", "add", "late", "--hold-bytes", "1GiB")
             #expect(try await cluster.control("archive", "purge", "--keep-bytes", "1", "--yes").contains("held back by the consumer late"))
-            try await cluster.control("consumers", "add", "late", "--hold-bytes", "1")
+            try await cluster.control("consumers", "add", "late", "--hold-bytes", "1", "--yes")
             #expect(try await cluster.control("archive", "purge", "--keep-bytes", "1", "--dry-run").hasPrefix("would purge"))
             let limited = #"{"keep_bytes":1,"below_index":1}"#
             try await eventually("a purge that its limit keeps from deleting anything") {

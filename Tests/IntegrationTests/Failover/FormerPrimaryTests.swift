@@ -129,7 +129,7 @@ extension IntegrationTests.LongFailover {
         try await primary.start()
         try await servers.waitToHold("db1", because: "it was shut down while commits waited")
         #expect(try await primary.value("SELECT COUNT(*) FROM safe.t WHERE id = -1") == "1")
-        try await servers.cluster.control("servers", "rejoin", "db1")
+        try await servers.cluster.control("servers", "rejoin", "db1", "--yes")
         try await clients.write { try await clients.nextCommit(after: .now, notAt: "db1") }
         try await servers.expectAll(clients)
         #expect(try await primary.value("SELECT COUNT(*) FROM safe.t WHERE id = -1") == "0")

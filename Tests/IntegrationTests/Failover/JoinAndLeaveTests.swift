@@ -42,7 +42,7 @@ extension IntegrationTests {
         private func apply(_ site: Site) async throws -> String {
             let file = try writeFile(site)
             let plan = try await site.waitFor("a plan", { try await run(site, "apply", file, "--dry-run") }) { $0.status == .code(2) }
-            #expect(plan.text.contains("db1: enable semi-sync without a timeout") && plan.text.contains("log has no retention limit"))
+            #expect(plan.text.contains("db1: enable semi-sync without a timeout") && !plan.text.contains("retention limit"))
             for (limit, isTooLarge) in [("1GiB", false), ("900000GiB", true)] {
                 let text = try String(contentsOfFile: file, encoding: .utf8) + "\nretain-bytes: \(limit)\n"
                 let limited = try await run(site, "apply", try site.folder.write(text, to: "limited.yaml"), "--dry-run")
@@ -178,7 +178,7 @@ extension IntegrationTests {
                 let result = try await site.cluster.tryControl(["attach", root] + options, environment: ["MYSQL_PWD": ""])
                 #expect(result.status == .code(code) && result.errors.contains("carry its server_id"), "\(options): \(result.errors)")
             }
-            try await site.insist("servers", "remove", "db1")
+            try await site.insist("servers", "remove", "db1", "--yes")
             #expect(try await run(site, "servers", "add", "db1", root, "--yes").errors.contains("carry its own server_id"))
 
             let password = site.folder.path("password")

@@ -68,7 +68,7 @@ extension Site {
         let registered = try? await currentPrimary()
         let password = try folder.writePrivate(account.password, to: "password")
         let order = [registered ?? "db1"] + names.filter { $0 != registered ?? "db1" }
-        if registered != nil { for name in order.reversed() { try await cluster.control("servers", "remove", name) } }
+        if registered != nil { for name in order.reversed() { try await cluster.control("servers", "remove", name, "--yes") } }
         for name in order { try await insist("servers", "add", name, url(of: name, user: account.name), "--password-file", password) }
         try await cluster.control("failover", "auto", "on")
         try await cluster.waitForLeader().waitToReport("the promise") { $0.upstream.semiSync }
@@ -137,7 +137,7 @@ extension Site {
             """)
         await self[name].kill()
         try await self[name].start()
-        try await cluster.control("servers", "rejoin", name)
+        try await cluster.control("servers", "rejoin", name, "--yes")
     }
 
     /// Kills the leader while it undoes the transactions that only a former primary has, and starts it again.

@@ -62,7 +62,7 @@ extension IntegrationTests.LongFailover {
         let advice = try #require(statements.first)
         #expect(try await former.value("SELECT @@event_scheduler") == "OFF")
         try await former.execute(String(advice))
-        try await servers.cluster.control("servers", "rejoin", "db1")
+        try await servers.cluster.control("servers", "rejoin", "db1", "--yes")
         try await servers.expectEqualServers()
         #expect(try await former.query(MySQLServer.guardedVariables) == [["ON", "0", "", "1"]])
     }

@@ -21,7 +21,8 @@ extension IntegrationTests {
             to url: String, _ arguments: [String], expecting code: Int32 = 0
         ) async throws -> CommandResult {
             let result = try await Command.run(
-                Repository.program("flashback"), ["--apply", url] + arguments, environment: ["MYSQL_PWD": nil, "HOME": "/nonexistent"],
+                Repository.program("flashback"), ["--yes", "--apply", url] + arguments,
+                environment: ["MYSQL_PWD": nil, "HOME": "/nonexistent"],
                 within: .seconds(300))
             if result.status != .code(code) { throw CommandFailed(description: "flashback ended with \(result.status): \(result.errors)") }
             return result
@@ -301,7 +302,7 @@ extension IntegrationTests {
                 let undone = try? await server.value("SELECT SUM(undone) FROM kingbus_flashback.progress")
                 let aim = (undone.flatMap { Int($0) } ?? 0) + 200
                 let process = try ChildProcess(
-                    Repository.program("flashback"), ["--apply", server.flashbackURL, file], environment: ["MYSQL_PWD": nil],
+                    Repository.program("flashback"), ["--yes", "--apply", server.flashbackURL, file], environment: ["MYSQL_PWD": nil],
                     standardError: folder.path("errors"))
                 // With longer pauses between the checks, a fast run could end before the next one.
                 try await eventually("\(aim) transactions to be undone, or all", pausingUpTo: .milliseconds(10)) {
@@ -357,7 +358,8 @@ extension IntegrationTests {
             let before = try await server.flashbackSums(of: ["log", "t"])
             let file = try await server.binlog(of: Self.manyChanges)
             let processes = try (0..<2).map { _ in
-                try ChildProcess(Repository.program("flashback"), ["--apply", server.flashbackURL, file], environment: ["MYSQL_PWD": nil])
+                try ChildProcess(
+                    Repository.program("flashback"), ["--yes", "--apply", server.flashbackURL, file], environment: ["MYSQL_PWD": nil])
             }
             var statuses: [ExitStatus] = []
             for process in processes { statuses.append(try await process.exit(within: .seconds(120))) }

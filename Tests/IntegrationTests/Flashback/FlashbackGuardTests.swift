@@ -50,7 +50,7 @@ private struct GuardBench {
     /// Returns the messages.
     @discardableResult
     private func apply(_ arguments: [String], _ code: Int32 = 0, place: SourceLocation = #_sourceLocation) async throws -> String {
-        let result = try await Command.flashback(["--apply", server.url] + arguments)
+        let result = try await Command.flashback(["--yes", "--apply", server.url] + arguments)
         #expect(result.status == .code(code), "\(result.errors)", sourceLocation: place)
         let rows = try await server.query("SELECT net, gross FROM g.t")
         #expect(rows == (code == 0 ? [["100", "119"]] : []), sourceLocation: place)

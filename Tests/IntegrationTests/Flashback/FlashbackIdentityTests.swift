@@ -23,7 +23,7 @@ extension IntegrationTests {
             #expect(open.status == .code(4) && open.errors.contains("--lower-case-table-names"), "\(open.errors)")
             let told = try await Self.flashback(["--lower-case-table-names", "1"] + input)
             #expect(told.text.contains("(`id`, `high`, `low`) VALUES (1, 2, 3)"), "\(told.text)\(told.errors)")
-            let applied = try await Self.flashback(["--apply", "mysql://root@127.0.0.1:\(server.port)"] + input)
+            let applied = try await Self.flashback(["--yes", "--apply", "mysql://root@127.0.0.1:\(server.port)"] + input)
             #expect(applied.status == .code(0), "\(applied.errors)")
             #expect(try await server.query("SELECT high, low FROM shop.items") == "2\t3\n")
         }
@@ -42,8 +42,8 @@ extension IntegrationTests {
                 UPDATE items SET amount = 9 WHERE id > 1; FLUSH BINARY LOGS
                 """)
             let input = ["mysql://root@127.0.0.1:\(server.port)", "--type", "insert,update,delete", server.binlog(2)]
-            for action in ["--verify", "--apply"] {
-                let result = try await Self.flashback([action] + input)
+            for action in [["--verify"], ["--yes", "--apply"]] {
+                let result = try await Self.flashback(action + input)
                 #expect(result.status == .code(0), "\(result.text)\(result.errors)")
             }
             #expect(try await server.query("SELECT id, amount FROM shop.items UNION ALL SELECT * FROM shop.spare") == "1\t1\n2\t2\n3\t3\n")

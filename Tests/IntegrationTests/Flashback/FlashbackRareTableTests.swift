@@ -69,7 +69,7 @@ private struct RareTableBench {
         }
         let selection = try await moving(from: Self.second, to: Self.summer)
         #expect(try await undo(by: "sql", ["--schema", server.url] + selection).errors.contains("a row needs two offsets"))
-        let applied = try await Command.flashback(["--apply", server.url] + selection)
+        let applied = try await Command.flashback(["--yes", "--apply", server.url] + selection)
         #expect(applied.status != .code(0) && applied.errors.contains("a row needs two offsets"), "\(applied.errors)")
         #expect(try await read(contents) == ["\(Self.summer)", "1"])
         #expect(try await undo(by: "binlog", selection).status == .code(0))

@@ -79,14 +79,14 @@ extension IntegrationTests {
             Example(command: "mysqlbinlog undo.binlog | mysql", leaves: 1),
             Example(
                 command: "flashback --verify mysql://reader@db1 --gtid UUID:23 binlog.000012", given: { try await $0.deleteOrder() },
-                prints: ["rows and keys of 1 transactions on "]),
+                prints: ["rows and keys of 1 transaction on "]),
             Example(
                 command: "flashback --repair mysql://admin@db1 --whole-rows --dry-run --gtid UUID:23",
-                prints: ["1 transactions can be undone"],
+                prints: ["1 transaction can be undone"],
                 leaves: 0),
             Example(
                 command: "flashback --repair mysql://admin@db1 --whole-rows --gtid UUID:23 --yes",
-                prints: ["1 transactions have been undone"],
+                prints: ["1 transaction has been undone"],
                 leaves: 1),
             Example(
                 command:

@@ -79,7 +79,9 @@ extension IntegrationTests {
                 $0.hasPrefix(#"{"feature_level":\#(FeatureLevel.supported.rawValue),"#)
             }
             let epoch = try await site.report().primary.epoch
-            for name in ["db2", "db1"] { try await site.insist("servers", "remove", name) }
+            try await site.insist("servers", "remove", "db2")
+            #expect(try await site.cluster.tryControl(["servers", "remove", "db1"]).status == .code(64))
+            try await site.insist("servers", "remove", "db1", "--yes")
             try await eventually("the proxy to know that") { proxy.log.contains("all clients are still sent to db1") }
             try await proxy.waitToLead(proxy.readers, to: "db1")
 

@@ -62,7 +62,7 @@ extension IntegrationTests {
                 try await site.waitToSuspect(name)
                 for role in ["primary", "replica"] { #expect(try await site.node.get("/v1/servers/\(name)/\(role)").status == 503) }
             }
-            for name in site.names { try await site.insist("servers", "rejoin", name) }
+            for name in site.names { try await site.insist("servers", "rejoin", name, "--yes") }
             try await eventually("a commit") { try await primary.query("REPLACE INTO safe.t VALUES (1, 0)", as: "app").isEmpty }
             try await site.expectEqualServers()
             for server in site.servers { #expect(try await server.value("SELECT COUNT(*) FROM safe.c") == "1") }
@@ -89,7 +89,7 @@ extension IntegrationTests {
             try await eventually("the refusal") { try await replica.replicaStatus().contains("replica lost the GTIDs \(gtids[0])") }
             try await site.waitToSuspect(replica.name)
             #expect(try await site.cluster.tryControl(["servers", "remove", replica.name]).status == .code(64))
-            try await site.insist("servers", "rejoin", replica.name)
+            try await site.insist("servers", "rejoin", replica.name, "--yes")
             #expect(try await replica.value("SELECT GTID_SUBSET('\(gtids[0])', @@gtid_purged)") == "1")
             try await primary.execute("INSERT INTO safe.t VALUES (1, 0)")
             try await site.expectEqualServers()

@@ -109,7 +109,7 @@ extension IntegrationTests {
                 try await Flashback.flashback(["--output", "binlog", "-o", output, file])
                 try await Mysqlbinlog.replay([output], into: server)
             }
-            try await expectUndone("--apply") { try await Flashback.flashback(["--apply", server.flashbackURL, $0]) }
+            try await expectUndone("--apply") { try await Flashback.flashback(["--yes", "--apply", server.flashbackURL, $0]) }
 
             let cascade = try await server.binlog(of: "DELETE FROM fb.parent")
             let refused = try await Command.run(Repository.program("flashback"), schema + [cascade])

@@ -87,10 +87,12 @@ extension RestoreRequest {
     private func forgetDrills(_ client: AdminClient?) async throws(ToolError) {
         guard let client else { throw ToolError(.usage, "--forget cannot be used with --from") }
         let name = selection(ignoresLetterCase: false).recordName
-        var isOfOne = !tables.isEmpty
-        if isOfOne { isOfOne = try await client.call(API.drill).selections != nil }
+        let present = try await client.call(API.drill)
+        let isOfOne = !tables.isEmpty && present.selections != nil
         let drills = isOfOne ? "the restore drills of \(name)" : "all restore drills"
-        guard try dialogue.allows("Removes the results of \(drills), and clears their alerts", needsYes: false) else { return }
+        let holdsLog = present.heldUntil != nil
+        let loss = holdsLog ? "; the log that is kept only for their backups is then purged" : ""
+        guard try dialogue.allows("Removes the results of \(drills), and clears their alerts\(loss)", needsYes: holdsLog) else { return }
         let answer = try await client.request(isOfOne ? API.forgetSelection(name) : API.forgetDrills)
         try dialogue.print(result: try answer.decoded()) {
             (answer.raw.changedCluster.map { "\($0): " } ?? "") + "Removed the results of \(drills).\n"

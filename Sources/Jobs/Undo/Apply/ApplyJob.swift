@@ -16,9 +16,6 @@ struct ApplyJob: PlannedJob {
     /// Why nothing can be undone; one line for each cause.
     private(set) var obstacles: [String] = []
 
-    /// Whether it needs `--yes` without a terminal. Under the name `--apply`, it does not.
-    var needsYes = false
-
     private var remainingCount: UInt64 { summary.transactionCount - min(undoneBefore, summary.transactionCount) }
 
     /// Asks the target about the tables and about earlier runs. It changes nothing.
@@ -50,14 +47,14 @@ struct ApplyJob: PlannedJob {
                 .notice,
                 summary.transactionCount == 0
                     ? "there is nothing to undo"
-                    : "all \(summary.transactionCount) transactions were already undone by run \(summary.run); to undo them again, "
-                        + "delete that run from \(target.progressTable)")
+                    : (summary.transactionCount == 1 ? "the transaction was" : "all \(summary.transactionCount) transactions were")
+                        + " already undone by run \(summary.run); to repeat the undo, delete that run from \(target.progressTable)")
             return false
         }
         if plan.undoneCount > 0 {
             logLine(
                 .notice,
-                "skipping the first \(plan.undoneCount) transactions, which were already undone according to \(target.progressTable)"
+                "skipping \(Wording.transactions(UInt64(plan.undoneCount))) at the beginning, already undone according to \(target.progressTable)"
             )
         }
         if undoneBefore > 0 {
@@ -75,12 +72,13 @@ struct ApplyJob: PlannedJob {
         }
         // The plan has only read, but its open transaction would block changes of the tables until the answer.
         if dialogue.asks { try target.query("ROLLBACK") }
-        return try dialogue.allows("Undoes \(remainingCount.counting("transaction")) on \(target.name)", needsYes: needsYes)
+        return try dialogue.allows("Undoes \(remainingCount.counting("transaction")) on \(target.name)")
     }
 
     func perform(in dialogue: Dialogue) throws(ToolError) {
         if dialogue.asks, target.isLogged { try target.checkIsPrimary() }
-        report(try undoTransactions(isDryRun: false), "have been undone on \(target.name)")
+        let count = try undoTransactions(isDryRun: false)
+        report(count, "\(count == 1 ? "has" : "have") been undone on \(target.name)")
     }
 
     /// - Parameter result: What became of the `count` transactions.
@@ -88,10 +86,10 @@ struct ApplyJob: PlannedJob {
         if count < remainingCount {
             logLine(
                 .notice,
-                "skipped \(remainingCount - count) transactions that other runs had already undone (see \(target.progressTable))"
+                "skipped \(Wording.transactions(remainingCount - count)) that other runs had already undone (see \(target.progressTable))"
             )
         }
-        logLine(.notice, "\(count) transactions \(result)")
+        logLine(.notice, "\(Wording.transactions(count)) \(result)")
         guard let change = plan.laterChange else { return }
         logLine(
             .warning,

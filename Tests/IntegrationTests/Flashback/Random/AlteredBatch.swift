@@ -226,7 +226,7 @@ struct AlteredBatch {
 
     /// Undoes the changes, unless a dry run stops.
     private func apply(_ tables: [AlteredCase], _ binlog: String) async throws -> Stop? {
-        let arguments = ["--apply", server.url] + zoneOptions + selection(tables, binlog)
+        let arguments = ["--yes", "--apply", server.url] + zoneOptions + selection(tables, binlog)
         let trial = try await Command.flashback(["--dry-run"] + arguments)
         guard trial.status == .code(0) else {
             let lastLine = trial.errors.split(separator: "\n").last { table(in: $0, among: tables) != nil }

@@ -37,7 +37,7 @@ struct RandomCaseRun {
             tally.noteExact(.redone)
         }
         if test.way == .apply {
-            guard try await flashback(.apply, ["--apply", server.url, binlog], into: &tally) else { return tally }
+            guard try await flashback(.apply, ["--yes", "--apply", server.url, binlog], into: &tally) else { return tally }
             try await expect(before, from: try await apply(try folder.write("", to: "nothing.sql")), "undone by --apply")
             tally.noteExact(.apply)
         } else if try await write(test.way, from: binlog, to: "undo.sql", into: &tally) {

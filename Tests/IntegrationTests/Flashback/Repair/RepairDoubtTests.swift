@@ -144,10 +144,10 @@ extension RepairedServer {
         let file = try #require(try mysql.binlogFiles.last)
         try await run("FLUSH BINARY LOGS")
         let missed = try await commit("UPDATE t SET price=0 WHERE id=2")
-        let errors = try await flashback(["--apply", url, "--until", "2099-01-01T00:00:00Z", file], expecting: 64)
+        let errors = try await flashback(["--yes", "--apply", url, "--until", "2099-01-01T00:00:00Z", file], expecting: 64)
         #expect(errors.contains("after the end of the inputs (first: \(missed))"), "\(errors)")
         try await expect("SELECT price FROM t", ["0", "0"])
-        #expect(try await flashback(["--apply", url, "--since", "2001-01-01T00:00:00Z", file]).contains("they are not undone"))
+        #expect(try await flashback(["--yes", "--apply", url, "--since", "2001-01-01T00:00:00Z", file]).contains("they are not undone"))
         try await expect("SELECT price FROM t", ["10", "0"])
     }
 

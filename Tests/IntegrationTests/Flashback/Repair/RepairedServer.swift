@@ -152,8 +152,8 @@ struct RepairedServer: Sendable {
         line: Int = #line
     ) async throws -> Outcome {
         let folder = try TemporaryFolder("repair")
-        var arguments = [mode.rawValue, url, "--gtid", gtids] + options
-        if mode == .repair { arguments += ["--yes", "--conflicts", folder.path("conflicts")] }
+        var arguments = [mode.rawValue, url, "--gtid", gtids, "--yes"] + options
+        if mode == .repair { arguments += ["--conflicts", folder.path("conflicts")] }
         if mode == .apply || input != nil { arguments.append(input ?? url) }
         let result = try await Command.run(Repository.program("flashback"), arguments, environment: Self.environment)
         let lines = folder.text("conflicts")
