@@ -13,6 +13,8 @@ enum Habit: CaseIterable, Sendable {
     case staleClients
     /// New clients keep coming while commits wait.
     case crowd
+    /// Requests arrive at a fixed rate, and all change one row.
+    case visitors
     /// It sends a transaction with thousands of rows when Kingbus stops answering.
     case bulk
     /// Each save sets `updated_at` and a version.

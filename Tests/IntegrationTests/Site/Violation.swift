@@ -9,6 +9,8 @@ struct Violation: Error, CustomStringConvertible {
         case noCommit = "healthy, but no commit ends"
         case silent = "healthy, but a server does not answer"
         case unannounced = "healthy before the fault, but writes do not come back without a person"
+        case needlessForce = "the failover demands --force, although no confirmed commit can be lost"
+        case failedRequests = "requests have failed while no fault was active"
         case unnamed = "no alert names the cause"
         case stuck = "the hints do not lead back to healthy"
         case refused = "a job cannot be done"

@@ -35,6 +35,13 @@ private enum KnownFaults {
         LifePlan(name: name, release: .v84, habits: habits, episodes: jobs.map { LifePlan.Episode(job: $0, person: person) })
     }
 
+    private static func busyPlan(_ name: String, _ faults: [LifeFault], tunings: [Tuning] = [], workloads: [Workload] = []) -> LifePlan {
+        var plan = plan(name, faults, [.visitors])
+        plan.tunings = tunings
+        plan.episodes[0].workloads = workloads
+        return plan
+    }
+
     /// Ordinary habits and jobs. With the programs of release 0.6.0 in `KINGBUS_BUILD`, they show that the judge can see.
     static let habits = [
         plan("habit of views", jobs: [.drill, .restoreTable, .lockAccount, .importDump], [.storedObjects]),
@@ -79,7 +86,7 @@ private enum KnownFaults {
         plan("adoption in maintenance", [.maintenance(nil), .promotion(adopts: true)]),
     ]
 
-    /// No commit ends.
+    /// No commit ends, or too few.
     static let outages = [
         plan("full primary", .fewConnections, .start, [.killedNodes], [.crowd]),
         plan("locked out", [.killedNodes], [.accountJob]),
@@ -91,6 +98,10 @@ private enum KnownFaults {
         plan("no checksums", .noChecksums, .start, [.killedNodes]),
         plan("old plugin", .oldPlugin, .start, kill, release: .v80),
         plan("installed old plugin", .installedOldPlugin, .start, cutOff, release: .v84),
+        busyPlan("shutdown with slow detection", [.shutDown(0)], tunings: [.detectAfter(seconds: 10)]),
+        busyPlan("shutdown with manual failover", [.shutDown(0)], tunings: [.manualFailover]),
+        busyPlan("batch with flow control", [], tunings: [.targetLag("10s")], workloads: [.batch]),
+        busyPlan("report and backup at a failover", kill, workloads: [.report, .backup]),
     ]
 
     /// A former primary has a surplus.

@@ -7,7 +7,7 @@ extension IntegrationTests {
         /// Those of the normal run, whose lives are short.
         private static let ordinarySeeds: [UInt64] = [11, 19]
 
-        @Test("nothing is lost, each pause has a name, healthy is true, and so is the exit code 0")
+        @Test("nothing is lost, no request fails without a fault, each pause has a name, healthy is true, and so is the exit code 0")
         func lives() async throws {
             let installed = try await LifePlan.installedReleases()
             let seeds = randomSeeds(longRunCount: 20, ordinary: Self.ordinarySeeds)
@@ -61,6 +61,22 @@ enum Lives {
         let plans = (1...60).map(Self.plan)
         #expect(Set(plans.flatMap(\.habits)) == Set(Habit.allCases))
         #expect(Set(plans.flatMap(\.episodes).compactMap(\.job)) == Set(LifeJob.allCases))
+    }
+
+    @Test("each combination of a tuning, a workload and a fault that has caused an outage is in a tenth of the lives or more")
+    func combinations() {
+        let plans = (1...500).map(Self.plan)
+        func share(_ matches: (LifePlan, LifePlan.Episode) -> Bool) -> Double {
+            Double(plans.count { plan in plan.episodes.contains { matches(plan, $0) } }) / Double(plans.count)
+        }
+        func endsPrimary(_ episode: LifePlan.Episode, by faults: LifeFault...) -> Bool {
+            episode.events.count == 1 && faults.contains(episode.events[0].fault) && episode.events[0].milliseconds == nil
+        }
+        #expect(share { $0.detectionTime > .seconds(8) && !$0.hasManualFailover && endsPrimary($1, by: .shutDown(0)) } >= 0.1)
+        #expect(share { $0.hasManualFailover && endsPrimary($1, by: .shutDown(0)) } >= 0.1)
+        #expect(share { $0.tunings.contains(.targetLag("10s")) && $0.maxConnections == 151 && $1.workloads.contains(.batch) } >= 0.1)
+        #expect(
+            share { $0.servers == 2 && $1.workloads.contains([.report, .backup]) && endsPrimary($1, by: .kill(0), .shutDown(0)) } >= 0.1)
     }
 
     @Test("a failed plan is shortened to the parts that it needs")

@@ -45,7 +45,7 @@ extension Life {
                 if try await site.run("SELECT @@read_only", on: server) == [["1"]] { return true }
                 return try await site.report().primary.server == server.name
             }
-        case .restartedProxy: try await site.proxy.whileDown(by: round % 2 == 0 ? SIGKILL : SIGTERM) {}
+        case .restartedProxy: try await restartProxy(by: round % 2 == 0 ? SIGKILL : SIGTERM)
         default: await habit.repeatOnce(at: site.servers, round: round, site.report)
         }
     }

@@ -27,7 +27,7 @@ struct Hosts: Sendable {
 /// Causes the faults of an episode, judges the writes meanwhile, and ends the faults.
 extension Life {
     /// How long the last fault lasts before the writes are judged. It is more than a primary may be silent.
-    private static let hold = Duration.seconds(4)
+    private var hold: Duration { plan.detectionTime + .seconds(1) }
     /// How long writes may then stay away. The manual has some seconds, on a quiet machine.
     private static let writeDeadline = Duration.seconds(20).ifQuiet
 
@@ -46,7 +46,7 @@ extension Life {
                 try await begun.wait()
             }
             // This is the length of the faults. The wait for the writes has its own deadline.
-            try await Task.sleep(for: Self.hold)
+            try await Task.sleep(for: hold)
             try await judgeWrites(arePromised: episode.promisesWrites(servers: plan.servers))
             try await judgeWayOut(in: episode, at: hosts)
             try await judgeMaintenance(in: episode, at: hosts)
@@ -59,7 +59,7 @@ extension Life {
     func strike(_ sequel: LifePlan.Sequel, notBefore settled: ContinuousClock.Instant) async throws {
         if sequel.waitsForHealth {
             try await onCall.followHints { $0?.isHealthy == true && settled < .now }
-            try await onCall.insist(on: "failover auto on")
+            try await onCall.resumeAutomaticFailover()
             try await onCall.followHints { $0?.isHealthy == true }
         } else {
             try? await eventually("a server to return", within: .seconds(8), pausingUpTo: .milliseconds(100)) {
@@ -76,7 +76,7 @@ extension Life {
         case .after(let milliseconds): try await Task.sleep(for: .milliseconds(milliseconds))
         case .atStep(let step):
             let steps = LifePlan.Event.steps.drop { $0 != step }
-            try? await eventually(step, within: .seconds(6), pausingUpTo: .milliseconds(20)) {
+            try? await eventually(step, within: plan.detectionTime + .seconds(3), pausingUpTo: .milliseconds(20)) {
                 let primary = try await site.report().primary
                 return steps.contains(primary.step) && (primary.step != "open" || primary.epoch > epoch)
             }
@@ -118,6 +118,7 @@ extension Life {
             guard began + Self.writeDeadline > .now else {
                 throw Violation(arePromised ? .unannounced : .unnamed, status?.complaints ?? "no status")
             }
+            if arePromised, let status { try await onCall.answerCallForFailover(in: status) }
             try await Task.sleep(for: .milliseconds(500))
         }
         site.journal.add("writes go on")

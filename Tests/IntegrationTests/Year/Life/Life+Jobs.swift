@@ -124,7 +124,7 @@ extension Life {
             // The colleague's commands and the proxy learn of the new node.
             try await Self.apply(at: site, as: person == .ann ? .bob : .ann)
             guard !site.isOlder else { return }
-            try await site.proxy.whileDown(by: SIGTERM) { try await site.installProxy() }
+            try await self.restartProxy(by: SIGTERM) { try await site.installProxy() }
         }
     }
 

@@ -7,7 +7,7 @@ import TestSupport
 actor Life {
     /// What a life has shown.
     struct Outcome: Sendable {
-        /// The life goes on after a job that cannot be done, or has a wrong result. Each other violation is its last one.
+        /// The life goes on after failed requests, and after a job that cannot be done or has a wrong result. Each other violation is its last one.
         var violations: [Violation] = []
         /// The codes of the alerts and refusals that the operator had to follow.
         var followed: [String] = []
@@ -18,6 +18,7 @@ actor Life {
     let site: YearSite
     let shop: YearShop
     let application: Application
+    let visitors: Visitors
     let judge: YearJudge
     let onCall: Operator
     /// The supervisors, cron, and the judge of pauses.
@@ -41,6 +42,7 @@ actor Life {
         plan = site.plan
         shop = YearShop(habits: plan.habits)
         application = Application(shop, at: site)
+        visitors = Visitors(of: application, maxConnections: plan.maxConnections)
         judge = YearJudge(site: site, application: application)
         onCall = Operator(judge)
     }
@@ -51,6 +53,7 @@ actor Life {
             site.state.withLock { $0.alertsOfPause = plan.alertsOfPause(in: nil) }
             try await makeSite()
             try await comeIn()
+            if plan.has(.visitors) { visitors.start() }
             meanwhile { [judge] in if let violation = await judge.watchPauses() { await self.record(violation) } }
             for episode in plan.episodes { try await live(episode) }
             try await leave()
@@ -58,6 +61,7 @@ actor Life {
             record(Violation(error, otherwise: .broken))
             _ = try? await site.shell("kingbus-ctl servers list", as: .ann, within: .seconds(10))
         }
+        judgeRequests()
         application.stop()
         for task in background { task.cancel() }
         await site.stop()
@@ -75,6 +79,8 @@ actor Life {
         violations.append(violation)
     }
 
+    private func judgeRequests() { if let violation = visitors.takeViolation() { record(violation) } }
+
     // MARK: - An episode
 
     private func live(_ episode: LifePlan.Episode) async throws {
@@ -82,19 +88,26 @@ actor Life {
         site.state.withLock { $0.alertsOfPause = plan.alertsOfPause(in: episode) }
         let (early, late) = (episode.changes.filter { !$0.isLate }, episode.changes.filter(\.isLate))
         if !early.isEmpty {
+            visitors.beginFault()
             try await make(early)
             try await onCall.reachHealth(notBefore: .now + Operator.noticeTime)
             site.endExcuses()
+            visitors.endFault()
+        }
+        if episode.workloads.contains(.batch) {
+            try await runBatch()
+            try await onCall.reachHealth()
         }
         let hosts = try await Hosts(of: site)
         if let leader = episode.leader { try await lead(from: hosts.node(leader)) }
         if episode.events.contains(where: { $0.fault == .kill(0, .restoreBackup) }) { try await copyData(of: hosts.server(1)) }
         let work = try await prepare(episode.job, for: episode.person)
+        if episode.interruptsWrites { visitors.beginFault() }
         try await make(late)
         let settled = ContinuousClock.now + (late.isEmpty ? .zero : Operator.noticeTime)
 
         async let first = Self.attempt(work, isDisturbed: !episode.events.isEmpty)
-        try await strike(episode, at: hosts)
+        try await withReaders(episode.workloads, on: hosts.server(1)) { try await strike(episode, at: hosts) }
         var failure = await first
         if let sequel = episode.sequel, failure == nil { try await strike(sequel, notBefore: settled) }
         // Only a fault excuses a failed job. One that was interrupted can leave alerts, whose remedy is to run it again.
@@ -109,11 +122,20 @@ actor Life {
         if let failure { record(failure) }
         try await onCall.reachHealth(notBefore: settled)
         site.endExcuses()
-        if episode.events.contains(where: { $0.fault == .restart || $0.fault.isRequest }) {
-            try await onCall.insist(on: "failover auto on")
-        }
+        if episode.interruptsWrites { visitors.endFault() }
+        if episode.events.contains(where: { $0.fault == .restart || $0.fault.isRequest }) { try await onCall.resumeAutomaticFailover() }
         if failure == nil { do { try await work?.check() } catch { record(Violation(error, otherwise: .untrue)) } }
+        judgeRequests()
         if plan.has(.olderRelease), episode.job == .upgrade { startCron() }
+    }
+
+    /// Requests may fail until the new proxy has served one.
+    func restartProxy(by signal: Int32, whileDown body: () async throws -> Void = {}) async throws {
+        visitors.beginFault()
+        defer { visitors.endFault() }
+        try await site.proxy.whileDown(by: signal, body)
+        let released = ContinuousClock.now
+        try await eventually("a commit through the new proxy") { application.hasCommitted(after: released) }
     }
 
     private static func attempt(_ work: Work?, isDisturbed: Bool) async -> Violation? {

@@ -67,7 +67,28 @@ actor Operator {
         return answer?.error ?? RefusedRequest(code: "failure", message: result.errors, hint: "")
     }
 
+    /// Enables automatic failover again, unless the site runs without it.
+    func resumeAutomaticFailover() async throws { if !site.plan.hasManualFailover { try await insist(on: "failover auto on") } }
+
     // MARK: - Alerts
+
+    /// Runs the `failover` command of an alert if the site has manual failover. Call it only during faults that put no confirmed commit at risk.
+    ///
+    /// - Throws: `Violation` if Kingbus keeps demanding `--force` for an unreachable primary, with either kind of failover.
+    func answerCallForFailover(in status: NodeReport) async throws {
+        for alert in status.alerts where ["primary_gone", "primary_closed", "server_suspect"].contains(alert.code) {
+            guard let command = alert.advice.failoverCommand, let since = standing[alert.advice] else { continue }
+            if alert.code == "primary_gone", command.contains("--force") {
+                if since + Self.reactionTime.alternative < .now { throw Violation(.needlessForce, "\(alert.message) -> \(alert.hint)") }
+                continue
+            }
+            let hint = Hint("", "Run kingbus-ctl \(command).")
+            guard site.plan.hasManualFailover, since + Self.reactionTime.steps < .now, attempts[hint, default: 0] < Self.maxAttempts
+            else { continue }
+            try await follow(hint, code: alert.code, message: alert.message)
+            standing = [:]
+        }
+    }
 
     /// Follows hints until the status is healthy and the judge agrees.
     ///
@@ -183,6 +204,14 @@ actor Operator {
 extension Hint {
     /// The steps, and then each alternative.
     fileprivate var ways: [[Step]] { (steps.isEmpty ? [] : [steps]) + alternatives.map { [$0] } }
+
+    /// The command that promotes another server; nil if the hint has none.
+    fileprivate var failoverCommand: String? {
+        for case .control(let command) in steps + alternatives where command == "failover" || command.hasPrefix("failover --") {
+            return command
+        }
+        return nil
+    }
 }
 
 extension NodeReport.Alert {

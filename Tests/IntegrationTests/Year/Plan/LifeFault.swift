@@ -111,4 +111,17 @@ enum LifeJob: CaseIterable, Sendable {
 
     /// Whether it is a cause of trouble by itself, and gets no fault.
     var isMistake: Bool { [.stopUpstream, .lockAccount, .resetBinlog, .importDump, .bulkLoad].contains(self) }
+
+    /// Whether requests of the application may fail during it, even without a fault.
+    var interruptsWrites: Bool { isMistake || self == .switchover || self == .bypass }
+}
+
+/// Ordinary work on the databases beside that of the application. It is not a fault.
+enum Workload: CaseIterable, Sendable {
+    /// Transactions that are quick on the primary and slow on the replicas. They come before the faults, at the peak of ``Habit/visitors``.
+    case batch
+    /// A query on the replica of host 1, which lasts as long as the faults.
+    case report
+    /// The manual's mysqldump on the same replica.
+    case backup
 }

@@ -2,6 +2,9 @@ import TestSupport
 
 /// The same seed gives the same plan. A change of this file, or of a list from which it chooses, gives all seeds other plans.
 extension LifePlan {
+    /// The index of the episode with workloads. A short life ends before it.
+    private static let busyEpisode = 3
+
     /// - Parameters:
     ///   - installed: the releases that can be started. The newest takes the place of the others.
     ///   - count: the number of episodes. A shorter life is the beginning of a longer one.
@@ -9,10 +12,12 @@ extension LifePlan {
         var random = SeededGenerator(seed: seed)
         let wanted = Self.releases[Int(seed % UInt64(Self.releases.count))]
         self.init(name: "seed-\(seed)", release: installed.contains(wanted) ? wanted : .newest, servers: random.oneIn(2) ? 3 : 2)
-        habits = Habit.allCases.filter { random.oneIn($0.rarity) }
+        habits = Habit.allCases.filter { $0 == .visitors || random.oneIn($0.rarity) }
         habits.removeAll { $0 == .taggedGTIDs && !wanted.hasTaggedGTIDs }
         // The older release has no key `tls`, and does not notice these neighbours.
         if has(.olderRelease) { habits.removeAll { [.clientCertificates, .unregisteredReplica].contains($0) } }
+        // It does not know all the keys of the tunings either.
+        if !has(.olderRelease) { tunings = Self.tunings(seed: seed) }
         for host in 0..<servers {
             settings += choose(ServerSetting.habits, at: host, isAtStart: true, using: &random)
         }
@@ -31,7 +36,14 @@ extension LifePlan {
             let fault = [LifeFault.kill(0), .powerLoss(0), .killedLeader][random.below(3)]
             episodes = [Episode(job: .upgrade, events: random.oneIn(2) ? [Event(fault: fault, start: .after(milliseconds: 3000))] : [])]
         }
-        while episodes.count < count { episodes.append(episode(job: random.below(5) < 3 ? jobs.removeFirst() : nil, using: &random)) }
+        while episodes.count < count {
+            if episodes.count == Self.busyEpisode {
+                episodes.append(episodeWithWorkloads(using: &random))
+            } else {
+                episodes.append(episode(job: random.below(5) < 3 ? jobs.removeFirst() : nil, using: &random))
+            }
+        }
+        removeUnsuitableLoad()
         // A job may leave something undone that only the next fault shows.
         for index in episodes.indices.dropFirst(3) where episodes[index].events.isEmpty {
             episodes[index].sequel = Sequel(fault: episodes[index].person == .ann ? .kill(0) : .killedLeader, waitsForHealth: true)
@@ -61,6 +73,26 @@ extension LifePlan {
             episode.changes[0].isLate = random.oneIn(3) && !(endsServer && episode.changes[0].setting.weakensCommits)
         }
         return episode
+    }
+
+    // MARK: - Load
+
+    /// Most of these episodes end the primary in an ordinary way. Among all other faults, that would seldom meet a certain tuning or workload.
+    private func episodeWithWorkloads(using random: inout SeededGenerator) -> Episode {
+        let readers: [[Workload]] = [[], [.report], [.backup], [.report, .backup], [.report, .backup]]
+        let workloads = (random.oneIn(2) ? [.batch] : []) + readers[random.below(readers.count)]
+        let fault = [.shutDown(0), .shutDown(0), .kill(0), failure(&random)][random.below(4)]
+        return Episode(workloads: workloads, events: [Event(fault: fault, milliseconds: fault.endsServer ? nil : fault.length(&random))])
+    }
+
+    /// Leaves out the load that MySQL itself would refuse at this site.
+    private mutating func removeUnsuitableLoad() {
+        let names = (settings + episodes.flatMap(\.changes)).map(\.setting.name)
+        let hasFewConnections = names.contains { [ServerSetting.fewConnections.name, ServerSetting.fewUserConnections.name].contains($0) }
+        // The batch is logged as statements.
+        let refusesBatch = names.contains(ServerSetting.onlyRowFormat.name)
+        if hasFewConnections { habits.removeAll { $0 == .visitors } }
+        for index in episodes.indices { episodes[index].workloads.removeAll { hasFewConnections || refusesBatch && $0 == .batch } }
     }
 
     // MARK: - Faults
@@ -134,6 +166,20 @@ extension LifePlan {
     }
 
     // MARK: - Settings
+
+    /// They have their own generator, so that another choice of values leaves the episodes of each seed as they are.
+    private static func tunings(seed: UInt64) -> [Tuning] {
+        var random = SeededGenerator(seed: ~seed)
+        let choices: [[Tuning?]] = [
+            // MySQL ends a binlog dump eight seconds after a shutdown has begun. Detection can take less time, or more.
+            [nil, nil, .detectAfter(seconds: 5), .detectAfter(seconds: 10), .detectAfter(seconds: 10)],
+            [nil, .targetLag("never"), .targetLag("2s"), .targetLag("10s"), .targetLag("10s"), .targetLag("10s")],
+            [nil, nil, .manualFailover],
+            // Below 100, the nodes keep fewer spare connections.
+            [nil, nil, nil, .maxConnections(80), .maxConnections(500)],
+        ]
+        return choices.compactMap { $0[random.below($0.count)] }
+    }
 
     /// - Returns: one change.
     private func choose(_ catalogue: [ServerSetting], at host: Int, isAtStart: Bool, using random: inout SeededGenerator) -> [Change] {

@@ -1,5 +1,5 @@
-/// A plan consists of *parts*: its habits and settings, and the job, the changes, the faults and the sequel of each episode. They have numbers in
-/// this order, from 0.
+/// A plan consists of *parts*: its habits, tunings and settings, and the job, the changes, the workloads, the faults and the sequel of each
+/// episode. They have numbers in this order, from 0.
 extension LifePlan {
     var parts: [Int] {
         var numbers: [Int] = []
@@ -22,14 +22,17 @@ extension LifePlan {
         }
         var plan = self
         plan.habits = keep(habits)
+        plan.tunings = keep(tunings)
         plan.settings = keep(settings)
         plan.episodes = episodes.compactMap { episode in
             var episode = episode
             episode.job = keep([episode.job].compactMap(\.self)).first
             episode.changes = keep(episode.changes)
+            episode.workloads = keep(episode.workloads).filter { $0 != .batch || plan.has(.visitors) }
             episode.events = keep(episode.events)
             episode.sequel = keep([episode.sequel].compactMap(\.self)).first
-            return episode.job == nil && episode.changes.isEmpty && episode.events.isEmpty && episode.sequel == nil ? nil : episode
+            let isEmpty = episode.changes.isEmpty && episode.workloads.isEmpty && episode.events.isEmpty
+            return isEmpty && episode.job == nil && episode.sequel == nil ? nil : episode
         }
         // The faults of the older release are known.
         if plan.episodes.first?.job != .upgrade { plan.habits.removeAll { $0 == .olderRelease } }

@@ -10,6 +10,7 @@ struct LifePlan: Sendable {
     var release = MySQLRelease.newest
     var servers = 2
     var habits: [Habit] = []
+    var tunings: [Tuning] = []
     /// What the servers have before Kingbus comes.
     var settings: [Change] = []
     var episodes: [Episode] = []
@@ -58,6 +59,7 @@ struct LifePlan: Sendable {
         var job: LifeJob?
         var person = Person.ann
         var changes: [Change] = []
+        var workloads: [Workload] = []
         /// The host whose node leads at first; nil for any.
         var leader: Int?
         var events: [Event] = []
@@ -86,7 +88,10 @@ enum Person: String, CaseIterable, Sendable { case ann, bob }
 extension LifePlan.Episode {
     private var faults: [LifeFault] { events.map(\.fault) }
 
-    /// Whether writes must come back without a person while the faults last.
+    /// Whether requests of the application may fail after the early changes have been dealt with.
+    var interruptsWrites: Bool { !events.isEmpty || sequel != nil || changes.contains(where: \.isLate) || job?.interruptsWrites == true }
+
+    /// Whether writes must come back while the faults last: without a person, or with manual failover by one command that accepts no loss.
     func promisesWrites(servers: Int) -> Bool {
         guard !changes.contains(where: \.isLate), job?.keepsFailover ?? true, servers == 3 || events.count < 2 else { return false }
         let failures = faults.map(\.failing).filter { !$0.isEmpty }
@@ -143,7 +148,8 @@ extension LifePlan.Episode {
 
 extension LifePlan: CustomStringConvertible {
     var description: String {
-        let site = ["MySQL \(release)", "\(servers) servers"] + habits.map { "\($0)" } + settings.map { "\($0)" }
+        var site = ["MySQL \(release)", "\(servers) servers"] + habits.map { "\($0)" }
+        site += tunings.map { "\($0)" } + settings.map { "\($0)" }
         return ([site.joined(separator: ", ")] + episodes.map { "\($0)" }).joined(separator: "\n    ")
     }
 }
@@ -154,7 +160,8 @@ extension LifePlan.Change: CustomStringConvertible {
 
 extension LifePlan.Episode: CustomStringConvertible {
     var description: String {
-        var parts = changes.map { "\($0)" } + (leader.map { ["leader \($0)"] } ?? []) + (job.map { ["\(person) does \($0)"] } ?? [])
+        var parts = changes.map { "\($0)" } + workloads.map { "\($0)" }
+        parts += (leader.map { ["leader \($0)"] } ?? []) + (job.map { ["\(person) does \($0)"] } ?? [])
         parts += events.map { "\($0.start) \($0.fault)" + ($0.milliseconds.map { " for \($0) ms" } ?? "") }
         if let sequel { parts.append("\(sequel.waitsForHealth ? "when healthy" : "then") \(sequel.fault)") }
         return parts.joined(separator: "; ").replacing(/IntegrationTests\.[\w.]+\./, with: "")

@@ -19,6 +19,8 @@ extension ServerSetting {
     static let quietErrorLog = variable("log_error_verbosity", "1")
     static let noAutocommit = variable("autocommit", "0")
     static let fewConnections = variable("max_connections", "25", at: .all)
+    static let fewUserConnections = variable("max_user_connections", "6")
+    static let onlyRowFormat = replication("CHANGE REPLICATION SOURCE TO REQUIRE_ROW_FORMAT = 1")
     static let offline = global("offline_mode", "ON")
     static let readLock = ServerSetting(name: "FLUSH TABLES WITH READ LOCK", action: .lock("FLUSH LOCAL TABLES WITH READ LOCK"))
     static let newPassword = ServerSetting(name: "a new password", place: .primary, action: .newPassword)
@@ -73,7 +75,7 @@ extension ServerSetting {
 
     private static let otherHazards: [ServerSetting] = [
         statement("RESET PERSIST"), global("super_read_only", "ON", at: .primary), global("transaction_read_only", "ON"),
-        global("sql_select_limit", "1"), variable("max_user_connections", "6"), variable("log_error_suppression_list", "MY-011145"),
+        global("sql_select_limit", "1"), fewUserConnections, variable("log_error_suppression_list", "MY-011145"),
         statement("REVOKE CONNECTION_ADMIN ON *.* FROM kingbus", at: .primary),
         // Kingbus cannot see an application's lock on one table of the primary.
         ServerSetting(name: "LOCK TABLES READ", place: .replica, action: .lock("LOCK TABLES shop.orders READ")),
@@ -113,7 +115,7 @@ extension ServerSetting {
         variable("replica_compressed_protocol", "ON"), variable("replica_net_timeout", "4"), option("skip_replica_start=ON"),
         variable("replica_transaction_retries", "0"), variable("replica_type_conversions", "ALL_NON_LOSSY"),
         option("plugin_load_add=semisync_replica.so", "rpl_semi_sync_replica_enabled=ON", at: .all),
-        replication("CHANGE REPLICATION SOURCE TO REQUIRE_ROW_FORMAT = 1"),
+        onlyRowFormat,
         replication("CHANGE REPLICATION SOURCE TO SOURCE_COMPRESSION_ALGORITHMS = 'zstd'"),
         replication("CHANGE REPLICATION SOURCE TO SOURCE_SSL = 1"),
     ]

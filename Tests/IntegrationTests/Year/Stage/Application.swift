@@ -78,6 +78,14 @@ final class Application: Sendable {
 
     func stop() { state.withLock { $0.isOver = true } }
 
+    var isOver: Bool { state.withLock { $0.isOver } }
+
+    /// Sends one request of ``Visitors`` in a new session. It blocks its thread.
+    func visit(within timeout: Duration) throws {
+        var session = try open(state.withLock { $0.writers }, within: timeout)
+        try commit(in: &session, isStale: false, within: timeout) { YearShop.visit($0, timeout: timeout) }
+    }
+
     /// Sends one transaction that has one more statement, and does not wait for its answer.
     func send(with statement: @escaping @Sendable (Int) -> String = { _ in "DO 0" }) {
         Thread.detachNewThread { self.commitOnce(within: .seconds(60), with: statement) }
@@ -103,7 +111,7 @@ final class Application: Sendable {
 
     private func repeatedly(_ work: @escaping @Sendable (Application) -> Void) {
         Thread.detachNewThread {
-            while !self.state.withLock({ $0.isOver }) {
+            while !self.isOver {
                 if self.isWorking { work(self) }
                 Thread.sleep(forTimeInterval: Self.interval)
             }
@@ -118,7 +126,7 @@ final class Application: Sendable {
     private func commitOnce(at server: Address? = nil, within deadline: Duration, with statement: (Int) -> String = { _ in "DO 0" }) {
         do {
             var session = try open(server ?? state.withLock { $0.writers }, within: deadline)
-            try commit(in: &session, isStale: server != nil, within: deadline, with: statement)
+            try commit(in: &session, isStale: server != nil, within: deadline) { shop.transaction($0, with: statement($0)) }
         } catch {}
     }
 
@@ -129,7 +137,7 @@ final class Application: Sendable {
             do {
                 var session = try open(address, within: .seconds(30))
                 while state.withLock({ !$0.isOver && $0.writers == address }) {
-                    if isWorking { try commit(in: &session, isStale: false, within: .seconds(30)) { _ in "DO 0" } }
+                    if isWorking { try commit(in: &session, isStale: false, within: .seconds(30)) { shop.transaction($0) } }
                     Thread.sleep(forTimeInterval: Self.interval)
                 }
                 return
@@ -137,8 +145,8 @@ final class Application: Sendable {
         }
     }
 
-    private func commit(in session: inout SQLSession, isStale: Bool, within deadline: Duration, with statement: (Int) -> String) throws {
-        let commit = try clients.commit(in: &session, within: deadline) { shop.transaction($0, with: statement($0)) }
+    private func commit(in session: inout SQLSession, isStale: Bool, within deadline: Duration, _ transaction: (Int) -> String) throws {
+        let commit = try clients.commit(in: &session, within: deadline, transaction)
         state.withLock { state in
             state.known.insert(commit.server)
             if !isStale { (state.lastCommit, state.lastSent) = (commit.reported, max(commit.sent, state.lastSent ?? commit.sent)) }

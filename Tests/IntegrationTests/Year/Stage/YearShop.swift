@@ -9,7 +9,7 @@ struct YearShop: Sendable {
         "shop.accounts": "id, balance", "shop.customers": "id, HEX(name)", "shop.addresses": "id, customer", "shop.letters": "id, address",
         "shop.roles": "person, role", "shop.marks": "colour, size", "shop.jobs": "id", "shop.heartbeat": "id, last",
         "shop.imports": "id", "shop.large": "id, LENGTH(body)", "shop.coupons": "id, HEX(note)", "crm.leads": "id", "crm.calls": "id",
-        "crm.offers": "id",
+        "crm.offers": "id", "shop.stock": "id, sold", "shop.totals": "id, runs",
     ]
 
     private static let items = 64
@@ -37,7 +37,8 @@ struct YearShop: Sendable {
             "shop.heartbeat (id INT PRIMARY KEY, last INT)", "shop.beats (id INT PRIMARY KEY AUTO_INCREMENT)",
             "shop.imports (id INT PRIMARY KEY) PARTITION BY HASH (id) PARTITIONS 2", "shop.large (id INT PRIMARY KEY, body MEDIUMBLOB)",
             "shop.coupons (id INT PRIMARY KEY, note VARCHAR(40) CHARACTER SET utf8mb4)", "crm.leads (id INT PRIMARY KEY)",
-            "crm.calls (id INT PRIMARY KEY)", "crm.offers (id INT PRIMARY KEY)",
+            "crm.calls (id INT PRIMARY KEY)", "crm.offers (id INT PRIMARY KEY)", "shop.stock (id INT PRIMARY KEY, sold INT)",
+            "shop.totals (id INT PRIMARY KEY, runs INT)",
         ]
         let rows = [
             "items VALUES " + Self.rows(Self.items) { "\($0), \($0 + 10), 0, 0, JSON_OBJECT('last', 0), NOW(6)" },
@@ -47,6 +48,7 @@ struct YearShop: Sendable {
             "letters VALUES " + Self.rows(Self.regulars) { "\($0), \($0)" },
             "roles VALUES " + Self.rows(Self.regulars) { "\($0), 'buyer'" }, "coupons VALUES " + Self.rows(5) { "\($0), 'grüße 🎁'" },
             "large VALUES " + Self.rows(habits.contains(.largeTable) ? 20_000 : 100) { "\($0), REPEAT('x', 100)" },
+            "stock VALUES (1, 0)", "totals VALUES (1, 0)",
         ]
         let start = """
             SET sql_require_primary_key = OFF, sql_generate_invisible_primary_key = OFF, default_storage_engine = InnoDB;
@@ -143,10 +145,30 @@ struct YearShop: Sendable {
     /// The statement of ``Habit/bulk``.
     static func bulk(_ number: Int) -> String { "INSERT INTO shop.imports VALUES " + rows(4000) { "\(number * 4000 + $0)" } }
 
+    /// The transaction of ``Habit/visitors``. It waits for a lock as long as its client does, whatever the server's settings.
+    static func visit(_ number: Int, timeout: Duration) -> String {
+        """
+        SET innodb_lock_wait_timeout = \(timeout.components.seconds), lock_wait_timeout = \(timeout.components.seconds); BEGIN;
+        INSERT INTO shop.orders (id, kind) VALUES (\(number), 'visitors'); INSERT INTO diary.notes VALUES (\(number));
+        UPDATE shop.stock SET sold = sold + 1 WHERE id = 1; COMMIT
+        """
+    }
+
+    // MARK: - Workloads
+
+    /// ``Workload/batch`` takes a replica 20 seconds, as changes of a table without a key can. It sleeps there, and so needs no processor.
+    static let batch =
+        "SET binlog_format = STATEMENT"
+        + String(repeating: "; UPDATE shop.totals SET runs = runs + 1 + SLEEP(0.4 * @@GLOBAL.read_only) WHERE id = 1", count: 50)
+
+    /// ``Workload/report`` keeps a table open that each transaction changes.
+    static let report = "SELECT SLEEP(900) FROM shop.orders LIMIT 1"
+
     // MARK: - The model
 
-    /// Selects the items and accounts that are not what the orders have made them.
+    /// Selects the stock, items and accounts that are not what the orders have made them.
     static let wrongRows = """
+        SELECT 'stock', id, sold FROM shop.stock WHERE sold <> (SELECT COUNT(*) FROM shop.orders WHERE kind = 'visitors') UNION ALL
         SELECT 'item', id, sold FROM shop.items i WHERE sold <> (SELECT COUNT(*) FROM shop.orders WHERE kind = 'saves' AND id % \(items) = i.id)
         UNION ALL SELECT 'account', id, balance FROM shop.accounts a WHERE balance <> (
             SELECT 5 * IFNULL(SUM((id % \(accounts - 1) + 1 = a.id) - (id % \(accounts - 1) = a.id)), 0) FROM shop.orders WHERE kind = 'transfers')

@@ -41,7 +41,7 @@ extension YearSite {
         let (members, priority) = state.withLock { ($0.members, $0.priority) }
         var lines = [
             "cluster: shop", "nodes: [\(members.map { network.members[$0].address }.joined(separator: ", "))]", "retain-bytes: 1GiB",
-            "password-file: kingbus.password", "failover: {mode: auto, max-per-hour: 60}",
+            "password-file: kingbus.password",
             "users: {repl: {password-file: repl.password}, cdc: {password-file: repl.password}}",
             "servers:",
         ]
@@ -49,6 +49,7 @@ extension YearSite {
             let zone = plan.has(.zones) ? ", zone: \(index == 1 ? "west" : "east")" : ""
             lines.append("  \(server.name): {url: '\(url(of: server))', priority: \(server === servers.last ? priority : 100)\(zone)}")
         }
+        lines += plan.failoverLines
         if plan.has(.smallDisks) { lines.append("segment-size: 1MiB") }
         if plan.has(.archive) { lines.append("archive: {url: 'file://\(folder.path("archive"))', interval: 2s}") }
         if plan.has(.clientCertificates) {

@@ -69,7 +69,7 @@ final class YearSite: Sendable {
     init(_ plan: LifePlan) async throws {
         let folder = try TemporaryFolder("year")
         let network = try await NamespaceNetwork(members: Self.spareMachine + 1)
-        var lines = Self.commonLines
+        var lines = Self.commonLines + ["max_connections=\(plan.maxConnections)"]
         if plan.has(.clientCertificates) {
             try await Command.succeed("/usr/bin/env", ["-C", folder.path, "sh", "-ec", Self.certificates])
             lines += [("ca", "ca.pem"), ("cert", "db.pem"), ("key", "db.key")].map { "ssl_\($0)=\(folder.path($1))" }
