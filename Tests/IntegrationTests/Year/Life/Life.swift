@@ -42,7 +42,7 @@ actor Life {
         plan = site.plan
         shop = YearShop(habits: plan.habits)
         application = Application(shop, at: site)
-        visitors = Visitors(of: application, maxConnections: plan.maxConnections)
+        visitors = Visitors(of: application, at: site)
         judge = YearJudge(site: site, application: application)
         onCall = Operator(judge)
     }
@@ -97,6 +97,7 @@ actor Life {
         if episode.workloads.contains(.batch) {
             try await runBatch()
             try await onCall.reachHealth()
+            judgeRequests()
         }
         let hosts = try await Hosts(of: site)
         if let leader = episode.leader { try await lead(from: hosts.node(leader)) }

@@ -17,15 +17,17 @@ final class Visitors: Sendable {
     private static let timeout = Duration.seconds(20)
 
     private let application: Application
+    private let journal: Journal
     private let maxConnections: Double
     private let state: Mutex<State>
 
     /// No request arrives before ``start()``.
-    init(of application: Application, maxConnections: Int) {
+    init(of application: Application, at site: YearSite) {
         self.application = application
-        self.maxConnections = Double(maxConnections)
+        journal = site.journal
+        maxConnections = Double(site.plan.maxConnections)
         // The requests that wait during an outage take at most a quarter of the connections.
-        state = Mutex(State(perSecond: min(2, self.maxConnections / 4 / (Self.timeout / .seconds(1)))))
+        state = Mutex(State(perSecond: min(2, maxConnections / 4 / (Self.timeout / .seconds(1)))))
     }
 
     /// Requests arrive until the application stops, except while it pauses.
@@ -44,7 +46,11 @@ final class Visitors: Sendable {
             try application.visit(within: Self.timeout)
             state.withLock { $0.confirmed += 1 }
         } catch {
-            state.withLock { if $0.activeFaults == 0, $0.lastFaultEnd < sent { $0.failures.append("\(error)") } }
+            state.withLock { state in
+                guard state.activeFaults == 0, state.lastFaultEnd < sent else { return }
+                if state.failures.isEmpty { journal.add("the first request fails without a fault: \(error)") }
+                state.failures.append("\(error)")
+            }
         }
     }
 
