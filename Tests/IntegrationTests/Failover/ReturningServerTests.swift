@@ -57,6 +57,24 @@ extension IntegrationTests {
             #expect(refusal.status == .code(1) && refusal.errors.contains("that are empty on the other servers"), "\(refusal.errors)")
         }
 
+        @Test("a replica without a binlog that was only down rejoins by itself")
+        func withoutBinlog() async throws {
+            let site = try await Site.forFailover(count: 3)
+            let (db1, db3) = (site["db1"], site["db3"])
+            try await site.insist("servers", "add", "db3", site.url(of: "db3", user: site.account.name), "--priority", "0")
+            try await db3.stop()
+            site.link(to: "db1").cut()
+            async let lost = try? db1.query("INSERT INTO safe.t VALUES (-1, 0)", as: "app")
+            try await db1.waitForWaitingCommit()
+            try await site.expectWrites(at: "db2", after: [])
+            site.link(to: "db1").repair()
+            #expect(await lost == nil)
+            try await site.settleServers()
+            try await db3.restart(options: ["--log-replica-updates=OFF"])
+            try await site.waitForHealth()
+            try await site.expectEqualServers()
+        }
+
         @Test("a held former primary lets no ordinary client in, also after each restart")
         func heldFormerPrimary() async throws {
             let site = try await Site.forFailover()

@@ -188,9 +188,11 @@ package final class MySQLService: Sendable {
     /// - Parameter held: the server's transactions.
     func refusalForCovers(_ serverUUID: String, _ held: GTIDSet) -> DumpFailure? {
         guard let server = committed.snapshot.state.settings.failover.servers.first(where: { $0.serverUUID == serverUUID }),
-            !server.unchecked.intersection(held).isEmpty
+            !server.unchecked.isEmpty
         else { return nil }
-        return server.standing == .held ? .hasCoveredRows : .unchecked
+        guard server.unchecked.intersection(held).isEmpty else { return server.standing == .held ? .hasCoveredRows : .unchecked }
+        // With the priority 0, it may write no binlog. Nothing would show later that it has got only the empty transactions.
+        return server.priority == 0 ? .unchecked : nil
     }
 
     /// Call this if a replica has transactions that this node has not applied. The replica is served nevertheless, because the node may only lag. If

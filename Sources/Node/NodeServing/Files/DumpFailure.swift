@@ -80,9 +80,9 @@ struct DumpFailure: Error, CustomStringConvertible {
     static let hasSurplus = fatal(
         "This former primary has transactions that the cluster does not have. They must be rolled back before it can replicate.")
     static let hasCoveredRows = fatal("This server has transactions that were rolled back on another server. See kingbus-ctl status.")
-    /// The leader ends this within seconds if the replica has only the empty transactions.
+    /// The leader ends this within seconds if the replica lacks the original transactions.
     static let unchecked = elsewhere(
-        "This server may have transactions that were rolled back on another server, and Kingbus has yet to check its binlog.")
+        "This server may have transactions that were rolled back on another server, and Kingbus has yet to check it.")
     static let unknownFile = fatal("Could not find first log file name in binary log index file")
     /// Expanded events have other lengths than the file's. A reader that adds them up would save a wrong position, and later continue
     /// there.

@@ -515,7 +515,7 @@ extension ServerOverview {
         if let reason = server.reasonToCheck(facts) {
             return ServerAlert(
                 code: .serverUnsuitable, predicate: "is not used until Kingbus has checked its binlog; \(reason)\(failure(at: server))",
-                hint: "")
+                hint: "Kingbus checks it automatically, and retries after a failure.", needsCopy: !failure(at: server).isEmpty)
         }
         guard let channel = facts.channel else { return nil }
         if !channel.sourceUUID.isEmpty, channel.sourceUUID != clusterUUID {
