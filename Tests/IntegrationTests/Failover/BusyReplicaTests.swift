@@ -115,6 +115,6 @@ extension Site {
             $0 == "0"
         }
         #expect(try await self[name].query("SELECT id FROM safe.t") == ids)
-        try await self[name].query("INSERT INTO safe.t VALUES (1000, 0)", as: "app")
+        _ = try await self[name].query("INSERT INTO safe.t VALUES (1000, 0)", as: "app")
     }
 }

@@ -57,7 +57,7 @@ extension IntegrationTests {
             #expect(limit.flatMap { Int($0) }.map((40...43).contains) == true, "\(limit ?? "")")
             try await site.waitToPrint("switchover", "--to", "db1", "--dry-run")
             try await site.insist("switchover", "--to", "db1")
-            try await site.primary.query("INSERT INTO safe.t VALUES (1, 0)", as: "app")
+            _ = try await site.primary.query("INSERT INTO safe.t VALUES (1, 0)", as: "app")
         }
     }
 }
