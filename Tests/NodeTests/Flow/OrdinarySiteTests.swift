@@ -1,3 +1,5 @@
+import LogFormat
+import NIOCore
 import Testing
 
 @testable import NodeFailover
