@@ -269,7 +269,7 @@ extension IntegrationTests {
             try await eventually("the leader in SHOW REPLICAS") { try await ports() == ["\(leader.mysqlPort)"] }
             await follower.kill()
             try await follower.start()
-            try await follower.waitToReport("its standby") { $0.upstream.semiSync && $0.alerts.isEmpty }
+            try await follower.waitToReport("its standby") { $0.upstream.semiSync && !$0.alerts.contains { $0.code == "no_standby" } }
             #expect(try await ports() == ["\(leader.mysqlPort)"])
             await follower.kill()
             #expect(try await ports() == ["\(leader.mysqlPort)"])

@@ -124,10 +124,13 @@ package struct KnownClusters {
     /// would look like the keys of the old nodes.
     package func forgetIfDeleted(_ name: String) {
         guard let folder, let known = entry(of: name)?.file, case let keys = Self.keys(in: known), !keys.isEmpty,
-            keys.allSatisfy({ Glibc.access($0, F_OK) != 0 && errno == ENOENT })
+            keys.allSatisfy({ Self.directory(of: $0).map { Glibc.access($0, F_OK) != 0 && errno == ENOENT } == true })
         else { return }
         for suffix in ["yaml", "link"] { unlink("\(folder)/\(name).\(suffix)") }
     }
+
+    /// With a slash at its end; nil if the path has none.
+    private static func directory(of path: String) -> String? { path.lastIndex(of: "/").map { String(path[...$0]) } }
 
     /// The paths of the token and of the CA.
     private static func keys(in file: ConfigurationFile) -> [String] {
@@ -145,7 +148,7 @@ package struct KnownClusters {
         let path = "\(folder)/\(name).yaml"
         forgetIfDeleted(name)
         guard isAvailable(name, for: cluster, hasConnected: hasConnected) else {
-            let directory = file.map { TextFile.absolute($0) }.flatMap { path in path.lastIndex(of: "/").map { String(path[...$0]) } }
+            let directory = file.map(TextFile.absolute).flatMap(Self.directory(of:))
             return "-c \(name) keeps its nodes and keys, which are in \(self.path(of: name) ?? path); "
                 + "select this directory with -c \(ShellText.word(directory ?? "./\(name)"))"
         }
