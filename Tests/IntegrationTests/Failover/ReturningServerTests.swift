@@ -57,6 +57,23 @@ extension IntegrationTests {
             #expect(refusal.status == .code(1) && refusal.errors.contains("that are empty on the other servers"), "\(refusal.errors)")
         }
 
+        @Test("without its binlog, it can neither rejoin nor be added again")
+        func purgedBinlog() async throws {
+            let site = try await Self.rollBackWithoutReplicas()
+            try await Self.bringBack(site)
+            try await site.waitToHold("db3", because: "transactions whose GTIDs the other servers have as empty ones")
+            try await site["db3"].execute("FLUSH LOCAL BINARY LOGS")
+            let newest = try #require(try await site["db3"].query("SHOW BINARY LOGS").last?.first)
+            try await site["db3"].execute("PURGE BINARY LOGS TO '\(newest)'")
+            let password = try site.folder.writePrivate(site.account.password, to: "password")
+            let addition = ["servers", "add", "db3", site.url(of: "db3", user: site.account.name), "--password-file", password, "--yes"]
+            let rejoining = try await site.cluster.tryControl(["servers", "rejoin", "db3", "--yes"])
+            #expect(rejoining.status == .code(1) && rejoining.errors.contains("its binlog no longer has"), "\(rejoining.errors)")
+            try await site.insist("servers", "remove", "db3")
+            let adding = try await site.cluster.tryControl(addition)
+            #expect(adding.status == .code(1) && adding.errors.contains("its binlog no longer has them"), "\(adding.errors)")
+        }
+
         @Test("a replica without a binlog that was only down rejoins by itself")
         func withoutBinlog() async throws {
             let site = try await Site.forFailover(count: 3)

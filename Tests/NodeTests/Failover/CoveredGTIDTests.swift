@@ -58,6 +58,17 @@ import Testing
         #expect(settings.failover.covered(besides: ServerSamples.uuid("db1")).isEmpty)
     }
 
+    @Test func `the mark of a removed server stays until it is registered again`() throws {
+        var settings = Self.settings()
+        var server = try #require(settings.failover["db3"])
+        _ = settings.unregister("db3")
+        #expect(settings.failover.uncheckedAtRemoved == [server.serverUUID: Self.rolledBack])
+        #expect(try ClusterSettings(decoding: settings.encoded().span.bytes) == settings)
+        server.unchecked = GTIDSet()
+        settings.register(server, at: 2)
+        #expect(settings.failover.uncheckedAtRemoved.isEmpty)
+    }
+
     @Test(arguments: [("db1:1-10", true), ("db1:1-11", false)])
     func `a marked server is used only while it lacks these GTIDs`(executed: String, isUsed: Bool) throws {
         var view = ServerSamples.overview(seen: ServerSamples.replaced).view

@@ -9,7 +9,8 @@ import NIOCore
 extension FailoverSimulation {
     /// The last member is upgraded, and a person uses what that allows.
     func upgrade() {
-        settings.featureLevel = hasUnsyncedServer || losesServers || hasLeaks ? .nine : chance(80) || hasBypasses ? .seven : .five
+        settings.raiseFeatureLevel(
+            to: hasLeaks ? .nine : hasUnsyncedServer || losesServers ? .eight : chance(80) || hasBypasses ? .seven : .five)
         let crossesZones = settings.featureLevel < .six || chance(70)
         let (zones, detectSeconds) = (servers.map { _ in ["", "east", "east", "west"][Int(draw(0...3))] }, chance(30) ? draw(4...8) : 3)
         let times: [FailoverPolicy.RefusalTime] = [.usual, .usual, .unset, .never, .after(milliseconds: draw(50...2000))]

@@ -29,30 +29,34 @@ extension FailoverSettings {
     /// The GTIDs whose transactions were rolled back or accepted at other servers than the one with this `server_uuid`.
     package func covered(besides serverUUID: String) -> GTIDSet { covered.subtracting(covers[serverUUID] ?? GTIDSet()) }
 
-    private enum CoverTag { static let serverUUID: UInt16 = 1, gtids: UInt16 = 2 }
+    private enum CoverTag { static let serverUUID: UInt16 = 1, gtids: UInt16 = 2, unchecked: UInt16 = 3 }
 
     /// One record for each server, in a fixed order.
     func encodedCovers() -> [[UInt8]] {
-        covers.sorted { $0.key < $1.key }.map { serverUUID, gtids in
+        Set(covers.keys).union(uncheckedAtRemoved.keys).sorted().map { serverUUID in
             var writer = TaggedFieldWriter()
             writer.field(CoverTag.serverUUID, serverUUID)
-            writer.field(CoverTag.gtids, gtids.encoded())
+            if let gtids = covers[serverUUID] { writer.field(CoverTag.gtids, gtids.encoded()) }
+            if let gtids = uncheckedAtRemoved[serverUUID] { writer.field(CoverTag.unchecked, gtids.encoded()) }
             return writer.bytes
         }
     }
 
     /// Adds one record of ``encodedCovers()``.
     mutating func decodeCover(_ bytes: RawSpan) throws(CodecError) {
-        var (serverUUID, gtids) = ("", GTIDSet())
+        var serverUUID = ""
+        var gtids: GTIDSet?
+        var unchecked: GTIDSet?
         var fields = TaggedFieldReader(bytes)
         while let value = try fields.next() {
             switch fields.tag {
             case CoverTag.serverUUID: serverUUID = value.string
             case CoverTag.gtids: gtids = try GTIDSet(decoding: value)
+            case CoverTag.unchecked: unchecked = try GTIDSet(decoding: value)
             default: throw fields.unknownField()
             }
         }
-        covers[serverUUID] = gtids
+        (covers[serverUUID], uncheckedAtRemoved[serverUUID]) = (gtids, unchecked)
     }
 }
 

@@ -27,6 +27,8 @@ public struct FailoverSettings: Hashable, Sendable {
     /// By `server_uuid`: the transactions that were rolled back at that server, or that an operator has let it keep. The log has empty
     /// transactions with their GTIDs, or is about to get them. An entry stays after its server is removed.
     var covers: [String: GTIDSet] = [:]
+    /// By `server_uuid`: what was ``RegisteredServer/unchecked`` when that server was removed. No set is empty.
+    package internal(set) var uncheckedAtRemoved: [String: GTIDSet] = [:]
 
     package var policy = FailoverPolicy()
     /// Ordered by the server's name. One that has ended stays until a leader removes it, so use ``maintenance(of:at:)``.
@@ -225,6 +227,7 @@ extension ClusterSettings {
             server.unchecked = known.unchecked
             failover.update(server.name) { $0 = server }
         } else {
+            failover.uncheckedAtRemoved[server.serverUUID] = nil
             failover.servers.append(server)
             failover.servers.sort { $0.name < $1.name }
         }
@@ -256,15 +259,16 @@ extension ClusterSettings {
     /// - Returns: false if it is the primary or about to become it, and there are others.
     public mutating func unregister(_ name: String) -> Bool {
         guard mayUnregister(name) else { return false }
+        if let server = failover[name], !server.unchecked.isEmpty { failover.uncheckedAtRemoved[server.serverUUID] = server.unchecked }
         failover.servers.removeAll { $0.name == name }
         failover.endMaintenance { $0.server == name }
         guard failover.servers.isEmpty else { return true }
-        let (undone, covers, epoch) = (failover.undone, failover.covers, failover.epoch)
+        let old = failover
         failover = FailoverSettings()
         // Proxies and hooks refuse a lower epoch.
-        if featureLevel >= .seven { failover.retiredEpoch = epoch }
+        if featureLevel >= .seven { failover.retiredEpoch = old.epoch }
         // These transactions are still needed, because the server may be registered again, or be the upstream.
-        (failover.undone, failover.covers) = (undone, covers)
+        (failover.undone, failover.covers, failover.uncheckedAtRemoved) = (old.undone, old.covers, old.uncheckedAtRemoved)
         return true
     }
 

@@ -58,7 +58,12 @@ extension FailoverDecision {
 
     /// No server may ever use these GTIDs for other transactions. So the primary commits empty transactions with them.
     func cover(_ gtids: GTIDSet, of server: RegisteredServer) -> Action? {
-        guard canCover, let primary = view.settings.openPrimary else { return nil }
+        // After it has got the empty ones, only a replica's binlog could show that it never had the others.
+        let isCheckDue = view.settings.servers.contains { other in
+            other.standing == .member && other.name != server.name && !other.unchecked.intersection(gtids).isEmpty
+                && view[other.name].facts != nil && view[other.name].awaitsAnswer && !view[other.name].hasFailed
+        }
+        guard canCover, !isCheckDue, let primary = view.settings.openPrimary else { return nil }
         return .perform(.cover(gtids, of: server.name), on: primary.name)
     }
 

@@ -95,8 +95,10 @@ extension ServersAPI: HandoverBackend {
             try await proposer.change { $0.remember(inventory.record(of: takeover.tuning.map(\.name)), of: inventory.facts.serverUUID) }
         }
         if role == .copy { try await startSyncing(inventory, admission) }
-        // The nodes refuse a held server that has more than they have, as after a FLUSH. The copy has ended the reason for that.
-        if role == .copy, inventory.facts.hasUnfinishedCopy, settings.failover[name]?.standing ?? .member != .member {
+        // The nodes refuse a held server that has more than they have, as after a FLUSH, and one with unchecked GTIDs. The copy has ended the
+        // reason for that.
+        let isRefused = settings.failover[name].map { $0.standing != .member || !$0.unchecked.isEmpty } == true
+        if role == .copy, inventory.facts.hasUnfinishedCopy, isRefused {
             try await replace(with: admission.server, keepsMaintenance: true)
         }
         do throws(NodeError) { answer.failure = try await failover.perform(takeover, at: admission.server) } catch {
@@ -189,9 +191,16 @@ extension ServersAPI: HandoverBackend {
     private func checkCovers(at facts: ObservedServer, _ admission: ServerAdmission) async throws(AdminError) {
         var server = admission.server
         server.serverUUID = facts.serverUUID
+        let settings = committed.snapshot.state.settings.failover
+        if let unproved = settings.uncheckedAtRemoved[facts.serverUUID]?.intersection(facts.purged), !unproved.isEmpty {
+            throw .notAdded(
+                .ownTransactions,
+                "it may have the rows of transactions that are empty on the other servers, and its binlog no longer has them: "
+                    + unproved.brief,
+                hint: "Re-clone it with --clone.")
+        }
         // A copy of another server has these GTIDs without their binlog.
-        let covered = committed.snapshot.state.settings.failover.covered(besides: facts.serverUUID)
-            .intersection(facts.executed).subtracting(facts.purged)
+        let covered = settings.covered(besides: facts.serverUUID).intersection(facts.executed).subtracting(facts.purged)
         guard facts["log_bin"] == "ON", !covered.isEmpty else { return }
         let harmless = try await coveredTransactions.among(covered, at: facts.serverUUID) { [server] (gtids) async throws(AdminError) in
             do throws(NodeError) {
@@ -238,7 +247,7 @@ extension ServersAPI: HandoverBackend {
         }
         try admission.check(facts, settings, log: executed, serverIDs: serverIDs.filter { settings.failover[$0.key] != nil })
         guard isNewReplica else { return harmless }
-        try await checkCovers(at: inventory.facts, admission)
+        if !isCopy { try await checkCovers(at: inventory.facts, admission) }
         let copy = "Re-clone it with --clone."
         let purged = snapshot.purged.subtracting(facts.executed)
         // A replica of the cluster has its own alert, and may still have them in its relay log.

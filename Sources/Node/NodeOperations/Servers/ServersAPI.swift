@@ -122,20 +122,16 @@ struct ServersAPI: ServersBackend {
         }
         // The attempt would only take the server away from its readers.
         if server.standing == .held, server.isHeldForOwnTransactions, let later = await failover.transactionAfterSurplus(of: server) {
-            throw AdminError(
-                .conflict, code: .notUndoable,
-                message: "the errant transactions of \(name) cannot be rolled back: \(later) was committed later and may depend on them",
-                hint: "Re-clone it with kingbus-ctl servers add \(name) \(ShellText.word(server.url)) --clone. "
-                    + "To keep the changes on this server only, run kingbus-ctl servers errant \(name) --cover --force.")
+            throw .notUndoable(server, "\(later) was committed later and may depend on them")
+        }
+        if let purged = failover.watch.answers[name]?.facts.purged.intersection(server.unchecked), !purged.isEmpty {
+            throw .notUndoable(server, "its binlog no longer has \(purged.brief)")
         }
         if server.durability == .suspect { try await accept(suspect: server) }
         if server.standing == .held {
-            // The operator was told to copy the data again. A copy has the GTIDs of the empty transactions, but not their binlog.
-            let copied = server.isHeldForOwnTransactions ? nil : failover.watch.answers[name]?.facts.purged
             try await proposer.commitStep(of: failover) { settings in
-                if let copied { settings.recordCheck(of: copied, at: name) }
                 // The reason stays: it is what the person has accepted.
-                return settings.failover[name]?.standing == .held
+                settings.failover[name]?.standing == .held
                     && settings.setStanding(.fenced, of: name, surplus: server.surplus, reason: server.reason)
             }
         }
@@ -171,6 +167,13 @@ struct ServersAPI: ServersBackend {
 }
 
 extension AdminError {
+    fileprivate static func notUndoable(_ server: RegisteredServer, _ reason: String) -> AdminError {
+        AdminError(
+            .conflict, code: .notUndoable, message: "the errant transactions of \(server.name) cannot be rolled back: \(reason)",
+            hint: "Re-clone it with kingbus-ctl servers add \(server.name) \(ShellText.word(server.url)) --clone. "
+                + "To keep the changes on this server only, run kingbus-ctl servers errant \(server.name) --cover --force.")
+    }
+
     /// The primary cannot be removed while there are other servers.
     static func isPrimary(_ name: String) -> AdminError {
         AdminError(
