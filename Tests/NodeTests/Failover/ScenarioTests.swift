@@ -90,8 +90,10 @@ private struct Scenario {
             (view[name].evidence.inspected, view[name].evidence.harmless) = (ServerSamples.set(last), ServerSamples.set(last))
         case _ where predicate.hasPrefix("stays so for "):
             view[name].progress = ServerProgress()
+            var stalled = facts
             for second in 0...(Int64(predicate.filter(\.isNumber)) ?? 0) {
-                view[name].progress.take(facts, log: LogMoment(required: view.required), at: .uptimeNanoseconds(0) + .seconds(second))
+                stalled.channel?.lagSeconds = predicate.hasSuffix("without events") ? 0 : UInt64(second) + 1
+                view[name].progress.take(stalled, log: LogMoment(required: view.required), at: .uptimeNanoseconds(0) + .seconds(second))
             }
         case "is read-only": (facts.isReadOnly, facts.isSuperReadOnly) = (true, true)
         case "is writable": (facts.isReadOnly, facts.isSuperReadOnly) = (false, false)

@@ -20,14 +20,16 @@ extension FailoverDecision {
     private func criteria(of server: RegisteredServer) -> [Criterion] {
         let oldest = view.servers.keys.compactMap { changeable($0)?.releaseSeries }.min() ?? ServerVersion(0, 0, 0)
         let facts = changeable(server.name) ?? ObservedServer()
-        let (zone, refusal, wait) = (primaryZone, reasonForNoClients(at: server.name), reasonToWait(for: server.name))
+        let (zone, refusal, block) = (primaryZone, reasonForNoClients(at: server.name), blockOfApplier(at: server.name))
         let risks = facts.findings(for: .primary, .warning)
         return [
             Criterion(isWorse: server.name != view.settings.primary?.target, "it is the requested target", "it was not requested"),
             Criterion(isWorse: !facts.executed.isSubset(of: view.log), "it has no errant transactions", "it has errant transactions"),
+            // Writers would wait for it, perhaps for hours.
+            Criterion(isWorse: !isNear(server.name), "it can catch up within seconds", "it lags by more than \(Self.nearSeconds) s"),
             // Its promotion would not end the outage.
             Criterion(isWorse: refusal != nil, "it accepts connections", refusal ?? ""),
-            Criterion(isWorse: wait != nil, "it can catch up within seconds", wait ?? ""),
+            Criterion(isWorse: block != nil, "its applier is not blocked", block ?? ""),
             // Its backup would be ended.
             Criterion(isWorse: facts.hasBackupLock, "it is not running a backup", "it is running a backup"),
             // A server of an older release series may not be able to replicate from it.
@@ -40,6 +42,8 @@ extension FailoverDecision {
             Criterion(.max - server.priority, "it has the highest priority", "it has a lower priority"),
             Criterion(
                 isWorse: !risks.isEmpty, "its settings put no commits at risk", "its settings put commits at risk (\(risks.problems))"),
+            // An operator keeps clients away from it. A promotion ends that mode.
+            Criterion(isWorse: facts.isOffline && server.standing == .member, "it has offline_mode=OFF", "it has offline_mode=ON"),
             Criterion(view.required.subtracting(facts.executed).count, "it has the most transactions", "it has fewer transactions"),
         ]
     }
@@ -49,16 +53,15 @@ extension FailoverDecision {
         guard let facts = changeable(name) else { return nil }
         if !facts.hasFreeConnection { return "it has reached max_connections" }
         if view[name].refusesLogin { return "a new login of the Kingbus account fails there" }
-        if facts.isStartedByPackage { return "a package upgrade is waiting for it to shut down" }
-        // Kingbus itself keeps a former primary offline.
-        return facts.isOffline && view.settings[name]?.standing == .member ? "it has offline_mode=ON" : nil
+        return facts.isStartedByPackage ? "a package upgrade is waiting for it to shut down" : nil
     }
 
-    /// Why writers would wait for a server to catch up, as a clause; nil if it can do so within seconds.
-    private func reasonToWait(for name: String) -> String? {
+    /// What keeps a server from applying the transactions that it has received, as a clause; nil if nothing does.
+    private func blockOfApplier(at name: String) -> String? {
         if changeable(name)?.isLocked == true { return "it has a global read lock" }
-        if !isNear(name) { return "it lags by more than \(Self.nearSeconds) s" }
-        return isStalled(name) ? "it has applied nothing for \(view[name].progress.stalledSeconds) s" : nil
+        // A server that has received nothing, because its node has failed, catches up as soon as it is connected to another one.
+        let progress = view[name].progress
+        return isStalled(name) && progress.starvedSeconds == 0 ? "it has applied nothing for \(progress.stalledSeconds) s" : nil
     }
 
     /// Whether a server lacks transactions, and has applied none of them for ``blockedSeconds``.

@@ -32,7 +32,8 @@ struct PromotionRules: ServerRuleList {
 
     /// The other candidates to which it is worth changing. A full server may have caught up sooner, but would not end the outage.
     private var alternatives: [String] {
-        decision.reasonForNoClients(at: name) == nil ? others.filter { decision.reasonForNoClients(at: $0) == nil } : others
+        guard decision.reasonForNoClients(at: name) == nil, decision.isNear(name) else { return others }
+        return others.filter { decision.reasonForNoClients(at: $0) == nil }
     }
 
     /// The primary fails during the nightly backup of its replica, and another replica can take over at once.
@@ -112,7 +113,7 @@ struct CatchUpRules: ServerRuleList {
     let facts: ObservedServer
     /// See ``PromotionRules/others``.
     let others: [String]
-    /// Those of them that the application could use, unless it could not use the chosen server either.
+    /// Those of them that the application could use, unless the chosen server is unusable too, or lags.
     let alternatives: [String]
 
     private var channel: ReplicationChannel { facts.channel ?? ReplicationChannel() }

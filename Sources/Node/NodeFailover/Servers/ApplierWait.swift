@@ -8,7 +8,7 @@ import MySQLWire
 struct ApplierWait {
     /// The state of the waiting thread, such as "Waiting for table flush"; nil if it waits for a row lock.
     var state: String?
-    /// The ids of the sessions that block it; empty if they are hidden.
+    /// The ids of the sessions that block it; empty if they are hidden. For a hidden row lock, all sessions that have locked rows.
     var holders: Set<UInt32>
 
     private static let flushState = "Waiting for table flush"
@@ -25,7 +25,13 @@ struct ApplierWait {
         let rowWaits =
             "trx_mysql_thread_id FROM information_schema.innodb_trx WHERE trx_state = 'LOCK WAIT' AND trx_mysql_thread_id IN (\(ids))"
         if state == nil, try connection.sessionIDs(rowWaits).isEmpty { return nil }
-        return ApplierWait(state: state, holders: try connection.sessionIDs(holders(blocking: ids)).subtracting(appliers.map(\.id)))
+        var blocking = try connection.sessionIDs(holders(blocking: ids))
+        if state == nil, blocking.isEmpty {
+            blocking = try connection.sessionIDs("trx_mysql_thread_id FROM information_schema.innodb_trx WHERE trx_lock_structs > 0")
+        }
+        blocking.subtract(appliers.map(\.id))
+        // A worker that waits for the row of another worker is only slow.
+        return state == nil && blocking.isEmpty ? nil : ApplierWait(state: state, holders: blocking)
     }
 
     /// A query without SELECT for the sessions that block the threads with these ids.
