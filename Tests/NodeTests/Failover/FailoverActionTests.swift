@@ -157,6 +157,16 @@ import Testing
         #expect(!upgraded.failover.policy.enablesEvents)
     }
 
+    @Test func `an upgrade does not start the events that were left disabled after a failover`() {
+        var settings = ServerSamples.settings { settings in
+            settings.featureLevel = .eight
+            settings.failover.scheduledEvents = ScheduledEvents([.init(database: "shop", name: "bill")], epoch: settings.failover.epoch)
+            ServerSamples.replace(&settings)
+        }
+        settings.raiseFeatureLevel(to: .nine)
+        #expect(!settings.failover.policy.enablesEvents)
+    }
+
     @Test func `a server whose binlog filters are not known is not chosen`() {
         let overview = ServerSamples.overview(seen: { $0["db2"].facts!.areBinlogFiltersKnown = false })
         #expect(overview.decision.candidates(besides: ["db1"]) == ["db3"])

@@ -163,8 +163,10 @@ extension ClusterSettings {
 
     /// Sets a higher level, and the defaults that come with it.
     package mutating func raiseFeatureLevel(to level: FeatureLevel) {
-        // Below level 9, the log does not show whether an operator has switched this off, or has never set it.
-        if featureLevel < .nine, level >= .nine, failover.primary != nil { failover.policy.enablesEvents = true }
+        // Below level 9, the log does not show whether an operator has switched this off, or has never set it. But an upgrade must not start
+        // events that an operator has left disabled after a failover.
+        let areLeftDisabled = !failover.scheduledEvents.names.isEmpty && failover.scheduledEvents.epoch < failover.epoch
+        if featureLevel < .nine, level >= .nine, failover.primary != nil, !areLeftDisabled { failover.policy.enablesEvents = true }
         featureLevel = level
     }
 

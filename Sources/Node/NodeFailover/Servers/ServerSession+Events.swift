@@ -29,8 +29,8 @@ extension ServerSession {
                 try run(statement)
             } catch { failure = failure ?? error }
         }
-        // Many sites keep the scheduler off at their replicas.
-        if try run("SELECT @@GLOBAL.event_scheduler").text(row: 0, column: 0) != "ON" { try run("SET GLOBAL event_scheduler = ON") }
+        // Many sites keep the scheduler off in the my.cnf of their replicas, so a restart would stop it again.
+        if try run("SELECT @@GLOBAL.event_scheduler").text(row: 0, column: 0) != "ON" { try run("SET PERSIST event_scheduler = ON") }
         if let failure { throw failure }
     }
 }
