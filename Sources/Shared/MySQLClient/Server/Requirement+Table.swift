@@ -149,13 +149,16 @@ extension Requirement {
 
     private static let needsSyncs: [Role: Level] = [.upstream: .warning, .registered: .warning, .primary: .warning]
 
+    /// A server without a binlog stores its GTIDs only together with their rows, so it needs no syncs.
+    private static func sync(_ name: String, _ risk: String) -> Requirement {
+        variable(name, "1", needsSyncs, "\(risk) \(suspicion)", reads: ["log_bin"]) { value, facts in
+            value == "1" || facts["log_bin"] == "OFF" ? nil : facts.setting(name, to: "1")
+        }
+    }
+
     private static let durability: [Requirement] = [
-        variable(
-            "sync_binlog", is: "1", needsSyncs,
-            "After a power failure, the server can be missing transactions that Kingbus has. \(suspicion)"),
-        variable(
-            "innodb_flush_log_at_trx_commit", is: "1", needsSyncs,
-            "After a power failure, the server can be missing rows although it has their GTIDs. \(suspicion)"),
+        sync("sync_binlog", "After a power failure, the server can be missing transactions that Kingbus has."),
+        sync("innodb_flush_log_at_trx_commit", "After a power failure, the server can be missing rows although it has their GTIDs."),
         variable(
             "default_storage_engine", is: "InnoDB", [.primary: .warning],
             "Nontransactional tables change before Kingbus has the change, and a crash can corrupt them."),
@@ -446,7 +449,7 @@ extension Requirement {
             reads: []
         ) { facts in
             let name = ObservedServer.rocksDBSyncVariable
-            guard let value = facts[name], value != "1" else { return [] }
+            guard let value = facts[name], value != "1", facts["log_bin"] != "OFF" else { return [] }
             return [Finding(name, is: value, facts.setting(name, to: "1"))]
         },
     ]
