@@ -11,7 +11,7 @@ extension NodeConfiguration {
         return LogRoom(DiskGuard.Space(freeBytes: capacity.freeBytes, minimumBytes: minimumFree.bytes(of: capacity.totalBytes)))
     }
 
-    /// The settings with which a new cluster begins. If no option sets a limit, the smallest disk does, so that no disk fills. An existing
+    /// The settings with which a new cluster begins. If no option sets a size limit, the smallest disk does, so that no disk fills. An existing
     /// cluster never gets a limit in this way, because an upgrade must not purge anything.
     ///
     /// - Parameter rooms: one for each member; nil for an older release, which does not report it.
@@ -20,7 +20,7 @@ extension NodeConfiguration {
             segmentSize: segmentSize ?? Self.defaultSegmentSize, retainBytes: retainBytes?.amount, retainAge: retainAge)
         if retainBytes == .unlimited, !rooms.contains(nil) { settings.retainBytes = ClusterSettings.chosenUnlimitedBytes }
         // A disk that is full already will be freed or enlarged, so it shows nothing about the size that fits.
-        guard retainBytes == nil, retainAge == nil,
+        guard retainBytes == nil,
             let smallest = rooms.compactMap(\.self).filter({ $0.byteCount > 0 }).min(by: { $0.byteCount < $1.byteCount })
         else { return settings }
         settings.retainBytes = smallest.safeLimit

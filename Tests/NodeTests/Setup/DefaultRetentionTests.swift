@@ -34,7 +34,8 @@ import Testing
 
     @Test func `an option replaces the default, even if it is none`() throws {
         #expect(try settings(["--retain-bytes", "500GiB"], rooms: [100]).retainBytes == 500 * Self.gib)
-        #expect(try settings(["--retain-age", "30d"], rooms: [100]).retainBytes == nil)
+        // An age alone does not keep a disk from filling.
+        #expect(try settings(["--retain-age", "30d"], rooms: [100]).retainBytes == 75 * Self.gib)
         #expect(try settings(["--retain-bytes", "none"], rooms: [100]).sizeLimit == nil)
         // An older node would report that its disk is too small.
         #expect(try settings(["--retain-bytes", "none"], rooms: [100, nil]).retainBytes == nil)

@@ -104,7 +104,10 @@ struct ApplyPlan {
 
     private mutating func planRetention() async throws(ToolError) {
         let (present, wanted) = (try await client.call(API.retention), file.retention)
+        // The alert ends when the cluster has recorded that it has no limit on purpose.
+        let isUndecided = status.alerts.contains { $0.code == AlertCode.diskTooSmall.rawValue && $0.subject == AlertSubject.cluster }
         let changes = [
+            isUndecided && present.retainBytes == nil && wanted.retainBytes == .unlimited ? "record that retain-bytes is none" : nil,
             Self.difference("retain-bytes", present.retainBytes, wanted.retainBytes.map { $0.amount?.count }, ByteAmount.text),
             Self.difference("retain-age", present.retainAge, wanted.retainAge.map { $0.amount?.seconds }, Wording.age),
             Self.difference("segment-size", present.segmentSize, wanted.segmentSize.map { $0.count }, ByteAmount.text),

@@ -43,7 +43,7 @@ extension ClusterSettings {
         var fields: [String: ChangedFields.Value] = [
             "segment_size": .text("\(segmentSize)"), "upstream_started": .text("\(upstream.isStarted)"),
         ]
-        if let retainBytes { fields["retain_bytes"] = .text("\(retainBytes)") }
+        if let sizeLimit { fields["retain_bytes"] = .text("\(sizeLimit)") }
         if let retainAge { fields["retain_age"] = .text("\(retainAge)") }
         if !name.isEmpty { fields["name"] = .text(name) }
         if upstream.acknowledging != .undecided { fields["upstream_acknowledge"] = .text("\(upstream.acknowledging)") }
