@@ -30,7 +30,8 @@ extension FailoverDecision {
     package func canCatchUp(_ name: String) -> Bool {
         guard view.settings.policy.targetLagSeconds != nil, view.bypasses.isEmpty, primaryName.contains(where: { observed($0) != nil })
         else { return false }
-        return view[name].facts?.channel?.isApplying == true && view[name].progress.starvedSeconds < ServerProgress.stuckSeconds
+        let isBusy = view[name].facts?.channel?.isApplying == true && view[name].progress.starvedSeconds < ServerProgress.stuckSeconds
+        return isBusy || makesProgress(name)
     }
 
     private func makesProgress(_ name: String) -> Bool {
