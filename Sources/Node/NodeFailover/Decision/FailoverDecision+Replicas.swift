@@ -82,11 +82,16 @@ extension FailoverDecision {
     ///
     /// - Returns: nil if it has none, or if that is known.
     func examineOwnTransactions(of server: RegisteredServer) -> Action? {
-        guard server.standing == .member, server.priority > 0, let facts = changeable(server.name), facts.isReadOnly,
-            view[server.name].isReady, view[server.name].evidence.reasonToHold == nil
+        let record = view[server.name]
+        guard server.standing == .member, server.priority > 0, let facts = changeable(server.name), record.isReady,
+            record.evidence.reasonToHold == nil
         else { return nil }
-        return prove(
-            facts.executed.subtracting(view.log).committed(at: facts.serverUUID), at: server, unprovedReason: Self.writtenToReplica)
+        let own = facts.executed.subtracting(view.log).committed(at: facts.serverUUID)
+        if facts.isReadOnly { return prove(own, at: server, unprovedReason: Self.writtenToReplica) }
+        // A playbook has made it writable. If it has rows of its own, an operator may have promoted it, so it must not be held for them.
+        guard facts.isReplicating, own.intersection(record.evidence.inspected).isSubset(of: record.evidence.harmless),
+            case let unknown = own.subtracting(record.evidence.inspected), !unknown.isEmpty
+        else { return nil }
+        return .perform(.findHarmless(unknown), on: server.name)
     }
-
 }

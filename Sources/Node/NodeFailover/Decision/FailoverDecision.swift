@@ -116,7 +116,8 @@ package struct FailoverDecision {
 
     /// Whether clients may use a writable replica as their primary. Then it is not for Kingbus to end their writes.
     package func isPromotedByHand(_ name: String) -> Bool {
-        observed(name).map { !$0.isReadOnly && !($0.isReplicating && $0.executed.isSubset(of: view.log)) } ?? false
+        guard let facts = observed(name), !facts.isReadOnly else { return false }
+        return !facts.isReplicating || !facts.executed.subtracting(view.log).isSubset(of: view[name].evidence.harmless)
     }
 
     private func staysWritable(_ name: String) -> Bool { isPromotedByHand(name) || view.isLeftAlone(name) }
