@@ -23,8 +23,6 @@ extension Life {
     private func repeatOnce(_ habit: Habit, round: Int) async throws {
         // A team corrects its playbook after that has spoilt a replica. Otherwise no new copy would last.
         if habit == .playbook, await onCall.followed.contains("server_held") { return }
-        // Kingbus promises no failover while a replica is writable. Plans have that case as the fault `writable` beside a failure.
-        if habit == .playbook, isJudgingFailure { return }
         if habit != .accountJob { site.journal.add("cron: \(habit)") }
         switch habit {
         case .nightlyDump:
