@@ -60,11 +60,10 @@ import Testing
 
     @Test func `the mark of a removed server stays until it is registered again`() throws {
         var settings = Self.settings()
-        var server = try #require(settings.failover["db3"])
+        let server = RegisteredServer(name: "db3", url: "mysql://k@db3", sealedPassword: [], serverUUID: ServerSamples.uuid("db3"))
         _ = settings.unregister("db3")
         #expect(settings.failover.uncheckedAtRemoved == [server.serverUUID: Self.rolledBack])
         #expect(try ClusterSettings(decoding: settings.encoded().span.bytes) == settings)
-        server.unchecked = GTIDSet()
         settings.register(server, at: 2)
         #expect(settings.failover.uncheckedAtRemoved.isEmpty)
     }

@@ -92,7 +92,7 @@ private struct Scenario {
             view[name].progress = ServerProgress()
             var stalled = facts
             for second in 0...(Int64(predicate.filter(\.isNumber)) ?? 0) {
-                stalled.channel?.lagSeconds = predicate.hasSuffix("without events") ? 0 : UInt64(second) + 1
+                stalled.channels[0].lagSeconds = predicate.hasSuffix("without events") ? 0 : UInt64(second) + 1
                 view[name].progress.take(stalled, log: LogMoment(required: view.required), at: .uptimeNanoseconds(0) + .seconds(second))
             }
         case "is read-only": (facts.isReadOnly, facts.isSuperReadOnly) = (true, true)
