@@ -1,3 +1,5 @@
+import NIOCore
+
 /// What a node knows about the registered MySQL servers.
 package struct FailoverReport: Codable, Hashable, Sendable {
     /// What the primary's last answer to the node shows.
@@ -99,5 +101,16 @@ package struct FailoverReport: Codable, Hashable, Sendable {
     package func isDenied(at server: String) -> Bool {
         // Fallback for a leader before 0.7.0, which sends only the text.
         denied?.contains(server) ?? (problems[server]?.contains("denied") == true)
+    }
+}
+
+extension ThrottlingPeriod {
+    /// Nil if no ACK was delayed in the last seconds.
+    func report(delay: TimeAmount, at now: NIODeadline) -> FailoverReport.Throttling? {
+        guard let times, isActive(at: now) else { return nil }
+        func seconds(since time: NIODeadline) -> UInt64 { UInt64(clamping: (times.last - time).nanoseconds / 1_000_000_000) }
+        return FailoverReport.Throttling(
+            server: server, delayMilliseconds: UInt64(clamping: (delay.nanoseconds + 999_999) / 1_000_000),
+            catchUpSeconds: catchUpSeconds, seconds: seconds(since: times.first), secondsAboveTarget: aboveTargetSince.map(seconds) ?? 0)
     }
 }

@@ -5,10 +5,10 @@ struct ThrottlingPeriod {
     /// A shorter time without a delay does not end the period.
     private static let maxGap = TimeAmount.seconds(5)
 
-    private var server = ""
-    private var catchUpSeconds = 0.0
-    private var times: (first: NIODeadline, last: NIODeadline)?
-    private var aboveTargetSince: NIODeadline?
+    private(set) var server = ""
+    private(set) var catchUpSeconds = 0.0
+    private(set) var times: (first: NIODeadline, last: NIODeadline)?
+    private(set) var aboveTargetSince: NIODeadline?
 
     /// - Parameters:
     ///   - server: the one that sets the rate.
@@ -23,12 +23,4 @@ struct ThrottlingPeriod {
 
     /// Whether an ACK was delayed in the last seconds.
     func isActive(at now: NIODeadline) -> Bool { times.map { now - $0.last <= Self.maxGap } ?? false }
-
-    func report(delay: TimeAmount, at now: NIODeadline) -> FailoverReport.Throttling? {
-        guard let times, isActive(at: now) else { return nil }
-        func seconds(since time: NIODeadline) -> UInt64 { UInt64(clamping: (times.last - time).nanoseconds / 1_000_000_000) }
-        return FailoverReport.Throttling(
-            server: server, delayMilliseconds: UInt64(clamping: (delay.nanoseconds + 999_999) / 1_000_000),
-            catchUpSeconds: catchUpSeconds, seconds: seconds(since: times.first), secondsAboveTarget: aboveTargetSince.map(seconds) ?? 0)
-    }
 }
