@@ -129,6 +129,7 @@ enum AdminSamples {
         answer.tls = TLSAnswer(TLSSettings(), sharedCertificate: true)
         var triage = Triage()
         (triage.commits, triage.symptom) = (.stopped, AlertAnswer(code: "s", subject: "db1", message: "m", hint: "h"))
+        (triage.symptom!.variant, answer.alerts[0].variant) = ("expired", "consequence")
         (triage.causes, triage.consequences) = ([TriageCause(code: "c", messages: ["m"], hint: "h")], ["d"])
         answer.triage = triage
         answer.goneReplicas = [GoneReplica(plainStatus.replicas[0], lastSeen: "2026-01-31T10:20:30Z")]

@@ -347,7 +347,7 @@ struct FailoverDecisionTests {
             seen: { view in
                 isFenced(&view)
                 view["db2"].facts = nil
-                view["db1"].facts!.executed = set("db1:1-11")
+                (view["db1"].facts!.executed, view["db1"].facts!.isOffline) = (set("db1:1-11"), true)
             }, next: .perform(.undo(set("db1:11")), on: "db1")),
         LastStep(
             name: "undone",
@@ -357,7 +357,7 @@ struct FailoverDecisionTests {
             },
             seen: { view in
                 isFenced(&view)
-                view["db1"].facts!.executed = set("db1:1-11")
+                (view["db1"].facts!.executed, view["db1"].facts!.isOffline) = (set("db1:1-11"), true)
                 (view["db2"].facts!.isReadOnly, view["db2"].facts!.waitsForACK) = (false, true)
                 view["db2"].facts!.channels[0] = ReplicationChannel()
                 view.isPulling = true
@@ -449,12 +449,13 @@ struct FailoverDecisionTests {
         view["db2"].facts!.channels[0] = ReplicationChannel()
         (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK, view["db1"].facts!.executed) = (true, false, Self.set("db1:1-8"))
         view["db1"].facts!.variables["skip_replica_start"] = "ON"
+        view["db1"].facts!.isOffline = true
         let recoverLostTransactions = FailoverDecision.Action.perform(.replicate(recovering: Self.set("db1:9-10")), on: "db1")
         #expect(Self.next(view) == recoverLostTransactions)
         // A new leader that has not applied the whole log yet must decide again. Otherwise the server would never get the last one.
         #expect(Self.next(view) { ($0.log, $0.required) = (Self.set("db1:1-9"), Self.set("db1:1-9")) } != recoverLostTransactions)
         // A leader has died while the server had another server_id.
-        view["db1"].facts!.channels[0].isReceiving = true
+        (view["db1"].facts!.channels[0].isReceiving, view["db1"].facts!.isOffline) = (true, false)
         view["db1"].facts!.serverID = ObservedServer.borrowedServerIDs.lowerBound
         #expect(Self.next(view) == recoverLostTransactions)
         view["db1"].facts!.executed = view.log
@@ -475,7 +476,7 @@ struct FailoverDecisionTests {
         }
         (view["db2"].facts!.isReadOnly, view["db2"].facts!.waitsForACK) = (false, true)
         view["db2"].facts!.channels[0] = ReplicationChannel()
-        (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
+        (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK, view["db1"].facts!.isOffline) = (true, false, true)
         func isHeld(_ change: (inout ObservedServer) -> Void) -> Bool {
             var view = view
             change(&view["db1"].facts!)

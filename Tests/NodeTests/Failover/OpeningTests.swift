@@ -30,7 +30,7 @@ struct OpeningTests {
         (view[name].facts!.isReadOnly, view[name].facts!.channels) = (false, [ReplicationChannel()])
     }
 
-    @Test(arguments: ["db3 is writable", "it has a backup lock", "it rejects the login of the Kingbus account"])
+    @Test(arguments: ["db3 is writable", "it has a backup lock", "a new login of the Kingbus account fails there"])
     func `the dry run, the command and the leader refuse a planned change for the same reason`(_ reason: String) throws {
         func spoil(_ view: inout View) {
             view.isOwnStep = true
@@ -70,6 +70,8 @@ struct OpeningTests {
         let alone = ServerSamples.overview(Self.chosen(.silence)) {
             failed(&$0)
             $0["db3"].facts = nil
+            let (facts, log) = ($0["db2"].facts!, LogMoment(required: $0.required))
+            for time: Int64 in [0, 3] { $0["db2"].progress.take(facts, log: log, at: .uptimeNanoseconds(0) + .seconds(time)) }
         }
         #expect(alone.decision.next == .perform(.endLocks, on: "db2"))
         #expect(alone.decision.reasonToPrefer("db2", besides: []).hasSuffix("kills the session that holds a backup lock on it"))
@@ -226,9 +228,9 @@ struct OpeningTests {
                 view["db2"].progress = progress
             }
         }
-        #expect(next(stalledFor: 1) == .wait(for: "db2 to catch up"))
-        #expect(next(stalledFor: 2) == .perform(.endLocks, on: "db2"))
-        #expect(next(stalledFor: 2, hasOther: true) == .wait(for: "db2 to catch up"))
+        #expect(next(stalledFor: 2) == .wait(for: "db2 to catch up"))
+        #expect(next(stalledFor: 3) == .perform(.endLocks, on: "db2"))
+        #expect(next(stalledFor: 3, hasOther: true) == .wait(for: "db2 to catch up"))
     }
 
     @Test func `a replica whose own transactions change no data replaces a lost primary, also after a change of the leader`() {

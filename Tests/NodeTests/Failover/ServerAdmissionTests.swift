@@ -207,7 +207,7 @@ import Testing
         view["db2"].facts!.isReadOnly = false
         view["db2"].facts!.waitsForACK = true
         view["db2"].facts!.channels[0] = .init()
-        (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
+        (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK, view["db1"].facts!.isOffline) = (true, false, true)
         #expect(FailoverDecision(view).next == .perform(.skip(surplus), on: "db1"))
         view["db1"].facts!.executed = ServerSamples.set("db1:1-12")
         #expect(FailoverDecision(view).next == .perform(.examine(surplus, unprovedReason: nil), on: "db1"))
@@ -225,7 +225,7 @@ import Testing
             }).view
             (view["db2"].facts!.isReadOnly, view["db2"].facts!.waitsForACK) = (false, true)
             view["db2"].facts!.channels[0] = .init()
-            (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
+            (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK, view["db1"].facts!.isOffline) = (true, false, true)
             view["db1"].facts!.executed = ServerSamples.set("db1:1-11")
             let isUndone = FailoverDecision(view).next == .change(.standing(.undoing, of: "db1", reason: "\(ServerSamples.set("db1:11"))"))
             #expect(isUndone == !reason.isEmpty)

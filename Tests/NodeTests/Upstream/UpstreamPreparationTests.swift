@@ -207,7 +207,9 @@ import Testing
         var log = ours(executed: "1-3")
         (log.primaryUUID, log.ownSources) = (isRegistered ? Self.uuid : "", isKnown ? [Self.uuid, stranger] : [Self.uuid])
         var preparation = UpstreamPreparation(log)
-        let failure = run(&preparation, facts: facts(purged: "\(stranger):1-5"), executed: "\(Self.uuid):1-9,\(stranger):1-5")
+        // A registered primary is also asked whether it is full.
+        let failure = run(
+            &preparation, facts: facts(purged: "\(stranger):1-5"), executed: "\(Self.uuid):1-9,\(stranger):1-5", expected: 10)
         #expect(failure?.code == (isRead ? nil : "purged"))
     }
 
