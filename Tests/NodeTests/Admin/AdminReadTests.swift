@@ -10,7 +10,7 @@ import Testing
         #expect(reply.headers[.cacheControl] == "no-store")
         #expect(
             reply.text == """
-                {"alerts":[{"code":"disk","hint":"h","message":"m","subject":"n1"}],"applied_index":41,\
+                {"alerts":[{"code":"disk","hint":"h","message":"m","subject":"n1","variant":"consequence"}],"applied_index":41,\
                 "archive":{"access_key_id":"k","alerts":[],"archived_gtid_set":null,"bytes":0,"check_age_seconds":1,"check_rate":2,\
                 "deletion_denied":false,"expiry":"e","has_credentials":false,\
                 "holes":[{"accepted":true,"first_index":3,"gtid_set":null,"reason":"r"}],"interval":null,"keys":0,"lag_seconds":null,\
@@ -35,7 +35,8 @@ import Testing
                 "server_id":1,"server_uuid":"u1","term":3,\
                 "tls":{"replicas":null,"required":false,"servers":null,"shared_certificate":true},\
                 "triage":{"causes":[{"code":"c","hint":"h","messages":["m"]}],"commits":"stopped","consequences":["d"],\
-                "symptom":{"code":"s","hint":"h","message":"m","subject":"db1"}},"upstream":{"errant_gtid_set":"","host":"db1","lag_bytes":0,"lag_seconds":0,\
+                "symptom":{"code":"s","hint":"h","message":"m","subject":"db1","variant":"expired"}},\
+                "upstream":{"errant_gtid_set":"","host":"db1","lag_bytes":0,"lag_seconds":0,\
                 "listens":true,"missing_gtid_set":"","port":3306,"reason":null,"semi_sync":true,"server_id":3,"server_uuid":"u3",\
                 "state":"running"},"version":"1.0","warnings":["w"]}
 
