@@ -69,7 +69,28 @@ extension IntegrationTests {
             await primary.kill()
             try await site.expectWrites(at: "db2", after: [["1"], ["2"]])
             #expect(await report == nil)
-            #expect(await backup != nil, "the backup only waited for the report")
+            #expect(await backup == nil, "the backup would lock the new primary next")
+            #expect(bystander.isOpen)
+        }
+
+        @Test("a waiting flush that does not block the applier refuses a switchover, and does not survive a failover")
+        func waitingFlush() async throws {
+            let site = try await Site.forFailover()
+            let candidate = site["db2"]
+            let bystander = try IdleSession(at: candidate, as: "app")
+            try await site.primary.execute("INSERT INTO safe.t VALUES (1, 0)")
+            try await site.settleReplicas()
+            async let report = try? candidate.query("SELECT SLEEP(600) FROM safe.t", as: "app", within: .seconds(600))
+            try await candidate.waitForState("User sleep")
+            async let backup = try? candidate.query("FLUSH /*!40101 LOCAL */ TABLES", within: .seconds(600))
+            try await eventually("the refusal of a switchover") {
+                let result = try await site.cluster.tryControl(["switchover", "--dry-run"])
+                return (result.text + result.errors).contains("it has a backup lock")
+            }
+            await site.primary.kill()
+            try await site.expectWrites(at: "db2", after: [["1"]])
+            #expect(await report == nil)
+            #expect(await backup == nil)
             #expect(bystander.isOpen)
         }
 

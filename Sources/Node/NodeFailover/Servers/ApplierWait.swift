@@ -11,10 +11,8 @@ struct ApplierWait {
     /// The ids of the sessions that block it; empty if they are hidden. For a hidden row lock, all sessions that have locked rows.
     var holders: Set<UInt32>
 
-    private static let flushState = "Waiting for table flush"
-
     /// Whether it waits for the sessions that had a table open before a FLUSH TABLES.
-    var isFlush: Bool { state == Self.flushState }
+    var isFlush: Bool { state == WaitingFlush.state }
 
     /// - Returns: nil if the applier does not wait for a lock or a flush.
     static func find(among sessions: SessionList, over connection: MySQLConnection) throws(ClientError) -> ApplierWait? {
@@ -54,8 +52,8 @@ struct ApplierWait {
         let ofFlush = """
             \(pairs) JOIN performance_schema.threads wt ON wt.thread_id = w.owner_thread_id \
             JOIN performance_schema.threads ht ON ht.thread_id = h.owner_thread_id \
-            WHERE wt.processlist_id IN (\(ids)) AND wt.processlist_state = '\(flushState)' AND h.object_type = 'TABLE' \
-            AND h.lock_status = 'GRANTED' AND NOT ht.processlist_state <=> '\(flushState)' \
+            WHERE wt.processlist_id IN (\(ids)) AND wt.processlist_state = '\(WaitingFlush.state)' AND h.object_type = 'TABLE' \
+            AND h.lock_status = 'GRANTED' AND NOT ht.processlist_state <=> '\(WaitingFlush.state)' \
             AND (ht.processlist_command <> 'Sleep' OR h.lock_type NOT IN \(ordinary))
             """
         let ofRows = "SELECT blocking_thread_id FROM performance_schema.data_lock_waits WHERE requesting_thread_id IN \(applier)"

@@ -32,7 +32,7 @@ extension ServerSession {
     func endLocks() throws(ServerTaskError) {
         do throws(ClientError) {
             let executed = try connection.query("SELECT @@GLOBAL.gtid_executed").rows
-            var killed = kill(try connection.sessionIDs(Self.backups))
+            var killed = kill(try connection.sessionIDs(Self.backups).union(WaitingFlush.sessions(at: connection)))
             for suspects in Suspects.allCases {
                 // A session that is killed may need a long time to exit, and is the likely holder until then.
                 guard let (sessions, holders) = try lastingBlock(after: executed, checks: killed.isEmpty ? 1 : Self.checks.count),

@@ -8,6 +8,8 @@ struct SessionList {
         var user: String
         var command: String
         var state: String
+        /// The beginning of its statement.
+        var text: String
         /// For how long it has run its command.
         var seconds: UInt64
         /// Whether it is a thread of the receiver or the applier.
@@ -32,7 +34,8 @@ struct SessionList {
             func text(_ column: String) -> String { rows.text(row: row, column: column) ?? "" }
             return UInt32(text("Id")).map {
                 Session(
-                    id: $0, user: text("User"), command: text("Command"), state: text("State"), seconds: UInt64(text("Time")) ?? 0,
+                    id: $0, user: text("User"), command: text("Command"), state: text("State"), text: text("Info"),
+                    seconds: UInt64(text("Time")) ?? 0,
                     isReplication: text("User") == "system user" || applierAccounts.contains("'\(text("User"))'@'\(text("Host"))'"))
             }
         }
