@@ -201,6 +201,19 @@ struct FlowControlTests {
         #expect(site.commitsPerSecond.allSatisfy { $0 >= 235 } && site.commitsPerSecond[29] <= 255, "\(site.commitsPerSecond)")
     }
 
+    @Test func `a switchover does not wait forever behind writes that are just below the apply rate`() {
+        var site = BusySiteModel(target: 60, clients: 16)
+        site.clientTime = 34
+        site.change { $0.isStalled = true }
+        site.run(seconds: 4)
+        site.change { $0.isStalled = false }
+        site.run(seconds: 8)
+        #expect(site.lastHeldAt == nil && site.seconds(of: "db2") > 2)
+        site.switchover = "db2"
+        site.run(seconds: 15)
+        #expect(site.seconds(of: "db2") < 0.6)
+    }
+
     @Test func `the target of a switchover sets the rate until it has caught up`() {
         var site = BusySiteModel(target: 60, clients: 8)
         (site.clientTime, site.replicas["db3"]!.commitTime) = (8, 0.5)

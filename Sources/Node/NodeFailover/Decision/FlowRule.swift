@@ -17,7 +17,7 @@ import NodeUpstream
 /// The application outranks the target in three ways:
 ///
 /// - The writers always keep the ``UsualRate``.
-/// - Throttling begins only while the candidate ``CatchUp/isOverloaded``.
+/// - Throttling begins only while the candidate ``CatchUp/isOverloaded``, or while the writes keep a switchover waiting.
 /// - If sessions pile up on the primary, throttling pauses for a minute.
 struct FlowRule {
     private typealias Reason = MissedTarget.Reason
@@ -66,13 +66,15 @@ struct FlowRule {
         watch(sessions, isThrottling: isThrottling, isDelaying: delay > .zero, at: now)
 
         let floor = candidates.map { view[$0].progress.usualRate.protectedCommitsPerSecond }.max() ?? 0
+        // Writes just below the apply rate keep the backlog as it is, so a switchover would wait forever.
+        let isGain = catchUp.isOverloaded || successor != nil && catchUp.writesExceed(share: Self.minShare)
         let obstacle: Reason? =
             if now < pausedUntil {
                 .pileUp
             } else if isThrottling {
                 // Throttled writers cannot show how much they would write.
                 nil
-            } else if !catchUp.isOverloaded {
+            } else if !isGain {
                 .noGain
             } else {
                 catchUp.writeRate.lasting.commits <= floor ? .usualTraffic : nil

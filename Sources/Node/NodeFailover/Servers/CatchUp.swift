@@ -72,6 +72,9 @@ package struct CatchUp: Hashable, Sendable {
     /// the present ones, and slower commits would gain nothing.
     var isOverloaded: Bool { fullRate.map { writeRate.lasting.work > max($0, Self.sameLoadShare * peakWriteRate) } ?? false }
 
+    /// Whether the writes take more than a share of the ``fullRate``, so that slower ones would let it catch up sooner.
+    func writesExceed(share: Double) -> Bool { fullRate.map { writeRate.lasting.work > share * $0 } ?? false }
+
     /// Whether most of the backlog was written outside of its burst. That part may be far lighter, so ``seconds`` may be far too high.
     var hasMixedBacklog: Bool {
         let (threshold, appliedWork) = (Self.sameLoadShare * peakWriteRate, work(upTo: applied))
