@@ -74,6 +74,29 @@ extension IntegrationTests {
             #expect(adding.status == .code(1) && adding.errors.contains("its binlog no longer has them"), "\(adding.errors)")
         }
 
+        @Test("a former primary that is restored from a snapshot taken before its rollback is held")
+        func snapshot() async throws {
+            let site = try await Site.forFailover()
+            let db1 = site["db1"]
+            let (data, snapshot) = (db1.folder.path("data"), db1.folder.path("snapshot"))
+            site.link(to: "db1").cut()
+            async let lost = try? db1.query("INSERT INTO safe.t VALUES (-1, 0)", as: "app")
+            try await db1.waitForWaitingCommit()
+            await db1.kill()
+            #expect(await lost == nil)
+            try await site.expectWrites(at: "db2", after: [])
+            try await Command.succeed("/bin/cp", ["-a", "--sparse=always", data, snapshot])
+            site.link(to: "db1").repair()
+            try await db1.start()
+            try await site.expectEqualServers()
+            try await site.waitForHealth()
+            try await db1.stop()
+            try await Command.succeed("/bin/rm", ["-r", data])
+            try await Command.succeed("/bin/mv", [snapshot, data])
+            try await db1.start()
+            try await site.waitToHold("db1", because: "restored to a time before its errant transactions were rolled back")
+        }
+
         @Test("a replica without a binlog that was only down rejoins by itself")
         func withoutBinlog() async throws {
             let site = try await Site.forFailover(count: 3)

@@ -49,6 +49,21 @@ struct CoverRules: ServerRuleList {
 }
 
 extension FailoverDecision {
+    /// Holds a replica that has the transactions which were rolled back at it, but not those of the rollback. A snapshot of a former primary
+    /// starts without replication. Afterwards it would get the missing GTIDs as empty transactions, and nothing would show its rows.
+    private var holdSnapshot: Action? {
+        for server in view.settings.servers where view[server.name].state == .replica && view[server.name].task == nil {
+            guard let facts = observed(server.name), !facts.isReplicating else { continue }
+            let covered = view.settings.covered(besides: "").subtracting(view.settings.covered(besides: server.serverUUID))
+            let rollback = covered.committed(at: "\(SurplusUndoing.ownSource)")
+            let originals = covered.subtracting(rollback)
+            guard !originals.isEmpty, originals.isSubset(of: facts.executed), !rollback.isSubset(of: facts.executed) else { continue }
+            return holdForCopy(
+                server, facts, "it was restored to a time before its errant transactions were rolled back: \(originals.brief)")
+        }
+        return nil
+    }
+
     /// The next step of the ``CoverRules`` for any server; nil if there is none.
     var checkCovers: Action? {
         for server in view.settings.servers where !server.unchecked.isEmpty && !server.isLeaving && view[server.name].task == nil {
@@ -57,7 +72,7 @@ extension FailoverDecision {
             }
             return action
         }
-        return nil
+        return holdSnapshot
     }
 }
 
