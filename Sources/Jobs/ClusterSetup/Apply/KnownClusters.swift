@@ -82,7 +82,6 @@ package struct KnownClusters {
         var access = access
         (access.tokenFile, access.authority) = (access.tokenFile ?? known[.tokenFile], access.authority ?? known[.authority])
         access.passwordFile = access.passwordFile ?? known[.passwordFile]
-        access.replicaPasswordFile = access.replicaPasswordFile ?? replicaPasswordFile(of: name, in: known)
         return access
     }
 
