@@ -111,8 +111,8 @@ struct KingbusNode: AsyncParsableCommand {
     var segmentSize: String?
     @Option(
         help: """
-            For a new cluster: purge the oldest segments while the log exceeds this size, such as 100GiB; or none (default without \
-            --retain-age: three quarters of the free space on the smallest disk).
+            For a new cluster: purge the oldest segments while the log exceeds this size, such as 100GiB; or none (default: \
+            three quarters of the free space on the smallest disk).
             """)
     var retainBytes: String?
     @Option(help: "For a new cluster: purge a segment this long after its last event arrived, such as 12h or 7d (default: keep all).")

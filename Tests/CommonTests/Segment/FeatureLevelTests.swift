@@ -50,7 +50,7 @@ import Testing
 
     @Test(arguments: ["", "\u{1b}[2J", String(repeating: "1", count: 40)])
     func `a release that cannot be shown is not shown`(release: String) {
-        let bytes = level(9, release)
+        let bytes = level(99, release)
         let error = #expect(throws: CodecError.self) { try ClusterSettings(decoding: bytes.span.bytes) }
         #expect(error?.reason.contains("requires a newer release of Kingbus") == true)
     }
