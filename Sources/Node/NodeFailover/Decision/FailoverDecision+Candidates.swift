@@ -117,7 +117,8 @@ extension FailoverDecision {
         if let reason = reasonNotToReplicate(server, facts) { return reason }
         if needsReset(server) { return reasonNotToReset(server, facts, isNamed: isNamed) }
         // At a replica, only transactions that change no data are expendable.
-        let harmless = server.standing == .member ? view[server.name].evidence.expendable : nil
+        let evidence = view[server.name].evidence
+        let harmless = server.standing == .member ? evidence.expendable.union(evidence.harmless.committed(at: facts.serverUUID)) : nil
         let surplus = facts.executed.subtracting(view.log).subtracting(harmless ?? GTIDSet())
         guard surplus.isEmpty || canReturn(server, facts) else {
             return "it has errant transactions: \(surplus.brief)"

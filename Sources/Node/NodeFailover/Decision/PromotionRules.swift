@@ -28,7 +28,8 @@ struct PromotionRules: ServerRuleList {
 
     /// A switchover ends no session at its target. It goes back to the former primary instead.
     private var canGoBack: Bool { view.plannedAge ?? .infinity < FailoverDecision.returnTimeout }
-    private var mayEndLocks: Bool { facts.isReadOnly && !canGoBack && !record.wasRestored }
+    /// A lock can also keep a replica that a playbook has made writable from becoming read-only.
+    private var mayEndLocks: Bool { !decision.isPromotedByHand(name) && !canGoBack && !record.wasRestored }
 
     /// The other candidates to which it is worth changing. A full server may have caught up sooner, but would not end the outage.
     private var alternatives: [String] {

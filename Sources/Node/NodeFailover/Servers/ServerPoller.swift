@@ -304,7 +304,9 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             // Without a role, a GRANT can catch the question for the saved settings, which then blocks the next dump. The logins still ask it.
             let mayDeadlock = facts.isUnattended && facts.waitsForACK && !facts.isReadOnly && roles == .empty
             try facts.poll(over: connection, mayDeadlock ? .brief : scope)
-            if scope == .all, facts.isReadOnly, !facts.hasBackupLock { facts.hasBackupLock = try WaitingFlush.exists(at: connection) }
+            if scope == .all, facts.isReadOnly || facts.isReplicating, !facts.hasBackupLock {
+                facts.hasBackupLock = try WaitingFlush.exists(at: connection)
+            }
             let countsSessions = !mayDeadlock && monitor.locked { shared.isPrimary && shared.isCloselyPolled }
             progress.sessions = countsSessions ? try SessionCounts.read(of: facts, over: connection) ?? progress.sessions : nil
             // A person may have disabled an event just before a planned change.
