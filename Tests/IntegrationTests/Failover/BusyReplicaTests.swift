@@ -59,7 +59,7 @@ extension IntegrationTests {
             let bystander = try IdleSession(at: candidate, as: "app")
             async let report = try? candidate.query("SELECT SLEEP(600) FROM safe.t", as: "app", within: .seconds(600))
             try await candidate.waitForState("User sleep")
-            async let backup = try? candidate.query("FLUSH LOCAL TABLES", within: .seconds(600))
+            async let backup = try? candidate.query("FLUSH LOCAL TABLES; DO SLEEP(500)", within: .seconds(600))
             try await candidate.waitForState("Waiting for table flush")
             try await primary.execute("INSERT INTO safe.t VALUES (2, 0)")
             let isHidden = [.noInstrument, .noPerformanceSchema].contains(visibility)
@@ -82,7 +82,7 @@ extension IntegrationTests {
             try await site.settleReplicas()
             async let report = try? candidate.query("SELECT SLEEP(600) FROM safe.t", as: "app", within: .seconds(600))
             try await candidate.waitForState("User sleep")
-            async let backup = try? candidate.query("FLUSH /*!40101 LOCAL */ TABLES", within: .seconds(600))
+            async let backup = try? candidate.query("FLUSH /*!40101 LOCAL */ TABLES; DO SLEEP(500)", within: .seconds(600))
             try await eventually("the refusal of a switchover") {
                 let result = try await site.cluster.tryControl(["switchover", "--dry-run"])
                 return (result.text + result.errors).contains("it has a backup lock")

@@ -110,7 +110,7 @@ extension IntegrationTests {
             site.link(to: "db1").repair()
             #expect(await lost == nil)
             try await site.settleServers()
-            try await db3.restart(options: ["--log-replica-updates=OFF"])
+            try await db3.restart(options: db3.options + ["--log-replica-updates=OFF"])
             try await site.waitForHealth()
             try await site.expectEqualServers()
         }

@@ -49,17 +49,19 @@ struct CoverRules: ServerRuleList {
 }
 
 extension FailoverDecision {
-    /// Holds a replica that has the transactions which were rolled back at it, but not those of the rollback. A snapshot of a former primary
-    /// starts without replication. Afterwards it would get the missing GTIDs as empty transactions, and nothing would show its rows.
+    /// Holds a replica that has the saved settings of a primary and no replication position, and whose last own transactions were rolled back at it. The
+    /// rollback is not in the binlog, but the rejoin after it changes both. So this is a snapshot from before the rollback.
     private var holdSnapshot: Action? {
+        func end(of gtids: GTIDSet) -> UInt64? { gtids.entries.flatMap(\.ranges).map { UInt64($0.upperBound) }.max() }
         for server in view.settings.servers where view[server.name].state == .replica && view[server.name].task == nil {
-            guard let facts = observed(server.name), !facts.isReplicating else { continue }
-            let covered = view.settings.covered(besides: "").subtracting(view.settings.covered(besides: server.serverUUID))
-            let rollback = covered.committed(at: "\(SurplusUndoing.ownSource)")
-            let originals = covered.subtracting(rollback)
-            guard !originals.isEmpty, originals.isSubset(of: facts.executed), !rollback.isSubset(of: facts.executed) else { continue }
-            return holdForCopy(
-                server, facts, "it was restored to a time before its errant transactions were rolled back: \(originals.brief)")
+            guard let facts = observed(server.name), !facts.isReplicating, facts.channel?.hasPosition != true,
+                facts.persisted?["skip_replica_start"] == "ON"
+            else { continue }
+            // A new copy of the data has these GTIDs without their binlog.
+            let own = facts.executed.committed(at: facts.serverUUID)
+            let undone = own.intersection(view.settings.undone).subtracting(facts.purged)
+            guard !undone.isEmpty, end(of: undone) == end(of: own) else { continue }
+            return holdForCopy(server, facts, "it was restored to a time before its errant transactions were rolled back: \(undone.brief)")
         }
         return nil
     }
