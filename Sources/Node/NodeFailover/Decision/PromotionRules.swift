@@ -78,8 +78,10 @@ struct PromotionRules: ServerRuleList {
 
     /// Somebody has switched it on at this replica. As the primary, it would look as if an operator had made it read-only, and stay so.
     private var endWaiting: Action? {
-        guard facts.isReadOnly, !facts.isYetToBeOpened, server.standing == .member, !record.wasRestored else { return nil }
-        return perform(.restoreReplica)
+        guard facts.isReadOnly, !facts.isYetToBeOpened, server.standing == .member else { return nil }
+        guard record.wasRestored else { return perform(.restoreReplica) }
+        // The last task may have been another one. If this one has no effect, an operator must open the server.
+        return view.stepAge < FailoverDecision.returnTimeout ? .wait(for: "\(name) to stop waiting for ACKs") : nil
     }
 
     /// The last other server was lost before it could cover the GTIDs that this one has rolled back, and an operator has named this one.
