@@ -131,7 +131,8 @@ extension FailoverSimulation {
             replica.isReplicating, replica.executed == executed, replica.serverID != former.serverID, !former.hasResetGTIDs
         else { return }
         let unsent = former.unsent(after: executed, limit: .max)
-        guard !unsent.isEmpty else { return }
+        // With these transactions, the last server could never be promoted.
+        guard !unsent.isEmpty, servers.contains(where: { $0 !== replica && $0 !== former && !$0.isLost }) else { return }
         note("\(replica.name) gets the last transactions of \(former.name), and crashes")
         replica.replicate(from: unsent, limit: unsent.count)
         replica.kill()

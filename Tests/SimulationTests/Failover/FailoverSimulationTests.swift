@@ -11,6 +11,8 @@ import Testing
     private static let isLong = environment["KINGBUS_LONG"] == "1"
     private static let first = environment["KINGBUS_FIRST_SEED"].flatMap { UInt64($0) } ?? 1
     private static let count = environment["KINGBUS_SEEDS"].flatMap { UInt64($0) } ?? (isLong ? 20_000 : 300)
+    /// They reach rules that the first 300 seeds miss. A run with `KINGBUS_FIRST_SEED=301` prints such seeds.
+    private static let rareSeeds: [UInt64] = [384, 456, 498]
     /// The number of seeds with which a mutant must be found.
     private static let mutantSeeds: UInt64 = 300
 
@@ -23,7 +25,9 @@ import Testing
     @Test func `no commit that a client was told about is lost when the primary changes`() {
         var totals = FailoverSimulation.Totals()
         var violations = 0
-        for seed in Self.seed.map({ [$0] }) ?? Array(Self.first..<Self.first + Self.count) where violations < 10 {
+        var seedsOfRules: [String: [UInt64]] = [:]
+        let seeds = Set(Self.first..<Self.first + Self.count).union(Self.first == 1 ? Self.rareSeeds : []).sorted()
+        for seed in Self.seed.map({ [$0] }) ?? seeds where violations < 10 {
             let simulation = FailoverSimulation(seed: seed)
             let violation = simulation.run()
             totals.changes += simulation.totals.changes
@@ -34,7 +38,7 @@ import Testing
             totals.crashes += simulation.totals.crashes
             totals.bypasses += simulation.totals.bypasses
             totals.maintenances += simulation.totals.maintenances
-            totals.rules.formUnion(simulation.totals.rules)
+            for rule in simulation.totals.rules { seedsOfRules[rule, default: []].append(seed) }
             if Self.seed != nil { print(simulation.text.joined(separator: "\n")) }
             if let violation {
                 Issue.record("KINGBUS_SEED=\(seed): \(violation)\n\(simulation.text.suffix(60).joined(separator: "\n"))")
@@ -45,7 +49,9 @@ import Testing
             "\(totals.changes) changes of the primary, \(totals.kills) killed servers, \(totals.undone) undone, \(totals.reported) commits reported"
         )
         print("\(totals.adoptions) adoptions, \(totals.maintenances) maintenances, \(totals.bypasses) bypasses, \(totals.crashes) crashes")
-        if Self.seed == nil, Self.first == 1, Self.count >= 300 { #expect(Self.rules.filter { !totals.rules.contains($0) } == []) }
+        guard Self.seed == nil else { return }
+        for (rule, seeds) in seedsOfRules where seeds.count <= 2 { print("only the seeds \(seeds) reach the rule '\(rule)'") }
+        if Self.first == 1, Self.count >= 300 { #expect(Self.rules.filter { seedsOfRules[$0] == nil } == []) }
     }
 
     @Test(.enabled(if: SimulationTests.runsMutants), arguments: FailoverSabotage.allCases)
