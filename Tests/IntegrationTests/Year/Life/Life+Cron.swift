@@ -23,6 +23,8 @@ extension Life {
     private func repeatOnce(_ habit: Habit, round: Int) async throws {
         // A team corrects its playbook after that has spoilt a replica. Otherwise no new copy would last.
         if habit == .playbook, await onCall.followed.contains("server_held") { return }
+        // Stale clients would write rows on that replica. Kingbus must then wait for an operator, so the plan's promise would be wrong.
+        if habit == .playbook, isJudgingFailure, site.plan.has(.staleClients) { return }
         if habit != .accountJob { site.journal.add("cron: \(habit)") }
         switch habit {
         case .nightlyDump:

@@ -33,7 +33,9 @@ extension Life {
 
     func strike(_ episode: LifePlan.Episode, at hosts: Hosts) async throws {
         guard !episode.events.isEmpty else { return }
-        let judged = Signal()
+        let (judged, arePromised) = (Signal(), episode.promisesWrites(servers: plan.servers))
+        isJudgingFailure = arePromised && episode.events.contains { !$0.fault.failing.isEmpty }
+        defer { isJudgingFailure = false }
         try await withThrowingTaskGroup(of: Void.self) { group in
             defer { judged.set() }
             for event in episode.events {
@@ -47,7 +49,7 @@ extension Life {
             }
             // This is the length of the faults. The wait for the writes has its own deadline.
             try await Task.sleep(for: hold)
-            try await judgeWrites(arePromised: episode.promisesWrites(servers: plan.servers))
+            try await judgeWrites(arePromised: arePromised)
             try await judgeWayOut(in: episode, at: hosts)
             try await judgeMaintenance(in: episode, at: hosts)
             judged.set()
@@ -68,6 +70,8 @@ extension Life {
         }
         guard let hosts = try? await Hosts(of: site) else { return }
         site.journal.add("the sequel: \(sequel.fault)")
+        isJudgingFailure = sequel.waitsForHealth
+        defer { isJudgingFailure = false }
         try await cause(sequel.fault, at: hosts) { if sequel.waitsForHealth { try await judgeWrites(arePromised: true) } }
     }
 

@@ -25,6 +25,8 @@ actor Life {
     private var background: [Task<Void, Never>] = []
     private var violations: [Violation] = []
     var runsCron = false
+    /// Whether a failure is under way that the writes must survive.
+    var isJudgingFailure = false
 
     /// - Parameter logs: the folder that gets the logs if a promise is broken.
     static func live(_ plan: LifePlan, logs: String) async -> Outcome {
