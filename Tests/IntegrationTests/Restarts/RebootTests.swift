@@ -69,6 +69,10 @@ extension IntegrationTests {
             await site.cluster.kill(site.cluster.nodes.dropFirst().map(\.name))
             async let last: Void = primary.execute("INSERT INTO safe.t VALUES (-1, 0)")
             try await primary.waitForWaitingCommit()
+            // A shutdown that begins during a poll closes its connection without an error. Only the four reserved ones then show it.
+            let sessions = try await primary.query(
+                "SELECT id FROM information_schema.processlist WHERE user = '\(site.account.name)' AND command = 'Sleep' ORDER BY id")
+            try await primary.execute("KILL \(sessions[0][0]); KILL \(sessions[1][0])")
             try await primary.stop()
             try await last
             try await site.restartNodes()

@@ -264,8 +264,10 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         } catch {
             let wasConnected = session != nil
             (session, isLockedOut) = (nil, !wasConnected && error.code != .unreachable)
-            // The connection may have ended without that error, as if the server had crashed.
-            let isShutdown = error.isShutdown || error.isPortClosed && shutdownAt == nil && reserve.reportsShutdown(mayAsk: !isPortClosed)
+            // If a shutdown begins during a poll, MySQL closes the connection without an error, as at a crash. An idle connection still gets
+            // the error. Do not wait for a refused connection: a TCP proxy in front of the server accepts each one, and then closes it.
+            let mayHaveStopped = shutdownAt == nil && (error.isPortClosed || error.code == .closed)
+            let isShutdown = error.isShutdown || mayHaveStopped && reserve.reportsShutdown(mayAsk: !isPortClosed)
             let hasSign = monitor.locked {
                 if isShutdown { shared.shutdownAt = shared.shutdownAt ?? .now() }
                 if case .server = error.code { shared.see() }
@@ -280,7 +282,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             }
             problem = error.reason
             // Only a new connection shows whether the primary is gone.
-            if wasConnected, error.code == .closed, monitor.locked({ shared.isPrimary }) { return (0, false) }
+            if wasConnected, error.code == .closed, monitor.locked({ shared.isPrimary }) { return (0, isShutdown) }
             if hasSign, error.code != .unreachable { return (Self.interval, isShutdown) }
             return (min(Self.retryInterval, monitor.locked { shared.closedPort.missingMilliseconds } ?? .max), false)
         }
