@@ -127,7 +127,7 @@ struct Oracle {
             let header = entry.header
             let mark = Mark(term: header.term, chain: header.chain)
             if index <= UInt64(life.view.count), life.view[Int(index) - 1] == mark { break }
-            try OlderBuild(level: life.node.level)?.read(entry)
+            try OlderBuild.read(entry, at: life.node.level)
             fresh.append(mark)
             index -= 1
         }

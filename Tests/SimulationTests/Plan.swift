@@ -41,10 +41,8 @@ struct Plan {
     var faultGap: UInt64
     /// The average time between two groups of transactions.
     var transactionGap: UInt64
-    /// The nodes begin with builds of ``olderLevel``, and are upgraded one by one.
+    /// The nodes begin with builds of feature level 8, and are upgraded one by one.
     var hasOlderBuilds: Bool
-    /// 1 or 4: ``OlderBuild`` knows these.
-    var olderLevel = FeatureLevel.one
     /// Transactions that the source has purged before the first connection.
     var purgedAtStart: UInt64
 

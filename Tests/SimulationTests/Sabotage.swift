@@ -63,12 +63,6 @@ enum Sabotage: CaseIterable, Sendable {
     case beginsAnewUncommitted
     /// A leader raises the feature level though some members have not reported what they support.
     case raisesLevelUnasked
-    /// A leader stores a setting that some members cannot read.
-    case writesUnreadableSettings
-    /// A leader lets a user get definitions at feature level 4.
-    case allowsDefinitionsEarly
-    /// A leader records a drill before all members can read it.
-    case recordsDrillEarly
 
     /// Changes the plan so that the bug has an effect.
     func adjust(_ plan: inout Plan) {
@@ -91,11 +85,6 @@ enum Sabotage: CaseIterable, Sendable {
         case .raisesLevelUnasked:
             plan.nodes = max(3, plan.nodes)
             plan.hasOlderBuilds = true
-        case .writesUnreadableSettings, .allowsDefinitionsEarly, .recordsDrillEarly:
-            plan.nodes = max(3, plan.nodes)
-            plan.hasOlderBuilds = true
-            plan.olderLevel = self == .writesUnreadableSettings ? .one : .four
-            plan.faults = [.settings, .settings, .leaderDeath]
         default: plan.faults += [.death, .deathOfAll, .partition, .wipe, .members]
         }
     }

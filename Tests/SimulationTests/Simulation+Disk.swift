@@ -91,7 +91,6 @@ extension Simulation {
 
     /// Lets the other nodes report whether they have readers.
     func reportReaders(to life: Life) {
-        guard life.node.level == .supported else { return }
         for node in nodes where node !== life.node { life.consensus.setHasReaders(chance(60), at: node.id) }
     }
 

@@ -167,53 +167,14 @@ extension Simulation {
             try consensus.changeSettings({ $0.segmentSize = size }) { [unowned self] outcome in
                 if case .committed = outcome { oracle.totals.settings += 1 }
             }
-            guard life.node.level == .supported else { return }
-            try recordDrill(consensus)
-            try changePassword(consensus)
-            try allowDefinitions(consensus)
-        } catch let error as ClusterSettings.LevelError where consensus.factory.state.settings.featureLevel < error.level {
-            note(life.node, "refuses a setting: \(error)")
-        } catch { fail(error) }
-    }
-
-    /// Reports a drill that has passed, which members below feature level 6 cannot read.
-    private func recordDrill(_ consensus: Consensus) throws {
-        var settings = consensus.factory.state.settings
-        let gtids = consensus.committed.snapshot.state.executed
-        settings.drill.note(.init(time: now, backup: "b", backupGTIDs: gtids, backupTime: nil, seconds: 1, isCompared: true))
-        if settings.featureLevel >= .seven { settings.recoveryHolds = [RecoveryHold(name: "restore", neededIndex: 1, until: now)] }
-        if sabotage == .recordsDrillEarly {
-            consensus.append(settings, completion: nil)
-            return consensus.pump()
-        }
-        do {
+            let gtids = consensus.committed.snapshot.state.executed
             try consensus.changeSettings(
-                { [settings] in ($0.drill, $0.recoveryHolds) = (settings.drill, settings.recoveryHolds) }, completion: { _ in })
-        } catch is ClusterSettings.LevelError where settings.featureLevel < .six {
-            // Settings of lower levels may still be possible.
-        }
-    }
-
-    /// Lets all users get definitions, which members below feature level 5 cannot read.
-    private func allowDefinitions(_ consensus: Consensus) throws {
-        var settings = consensus.factory.state.settings
-        for index in settings.users.indices { settings.users[index].getsDefinitions = true }
-        if sabotage == .allowsDefinitionsEarly, settings.featureLevel == .four {
-            consensus.append(settings, completion: nil)
-            return consensus.pump()
-        }
-        try consensus.changeSettings({ [users = settings.users] in $0.users = users }, completion: { _ in })
-    }
-
-    /// Keeps a user's old password, which members below feature level 3 cannot read.
-    private func changePassword(_ consensus: Consensus) throws {
-        var settings = consensus.factory.state.settings
-        settings.users = [.init(name: "repl", sealedVerifier: [1])]
-        settings.users[0].oldPassword = .init(sealedVerifier: [2], end: now)
-        if sabotage == .writesUnreadableSettings {
-            consensus.append(settings, completion: nil)
-            return consensus.pump()
-        }
-        try consensus.changeSettings({ [users = settings.users] in $0.users = users }, completion: { _ in })
+                { settings in
+                    settings.drill.note(.init(time: now, backup: "b", backupGTIDs: gtids, backupTime: nil, seconds: 1, isCompared: true))
+                    settings.recoveryHolds = [RecoveryHold(name: "restore", neededIndex: 1, until: now)]
+                    settings.users = [.init(name: "repl", sealedVerifier: [1])]
+                    settings.users[0].oldPassword = .init(sealedVerifier: [2], end: now)
+                }, completion: { _ in })
+        } catch { fail(error) }
     }
 }

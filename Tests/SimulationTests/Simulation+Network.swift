@@ -46,9 +46,6 @@ extension Simulation {
         later(0, on: life) { simulation, life in
             var incoming = incoming
             simulation.tamper(&incoming, life)
-            if case .offer = incoming.message.body, receiver.level < .five {
-                return simulation.fail(Violation("\(receiver.name) gets an offer, which its build does not know"))
-            }
             if !incoming.entries.isEmpty, simulation.chance(5) { life.consensus.receivedBytes(from: incoming.message.from) }
             simulation.note(
                 receiver, "gets from \(simulation.oracle.name(incoming.message.from)) in \(incoming.message.term): \(incoming.message.body)"

@@ -57,7 +57,7 @@ extension Simulation {
         guard var log = try openLog(node, logOptions) else { return }
         if log.recovered.state == nil {
             guard !node.isFounded else { throw Violation("\(node.name) has an empty log after a restart") }
-            try OlderBuild(level: node.level)?.read(beginning)
+            try OlderBuild.read(beginning, at: node.level)
             try log.storeFirst(beginning)
             log.stop()
             log = try Log.open(directory: "/data", fileSystem: node.disk, options: logOptions)

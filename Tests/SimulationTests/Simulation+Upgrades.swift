@@ -17,7 +17,7 @@ extension Simulation {
         end(node, .kill)
     }
 
-    /// Lets a leader raise the feature level, as `Node` does once a second. Older builds never do.
+    /// Lets a leader raise the feature level, as `Node` does once a second. An older build has no level to raise.
     func raiseLevel(_ life: Life) {
         guard life.isLeader, life.node.level == .supported else { return }
         let raft = life.consensus.raft

@@ -59,7 +59,6 @@ final class Simulation: @unchecked Sendable {  // One thread.
         self.trace = trace
         random = SeededGenerator(seed: seed)
         var plan = Plan(&random)
-        if seed.isMultiple(of: 3) { plan.olderLevel = .four }
         plan.hasFlowControl = sabotage == nil && seed % 4 == 2
         adjust(&plan)
         self.plan = plan
@@ -70,12 +69,13 @@ final class Simulation: @unchecked Sendable {  // One thread.
             nodes.append(
                 SimulatedNode(
                     number: number, incarnation: UInt64(number) + 1, disk: disk, clockRate: UInt64.random(in: 850...1150, using: &random),
-                    level: plan.hasOlderBuilds ? plan.olderLevel : .supported))
+                    level: plan.hasOlderBuilds ? .oldestWritten : .supported))
         }
+        var settings = ClusterSettings(segmentSize: plan.segmentSize)
+        settings.featureLevel = .oldestWritten
         let empty = LogState(
             clusterID: SourceID(high: 7, low: seed), serverID: 77, serverUUID: SourceID(high: 7, low: 8),
-            membership: Membership(members: nodes.map { Self.member($0, .voter) }), settings: ClusterSettings(segmentSize: plan.segmentSize)
-        )
+            membership: Membership(members: nodes.map { Self.member($0, .voter) }), settings: settings)
         var factory = EntryFactory(state: empty)
         firstEntry = try factory.segment(empty, term: 1, commitIndex: 0)
         oracle.found(Mark(term: 1, chain: factory.state.chain))

@@ -16,9 +16,9 @@ import Testing
         let world = ArchiveSimulation(seed: 2)
         let cluster: ArchiveCluster
 
-        init(level: FeatureLevel, segmentSize: UInt64) throws {
+        init(segmentSize: UInt64) throws {
             var settings = ClusterSettings(segmentSize: segmentSize)
-            settings.featureLevel = level
+            settings.featureLevel = .supported
             cluster = ArchiveCluster("A", try ArchiveCluster.found(1, settings: settings, seed: 1), ArchiveRecord(), in: world)
             (world.clusters, world.isHealed, world.rowBytes) = ([cluster], true, Int(segmentSize / 10))
         }
@@ -65,9 +65,9 @@ import Testing
     }
 
     private func story(
-        level: FeatureLevel = .supported, segmentSize: UInt64 = 2500, rounds: Int = 70, _ body: (Story) throws -> Void
+        segmentSize: UInt64 = 2500, rounds: Int = 70, _ body: (Story) throws -> Void
     ) throws {
-        let story = try Story(level: level, segmentSize: segmentSize)
+        let story = try Story(segmentSize: segmentSize)
         // The event loops must begin and end on the test's own thread.
         defer { story.cluster.lose() }
         try story.pass(15)
@@ -79,9 +79,9 @@ import Testing
         try body(story)
     }
 
-    @Test(arguments: ArchiveSimulation.Harm.allCases, [FeatureLevel.five, .six])
-    func `the daily check uploads a harmed segment again`(harm: ArchiveSimulation.Harm, level: FeatureLevel) throws {
-        try story(level: level) { story in
+    @Test(arguments: ArchiveSimulation.Harm.allCases)
+    func `the daily check uploads a harmed segment again`(harm: ArchiveSimulation.Harm) throws {
+        try story { story in
             story.world.harm(story.segments[1].key, harm)
             try story.pass(30, afterDays: 1)
             #expect(try story.isReadable && story.settings.holes.isEmpty && story.archiver.keeper?.failure == nil)
@@ -115,9 +115,8 @@ import Testing
         }
     }
 
-    @Test(arguments: [FeatureLevel.five, .six])
-    func `a purge of the node stops at a segment that was lost since the last check, until it is repaired`(level: FeatureLevel) throws {
-        try story(level: level) { story in
+    @Test func `a purge of the node stops at a segment that was lost since the last check, until it is repaired`() throws {
+        try story { story in
             let lost = story.segments[2]
             story.world.harm(lost.key, .vanishes)
             #expect(try story.purgeLog() == lost.firstIndex)

@@ -131,7 +131,7 @@ final class ArchiveCluster {
         process.consensus.onMessages = { [unowned self, unowned process] outgoing in
             if node.cutUntil <= world.round { messages += outgoing.compactMap { Self.expand($0, from: process) } }
         }
-        if node.level == .supported { process.archiver = SimulatedArchiver(process.consensus, of: self, in: world) }
+        process.archiver = SimulatedArchiver(process.consensus, of: self, in: world)
         process.consensus.start(tick: .milliseconds(250))
     }
 
@@ -151,7 +151,7 @@ final class ArchiveCluster {
             guard let node = nodes.first(where: { $0.process?.consensus.id == incoming.message.to }), node.cutUntil <= world.round else {
                 continue
             }
-            for entry in incoming.entries { try OlderBuild(level: node.level)?.read(entry) }
+            for entry in incoming.entries { try OlderBuild.read(entry, at: node.level) }
             node.process?.consensus.receive(incoming)
         }
         for process in processes { try world.observe(process, of: self) }

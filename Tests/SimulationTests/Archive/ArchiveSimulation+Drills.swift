@@ -15,14 +15,14 @@ extension ArchiveSimulation {
     func drill(_ leader: ArchiveCluster.Process, of cluster: ArchiveCluster) throws {
         // Nobody reacts to the alert.
         if leader.state.settings.drill.heldSince != nil, perThousand(30) { uptime += DrillRecord.maxHoldSeconds * 1000 }
-        guard perThousand(30), leader.state.settings.featureLevel >= .six, cluster.processes.contains(where: { $0 === leader }) else {
+        guard perThousand(30), cluster.processes.contains(where: { $0 === leader }) else {
             return
         }
         let drill = DrillRecord.Passed(
             time: time, backup: "b", backupGTIDs: leader.state.executed, backupTime: nil, seconds: 1, isCompared: true)
         count("drills", cluster.name)
         // Two jobs prove different tables, and one of them has a window.
-        let selection = leader.state.settings.featureLevel < .seven ? "" : perThousand(500) ? "shop.*" : "crm.*"
+        let selection = perThousand(500) ? "shop.*" : "crm.*"
         try leader.consensus.changeSettings(
             { settings in
                 if selection == "shop.*" { settings.drill[selection].windowSeconds = 3600 }

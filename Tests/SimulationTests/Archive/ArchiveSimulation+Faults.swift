@@ -185,7 +185,7 @@ extension ArchiveSimulation {
 
     func order() throws -> ArchiveOrder {
         var order = ArchiveOrder(url: Self.url)
-        order.checkRate = clusters.allSatisfy { $0.leader?.state.settings.featureLevel == .supported } ? 1 << 30 : nil
+        order.checkRate = 1 << 30
         order.intervalMilliseconds = 1000
         order.retainBytes = .some(random.oneIn(3) ? 8000 : nil)
         order.retainAge = .some(random.oneIn(5) ? 20 : nil)

@@ -77,9 +77,9 @@ final class ArchiveSimulation: @unchecked Sendable {  // It has one thread.
             // Only a single node can return to an older copy without being noticed.
             let count = seed.isMultiple(of: 2) ? 1 : 3
             let hasOlderBuild = count == 3 && random.oneIn(4)
-            settings.featureLevel = hasOlderBuild ? .four : .supported
+            settings.featureLevel = hasOlderBuild ? .oldestWritten : .supported
             let nodes = try ArchiveCluster.found(count, settings: settings, seed: seed)
-            if hasOlderBuild { nodes[0].level = .four }
+            if hasOlderBuild { nodes[0].level = .oldestWritten }
             if seed.isMultiple(of: 7) { undeletable = "/segments/" }
             clusters = [ArchiveCluster("A", nodes, ArchiveRecord(), in: self)]
             while round < Self.faultyRounds, violation == nil { pass(rounds: 1) }

@@ -92,7 +92,7 @@ struct ControlRules {
     /// - Returns: nil if all members can read the entry, and its history has the step that it makes.
     static func violation(inEntry new: ClusterSettings, after old: ClusterSettings) -> String? {
         do { try new.checkLevel() } catch { return "\(error)" }
-        guard new.featureLevel >= .five, let step = new.failover.primary, let last = old.failover.primary else { return nil }
+        guard let step = new.failover.primary, let last = old.failover.primary else { return nil }
         let kinds = new.history.events.filter { $0.number > old.history.lastNumber }.map(\.kind)
         let (closings, promotions) = (kinds.count { $0 == .closed }, kinds.count { $0 == .promoted })
         let isComplete = closings == step.epoch - last.epoch && promotions == (last.step == .chosen && step.step == .open ? 1 : 0)

@@ -58,8 +58,6 @@ enum FailoverSabotage: CaseIterable, Sendable {
     case adoptsIncomplete
     /// A step is committed without its event in the history.
     case skipsHistory
-    /// Events are written while a member cannot read them.
-    case writesHistoryTooEarly
     /// A task changes a server without asking after its login whether its node still leads.
     case skipsConfirmation
     /// A new leader relies on a server at which a session of the former one is still open.

@@ -15,7 +15,8 @@ extension FailoverSimulation {
             state: isPulling ? .running : .stopped, host: nil, port: 3306, reason: nil, semiSync: true, missingGTIDSet: "",
             errantGTIDSet: "", lagBytes: nil, lagSeconds: nil)
         var report = ClusterReport(
-            name: "n1", incarnation: 1, version: "", featureLevel: nil, term: 1, role: .leader, priority: 50, appliedIndex: 1,
+            name: "n1", incarnation: 1, version: "", featureLevel: FeatureLevel.supported.rawValue, term: 1, role: .leader, priority: 50,
+            appliedIndex: 1,
             commitIndex: 1,
             diskFreeBytes: 1, kept: (1, 1), addresses: ("n1:1", "n1:3307", "n1:2"), matches: [:], upstream: upstream, alerts: [],
             replicas: [], needs: LogNeeds())

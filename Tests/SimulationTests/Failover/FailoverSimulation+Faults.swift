@@ -23,7 +23,7 @@ extension FailoverSimulation {
             note("\(server.name) is cut off\(server.isRejected ? " by a firewall that rejects" : "")")
             server.hasDDL = chance(10)
             later(draw(200_000...15_000_000)) { _ in server.isReachable = true }
-            if server === primary, settings.featureLevel >= .seven { later(12_000_000) { $0.crashAfterReporting(server) } }
+            if server === primary { later(12_000_000) { $0.crashAfterReporting(server) } }
         case 6...7: changeLeader()
         case 10...11 where server.isRunning && settings.failover.primary?.step == .open: tamper(with: server)
         case 12 where server === primary: promoteByHand(insteadOf: server)

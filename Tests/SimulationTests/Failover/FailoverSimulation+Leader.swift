@@ -119,9 +119,7 @@ extension FailoverSimulation {
     func commit(by author: String = "", _ change: (inout ClusterSettings) -> Bool) -> Bool {
         var next = settings
         guard change(&next) else { return false }
-        if sabotage == .writesHistoryTooEarly { next.featureLevel = .five }
         if sabotage != .skipsHistory || chance(90) { next.recordChanges(since: settings, at: now / 1000, by: author) }
-        next.featureLevel = settings.featureLevel
         if let violation = ControlRules.violation(inEntry: next, after: settings) { fail(violation) }
         for server in servers where settings.failover[server.name]?.standing == .member {
             guard next.failover[server.name]?.standing == .held, !server.hasFilter, !server.hasSkipped else { continue }

@@ -13,8 +13,8 @@ extension FailoverSimulation {
             hook = FailoverHook(path: "hook", timeoutSeconds: 10, isRequired: chance(50))
             hooks = HookSchedule(for: hook)
         }
-        if settings.featureLevel >= .five { (settings.failover.policy.stuckSeconds, settings.failover.policy.enablesEvents) = (5, true) }
-        if settings.featureLevel >= .eight { settings.failover.policy.targetLagSeconds = 1 }
+        (settings.failover.policy.stuckSeconds, settings.failover.policy.enablesEvents) = (5, true)
+        settings.failover.policy.targetLagSeconds = 1
         for server in servers { (server.hasEnabledEvent, server.failsInReset) = (server.number == 0, chance(50)) }
         later(draw(1_000_000...5_000_000)) { $0.causeMishap() }
     }
@@ -81,7 +81,7 @@ extension FailoverSimulation {
         case 1: set(\.hasLockedTable, at: server, "has a locked table")
         case 2 where server.isReplicating: set(\.hasTornRelayLog, at: server, "has a torn relay log")
         case 3: tamper(with: server)
-        case 4...6 where settings.featureLevel >= .five:
+        case 4...6:
             guard let other = servers.first(where: { $0 !== server && $0.answers && settings.failover[$0.name]?.standing == .member })
             else { return }
             changeOnRequest(server, for: 4_000_000)

@@ -7,14 +7,12 @@ import NIOCore
 
 /// What an operator decides.
 extension FailoverSimulation {
-    /// The last member is upgraded, and a person uses what that allows.
-    func upgrade() {
-        settings.raiseFeatureLevel(
-            to: hasLeaks ? .nine : hasUnsyncedServer || losesServers ? .eight : chance(80) || hasBypasses ? .seven : .five)
-        let crossesZones = settings.featureLevel < .six || chance(70)
+    /// An operator sets the failover policy, and the zones of the servers.
+    func choosePolicy() {
+        let crossesZones = chance(70)
         let (zones, detectSeconds) = (servers.map { _ in ["", "east", "east", "west"][Int(draw(0...3))] }, chance(30) ? draw(4...8) : 3)
         let times: [FailoverPolicy.RefusalTime] = [.usual, .usual, .unset, .never, .after(milliseconds: draw(50...2000))]
-        let refusalTime = settings.featureLevel < .seven ? .unset : times[Int(draw(0...4))]
+        let refusalTime = times[Int(draw(0...4))]
         let maxPerHour = wallSecond > 1000 ? 1 : draw(1...3)
         commit(by: "ann") { settings in
             (settings.failover.policy.detectSeconds, settings.failover.policy.maxPerHour) = (detectSeconds, maxPerHour)
@@ -62,8 +60,8 @@ extension FailoverSimulation {
     func beginMaintenance() {
         guard !isHealed else { return }
         later(draw(5_000_000...40_000_000)) { $0.beginMaintenance() }
-        guard hasLeader, settings.featureLevel >= .five else { return }
-        if settings.featureLevel >= .six, chance(25) { return beginLeaving() }
+        guard hasLeader else { return }
+        if chance(25) { return beginLeaving() }
         let name = chance(50) ? "" : servers[Int.random(in: servers.indices, using: &random)].name
         let maintenance = Maintenance(
             server: name, since: wallClock, until: wallClock + draw(1_000_000...20_000_000) / wallSecond, reason: "work",

@@ -152,13 +152,14 @@ final class FailoverSimulation {
         // By chance, few runs have a switchover to a server with a backup.
         servers[1].hasBackupLock = sabotage == .ignoresBackups
         if chance(20) { wallSecond = 10_000 }
-        // Otherwise a member runs release 0.4.0, perhaps until some time in the run.
-        settings.featureLevel = .four
-        if chance(70) || hasBypasses || hasUnsyncedServer || losesServers || hasLeaks {
-            upgrade()
+        // Some clusters still have a member of release 0.8.0, perhaps until some time in the run.
+        settings.featureLevel = .oldestWritten
+        if chance(50) || hasLeaks {
+            settings.raiseFeatureLevel(to: .supported)
         } else if chance(50) {
-            later(draw(0...Self.duration)) { $0.upgrade() }
+            later(draw(0...Self.duration)) { $0.settings.raiseFeatureLevel(to: .supported) }
         }
+        if chance(80) { choosePolicy() } else { later(draw(0...Self.duration)) { $0.choosePolicy() } }
         if hasUnsyncedServer { relax(servers[0]) }
         if sabotage.map({ $0 == .holdsHarmless }) ?? seed.isMultiple(of: 4) { flush() }
         if hasMishaps { beginMishaps() }
