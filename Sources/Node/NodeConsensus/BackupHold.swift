@@ -1,14 +1,15 @@
 import Common
 import LogFormat
 
-/// How far automatic retention may go, so that it does not pass a proved backup without an alert beforehand.
+/// Limits automatic retention, so that it does not purge the log after the last verified backup without an alert beforehand.
 ///
-/// If the limits demand a segment that the backup needs, the record gets the time, which raises the alert. The segment stays until a newer backup
-/// is proved, ``DrillRecord/maxHoldSeconds`` have passed, or a disk is nearly full.
+/// A point-in-time recovery needs a backup and all transactions since. If the retention limits demand a segment with such transactions,
+/// ``DrillRecord/heldSince`` is set, which raises the alert. The segment stays until a restore drill verifies a newer
+/// backup, ``DrillRecord/maxHoldSeconds`` have passed, or a disk is nearly full.
 package struct BackupHold: Hashable, Sendable {
     /// How many of the first segments may be purged.
     package private(set) var count: Int
-    /// What the cluster's record must become.
+    /// The cluster's drill record, updated for this purge. The caller stores it.
     package private(set) var record: DrillRecord
 
     /// - Parameters:
@@ -16,7 +17,8 @@ package struct BackupHold: Hashable, Sendable {
     ///   - wanted: how many of them exceed the limits.
     ///   - now: seconds since 1970.
     package init(_ drill: DrillRecord, of parts: [LogPart], purging wanted: Int, at now: UInt64, isDiskFull: Bool) {
-        (count, record) = (wanted, drill)
+        count = wanted
+        record = drill
         record.forgetBackups(notNeededAt: now)
         guard let needed = parts.firstNeeded(by: record)?.place, needed < wanted else {
             record.heldSince = nil
@@ -28,7 +30,7 @@ package struct BackupHold: Hashable, Sendable {
 }
 
 extension [LogPart] {
-    /// The first segment that a proved backup needs, and that backup's name. Backups that also need earlier segments do not count.
+    /// The first segment that a verified backup needs, and that backup's name. Backups that also need earlier segments do not count.
     package func firstNeeded(by drill: DrillRecord) -> (place: Int, backup: String)? {
         drill.backups.compactMap { backup in
             prefix { $0.executedBefore.isSubset(of: backup.gtids) }.indices.last.map { (place: $0, backup: backup.name) }

@@ -30,18 +30,22 @@ package final class CommittedLog: Sendable {
             package var file: [UInt8]
             package var position: UInt64
 
-            package init(_ header: EntryHeader) { (epoch, file, position) = (header.epoch, header.file, header.position) }
+            package init(_ header: EntryHeader) {
+                epoch = header.epoch
+                file = header.file
+                position = header.position
+            }
         }
 
         /// Updates `incomplete` and `eventBytes` after an entry was added to the state.
-        mutating func note(_ header: EntryHeader) {
+        mutating func note(_ header: EntryHeader) {  // RENAME note=trackEvents
             guard header.kind == .events else { return }
             eventBytes &+= header.payloadLength
             if header.chunk != .middle { incomplete = header.chunk == .begin ? Beginning(header) : nil }
         }
 
-        /// Updates `purged` after an entry was added to the state. The settings say how far back the archive reaches.
-        mutating func notePurged(after header: EntryHeader, in catalog: SegmentCatalog) {
+        /// Updates `purged` after an entry was added to the state. The settings show how far back the archive reaches.
+        mutating func notePurged(after header: EntryHeader, in catalog: SegmentCatalog) {  // RENAME notePurged=updatePurged
             if header.kind == .segment || header.kind == .settings { purged = catalog.purgedSet(state) }
         }
     }

@@ -1,12 +1,12 @@
 import Synchronization
 
-/// Counts the writes that the log's thread has made durable, until the event loop takes them. Waking the loop costs more than its work, so this
-/// happens only if the loop waits for them.
+/// Counts the writes that the log's thread has made durable, until the event loop reports them to `Raft`. Waking the loop
+/// costs more than that work, so the thread wakes it only if `Raft` waits for these writes.
 final class CompletedWrites: Sendable {
     private let completed = Atomic<Int>(0)
     private let isAwaited = Atomic<Bool>(true)
 
-    /// The number of writes that were not taken yet.
+    /// The number of writes that were not drained yet.
     var count: Int { completed.load(ordering: .sequentiallyConsistent) }
 
     /// For the log's thread.
@@ -17,11 +17,12 @@ final class CompletedWrites: Sendable {
         return isAwaited.load(ordering: .sequentiallyConsistent)
     }
 
-    func take() -> Int { completed.exchange(0, ordering: .sequentiallyConsistent) }
+    /// Returns ``count``, and resets it to 0.
+    func take() -> Int { completed.exchange(0, ordering: .sequentiallyConsistent) }  // RENAME take=drain
 
     /// For the loop, before it sleeps. Each thread first stores and then loads, so at least one of them sees what the other has done.
     ///
-    /// - Returns: whether the loop must take writes now, because nobody will wake it for them.
+    /// - Returns: whether the loop must drain the writes now, because nobody will wake it for them.
     func setAwaited(_ awaited: Bool) -> Bool {
         isAwaited.store(awaited, ordering: .sequentiallyConsistent)
         return awaited && count > 0

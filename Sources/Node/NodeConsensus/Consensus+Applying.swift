@@ -4,11 +4,14 @@ import LogStore
 import Logging
 import Raft
 
+/// Applies committed entries to the ``CommittedLog``, which makes them visible to binlog clients.
 extension Consensus {
+    /// Applies the entries up to the commit index, and completes their proposals. For events, that completion sends the semi-sync ACK.
     func apply(through index: UInt64) {
         do {
             var completions: [UnappliedTail.Completion] = []
             var settings: ClusterSettings?
+            // Entries from before this process began are only on the disk. Any of them may change the members or purge the log.
             var mayHaveMembers = appliedIndex + 1 < tail.firstIndex
             var purges = mayHaveMembers
             if let snapshot = try unappliedSnapshot() {

@@ -5,6 +5,7 @@ import Logging
 import NIOCore
 import Raft
 
+/// Passes the other members' messages to `Raft`, and keeps the entries that it accepts.
 extension Consensus {
     /// Handles a message from another member.
     package func receive(_ incoming: IncomingMessage) {
@@ -36,12 +37,12 @@ extension Consensus {
         if let snapshot, raft.log.previous != previous {
             installSnapshot(with: incoming.entries[0], snapshot)
         } else if case .append(let append) = message.body {
-            take(append, incoming.entries, firstNew: firstNew)
+            store(append, incoming.entries, firstNew: firstNew)
         }
         pump()
     }
 
-    /// Notes that a part of a message has arrived from `member`. So the member is alive, even if the rest takes longer than an election timeout.
+    /// Records that a part of a message has arrived from `member`. So the member is alive, even if the rest takes longer than an election timeout.
     package func receivedBytes(from member: MemberID) {
         loop.preconditionInEventLoop()
         guard !isStopped else { return }
@@ -133,7 +134,7 @@ extension Consensus {
     }
 
     /// Stores the entries that `Raft` has accepted: all from `firstNew` on, or none.
-    private func take(_ append: Append, _ entries: [LogEntry], firstNew: UInt64) {
+    private func store(_ append: Append, _ entries: [LogEntry], firstNew: UInt64) {
         let known = Int(firstNew - append.previous.index - 1)
         guard known < entries.count, raft.log.term(at: firstNew) == entries[known].header.term else { return }
         do {
@@ -149,7 +150,7 @@ extension Consensus {
 
     /// Removes the entries after `index`. Another leader's entries replace them.
     private func rollBack(to index: UInt64) throws {
-        precondition(index >= appliedIndex, "an applied entry is never cut off")
+        precondition(index >= appliedIndex, "an applied entry is never truncated")
         var state = try unappliedSnapshot() ?? committed.snapshot.state
         // Read the entries of an earlier process from the disk. The entries of this process are in memory.
         let stored = min(index, tail.firstIndex - 1)

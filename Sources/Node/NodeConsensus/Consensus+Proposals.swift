@@ -6,6 +6,7 @@ import NIOCore
 import NodeBase
 import Raft
 
+/// The entries that a leader adds to the log: binlog events, settings, purges, new segments and changes of the members.
 extension Consensus {
     /// Proposes a batch of the upstream's events; `completion` is called once, on this loop.
     package func propose(_ batch: Batch, term: UInt64, contact: UpstreamContact, completion: @escaping @Sendable (Outcome) -> Void) {
@@ -55,7 +56,7 @@ extension Consensus {
         pump()
     }
 
-    /// Changes the settings so that the cluster pulls from another server. Events that the current server still sends are not stored any more.
+    /// Changes the settings so that the cluster replicates from another server. Events that the current server still sends are not stored any more.
     ///
     /// - Parameter change: also gets the GTID set of all transactions that are in the log at that time.
     /// - Throws: as ``changeSettings(_:completion:)`` does.
@@ -87,19 +88,23 @@ extension Consensus {
             // A change of the members that is not committed may be lost. Then other members count, and they may not support the level.
             raft.log.term(at: appliedIndex) == raft.term, !members.isJoint, committed.snapshot.state.membership == members
         else { return }
+        appendRaise(to: support.highest(for: members))
+        pump()
+    }
+
+    /// Appends an entry that raises the feature level, unless the log has this level already, committed or not.
+    func appendRaise(to level: FeatureLevel) {
         var settings = factory.state.settings
-        let level = support.highest(for: members)
         guard level > settings.featureLevel else { return }
         settings.raiseFeatureLevel(to: level)
         settings.recordChanges(since: factory.state.settings, at: clock(), by: "")
-        settings.recordMembers(members, at: clock(), by: "")
+        settings.recordMembers(factory.state.membership, at: clock(), by: "")
         append(settings) { [logger] outcome in
             guard case .committed = outcome else { return }
             logger.notice(
-                "all members run release \(level.release) or newer; older releases can no longer read the cluster log",
+                "raised the feature level; releases before \(level.release) can no longer read the cluster log",
                 metadata: ["feature_level": "\(level.rawValue)"])
         }
-        pump()
     }
 
     /// Purges the entries before the segment entry at `floor`. Once the purge is committed, every node removes whole segments.
@@ -160,7 +165,7 @@ extension Consensus {
 
     package enum SkipError: Error { case inTransaction }
 
-    /// A promise for the outcome of a change that a client waits for. Without a majority, the change may never be decided. So the outcome becomes
+    /// A promise for the outcome of a change that a client waits for. Without a quorum, the change may never be decided. So the outcome becomes
     /// `unknown` after some time.
     package func makeOutcomePromise() -> EventLoopPromise<Outcome> {
         let promise = loop.makePromise(of: Outcome.self)
@@ -171,7 +176,7 @@ extension Consensus {
 
     private static let changeTimeout = TimeAmount.seconds(8)
 
-    /// Notes that the dump connection of `term` has ended. If the log has only a part of its last transaction, the transaction is aborted.
+    /// Handles the end of the dump connection of `term`. If the log has only a part of its last transaction, the transaction is aborted.
     package func ingestEnded(term: UInt64) {
         loop.preconditionInEventLoop()
         guard ingestTerm == term else { return }
@@ -202,7 +207,7 @@ extension Consensus {
     private func appendSegment(_ state: LogState, completion: UnappliedTail.Completion? = nil) throws(CodecError) {
         let term = raft.term
         var next = state
-        next.segmentBeganAt = state.settings.featureLevel >= .two ? clock() / 1000 : 0
+        next.segmentBeganAt = clock() / 1000
         try append(size: next.encoded().count, completion: completion) { [next] factory, commitIndex throws(CodecError) in
             try factory.segment(next, term: term, commitIndex: commitIndex)
         }
@@ -225,7 +230,7 @@ extension Consensus {
     /// Aborts a transaction that an earlier upstream connection has left incomplete. If there is none, lets the next upstream connection begin.
     ///
     /// This does nothing until everything in the log is committed and applied, and the last entry is of this leader's term.
-    func settle() {
+    func settle() {  // RENAME settle=prepareIngest
         guard ingestTerm == nil, raft.role == .leader, !raft.isTransferring, appliedIndex == raft.log.lastIndex,
             raft.log.term(at: appliedIndex) == raft.term
         else { return }

@@ -7,7 +7,7 @@ import Raft
 extension Consensus {
     /// Encrypts all passwords in the log with the first secret of the secret file, if this node leads.
     ///
-    /// - Parameter members: those that have this secret. If there are others now, nothing is changed.
+    /// - Parameter members: the members that are known to have this secret. If the membership has changed since, nothing is proposed.
     package func sealAgain(with sealer: Sealer, for members: Membership) {
         loop.preconditionInEventLoop()
         guard !isStopped, raft.role == .leader, !raft.isTransferring, factory.state.membership == members else { return }

@@ -4,15 +4,14 @@ import LogStore
 import NIOCore
 import Raft
 
+/// Sends the messages of `Raft` to the other members, through the ``MessagePacer``.
 extension Consensus {
-    /// Notes whether readers wait for commits at another member. While this node leads, such a member learns of each commit as soon as possible.
+    /// Records whether binlog clients wait for commits at another member. While this node leads, such a member learns of each commit as soon as possible.
     package func setHasReaders(_ hasReaders: Bool, at member: MemberID) {
         loop.preconditionInEventLoop()
         membersWithReaders.removeAll { $0 == member }
         if hasReaders { membersWithReaders.append(member) }
-        // An older release would close the connection at an offer.
-        raft.earlyCommitters =
-            membersWithReaders.isEmpty || committed.snapshot.state.settings.featureLevel < .five ? [] : membersWithReaders
+        raft.earlyCommitters = membersWithReaders
     }
 
     func send(_ messages: [Message]) {

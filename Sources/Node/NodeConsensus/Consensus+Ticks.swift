@@ -1,8 +1,10 @@
 import NIOCore
 import Raft
 
-/// The clock of `Raft`. A wake-up costs far more than a tick, so a node with nothing to wait for sleeps through several ticks, and counts them
-/// afterwards. It never counts more than it meant to sleep: a process that was suspended must first read what has arrived.
+/// Drives the logical clock of `Raft`, which times heartbeats and elections in ticks.
+///
+/// A wake-up costs far more than a tick, so an idle node sleeps through several ticks, and counts them afterwards. It never counts more ticks
+/// than it meant to sleep. Otherwise a process that was suspended would start an election before it has read the leader's waiting heartbeats.
 extension Consensus {
     struct Sleep {
         /// The length of a tick.
@@ -40,23 +42,27 @@ extension Consensus {
     private func beginSleep() {
         guard !isStopped else { return }
         let count = ticksToSleep
-        (sleep.ticks, sleep.since, sleep.isLong) = (count, loop.now, count > 1 && isFollowing)
+        sleep.ticks = count
+        sleep.since = loop.now
+        sleep.isLong = count > 1 && isFollowing
         tickTimer.set(in: sleep.interval * count)
     }
 
-    /// Counts the ticks that a follower has slept through. Call this before each input, so that they do not count as silence after it. They are
-    /// too few for an election, so they make no output.
+    /// Counts the ticks that a follower has slept through. Call this before each input, so that these ticks do not count as time
+    /// without a leader after that input. They are too few to start an election, so `Raft` has no output.
     func countSleptTicks() {
         guard sleep.isLong else { return }
         let count = min(sleep.ticks - 1, Int((loop.now - sleep.since).nanoseconds / sleep.interval.nanoseconds))
-        (sleep.ticks, sleep.since) = (sleep.ticks - count, sleep.since + sleep.interval * count)
+        sleep.ticks -= count
+        sleep.since = sleep.since + sleep.interval * count
         advance(by: count)
     }
 
     /// Ends the long sleep of a node that no longer only follows.
     func wakeIfNeeded() {
         guard sleep.isLong, !isFollowing, !isStopped else { return }
-        (sleep.ticks, sleep.isLong) = (1, false)
+        sleep.ticks = 1
+        sleep.isLong = false
         tickTimer.set(in: sleep.since + sleep.interval - loop.now)
     }
 
@@ -69,10 +75,10 @@ extension Consensus {
         guard !isStopped else { return }
         advance(by: count)
         repeatReads()
-        // A transfer of leadership may have delayed this, and then failed.
+        // A failed transfer of leadership may have kept this leader from reading the upstream.
         settle()
-        // Once in an election timeout, `Raft` forgets which members it has heard from. Check more often than that, because no member counts as caught
-        // up just after it.
+        // Once in an election timeout, `Raft` forgets which members it has heard from. No learner counts as caught up just
+        // after that, so check at each heartbeat.
         if ticks % UInt64(raft.options.heartbeatTicks) < count { promoteLearners() }
         pump()
         reportMatches()

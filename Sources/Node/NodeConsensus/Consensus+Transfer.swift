@@ -1,6 +1,7 @@
 import NIOCore
 import Raft
 
+/// Transfers the Raft leadership to another node, as `kingbus-ctl leader transfer` does.
 extension Consensus {
     /// The outcome of a transfer of leadership.
     package enum TransferOutcome: Hashable, Sendable {

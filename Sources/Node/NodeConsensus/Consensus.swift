@@ -41,8 +41,8 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     var pacer = MessagePacer()
     /// For the end of the pacer's pause, and for its check of the entries that it keeps back.
     let pacerTimers: (pause: LoopTimer, check: LoopTimer)
-    /// The index of the last entry without events that this process has written, and the tick from which messages may be kept back again after it.
-    /// A client that has changed a setting may ask any member for it next.
+    /// The index of the last entry without events that this process has written, and the tick from which the pacer may delay messages again. Such
+    /// an entry must reach all members at once, because a client that has changed a setting may read it from any member next.
     private var lastRecordIndex: UInt64 = 0
     private var pacedFrom: UInt64 = 0
     var membersWithReaders: [MemberID] = []
@@ -84,7 +84,8 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
         self.raft = raft
         self.committed = committed
         self.logger = logger
-        (tickTimer, pacerTimers) = (LoopTimer(on: loop), (LoopTimer(on: loop), LoopTimer(on: loop)))
+        tickTimer = LoopTimer(on: loop)
+        pacerTimers = (pause: LoopTimer(on: loop), check: LoopTimer(on: loop))
         factory = EntryFactory(state: state)
         tail = UnappliedTail(firstIndex: state.index + 1)
         appliedIndex = committedState.index
@@ -119,10 +120,10 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     /// Whether messages may be kept back.
     var isPacing: Bool { appliedIndex >= lastRecordIndex && ticks >= pacedFrom && raft.transferee == nil }
 
-    /// Reads from `raft` in place. Any other call of its getters from this module first copies all of it, which the way of a commit must avoid.
+    /// Reads from `raft` in place. Any other call of its getters from this module first copies all of it, which the path of a commit must avoid.
     @inline(__always) func inRaft<Value>(_ read: (inout Raft) -> Value) -> Value { read(&raft) }
 
-    // MARK: - Life
+    // MARK: - Start and stop
 
     /// - Parameter interval: the length of a tick. The options of `Raft` count in ticks.
     package func start(tick interval: TimeAmount) {
@@ -156,17 +157,20 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
         guard !isPumping, !isStopped else { return }
         isPumping = true
         defer { isPumping = false }
-        takeCompletedWrites()
+        reportCompletedWrites()
         while true {
             let output = raft.takeOutput()
             if output.isEmpty {
                 guard completedWrites.setAwaited(inRaft { $0.awaitsWrites }) else { break }
-                takeCompletedWrites()
+                reportCompletedWrites()
                 continue
             }
             if let write = output.write { submit(write) }
             // Do this before the steps below. They could change the conditions that `Raft` has just checked.
             if case .some = output.nextConfiguration { leaveJoint() }
+            // A new leader raises an old log right after its no-op, so that nothing else is written at a lower level. It does not wait for
+            // the members' reports: after a restart of the whole cluster, one member may stay down. `Peers` refuses older members.
+            if output.write?.noOpIndex != nil { appendRaise(to: .oldestWritten) }
             if !output.messages.isEmpty { send(output.messages) }
             if let status = output.status { report(status) }
             if case .some = output.configuration { publishMembership() }
@@ -214,7 +218,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
         if completedWrites.add(count) { loop.execute { [self] in pump() } }
     }
 
-    private func takeCompletedWrites() {
+    private func reportCompletedWrites() {
         let count = completedWrites.take()
         guard count > 0 else { return }
         let last = writesInFlight[offset: count - 1]

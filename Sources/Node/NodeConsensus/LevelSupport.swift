@@ -1,7 +1,7 @@
 import LogFormat
 import Raft
 
-/// The feature levels that the members of a cluster support, as far as a leader knows.
+/// The feature levels that the members have reported to a leader. During a rolling upgrade, it shows when the leader may raise the log's level.
 package struct LevelSupport: Sendable {
     /// The leader's term. Reports from an older term do not count, because a member may have changed its release since.
     let term: UInt64
@@ -14,12 +14,12 @@ package struct LevelSupport: Sendable {
     }
 
     /// Adds the level that a member has reported in `term`.
-    package mutating func note(_ level: FeatureLevel, of member: MemberID, in term: UInt64) {
+    package mutating func note(_ level: FeatureLevel, of member: MemberID, in term: UInt64) {  // RENAME note=record
         if term == self.term { levels[member] = level }
     }
 
-    /// The highest level that all members support; level 1 if one of them has not reported.
+    /// The highest level that all members support; ``FeatureLevel/oldestWritten`` if one of them has not reported.
     func highest(for membership: Membership) -> FeatureLevel {
-        membership.members.map { levels[memberID($0)] ?? .one }.min() ?? .one
+        membership.members.map { levels[memberID($0)] ?? .oldestWritten }.min() ?? .oldestWritten
     }
 }

@@ -2,7 +2,7 @@ import Common
 import LogFormat
 import LogStore
 
-/// One segment of the log, as far as purging depends on it.
+/// The facts about one segment of the log or the archive that decide whether retention may purge it.
 package struct LogPart: Hashable, Sendable {
     package var firstIndex: UInt64
     package var byteCount: UInt64
@@ -24,7 +24,7 @@ package struct LogPart: Hashable, Sendable {
 /// How many segments each rule allows to purge. Only whole segments at the beginning of the log are purged, and never the last one.
 extension [LogPart] {
     /// - Parameter limit: segments are purged while the log is larger than this, in bytes.
-    package func surplus(beyondBytes limit: UInt64) -> Int {
+    package func surplus(beyondBytes limit: UInt64) -> Int {  // RENAME surplus=excess
         var left = reduce(0) { $0 + $1.byteCount }
         return dropLast().prefix { part in
             defer { left -= part.byteCount }
@@ -32,8 +32,8 @@ extension [LogPart] {
         }.count
     }
 
-    /// Counts the segments whose last event arrived more than `age` seconds ago. The time at which the next segment began is taken for this, because
-    /// it is later.
+    /// Counts the segments whose last event arrived more than `age` seconds ago. That time is not stored, so the
+    /// later time at which the next segment began is used.
     ///
     /// The times come from the clocks of different leaders, and a clock may have been wrong. A time is ignored if it is in the future, or before the
     /// time of an earlier segment. The next possible time is taken instead. So a segment may be kept for too long, but is never purged too early. The
@@ -41,8 +41,8 @@ extension [LogPart] {
     ///
     /// - Parameters:
     ///   - now: seconds since 1970.
-    ///   - fileTime: returns the time at which a segment's file was last written. It is used if the next segment has no time, because a member ran
-    ///     release 0.1.0. The file may be a copy, and newer than its events. This only delays the purge, and only until a later segment expires, too.
+    ///   - fileTime: returns the time at which a segment's file was last written. It is used if the next segment has no time, as in a
+    ///     log of release 0.1.0. The file may be a copy, and newer than its events. This only delays the purge, and only until a later segment expires, too.
     package func expired(olderThan age: UInt64, at now: UInt64, fileTime: (LogPart) -> UInt64?) -> Int {
         var earliest: UInt64 = 0
         for (place, part) in dropLast().enumerated() {
@@ -65,7 +65,9 @@ extension [LogPart] {
 
 extension LogPart {
     package init(_ segment: Segment) {
-        (firstIndex, byteCount, executed) = (segment.firstIndex, segment.byteCount, segment.executedBefore)
+        firstIndex = segment.firstIndex
+        byteCount = segment.byteCount
+        executed = segment.executedBefore
         beganAt = Self.possibleTime(segment.beganAt, formatDescription: segment.formatDescription)
     }
 

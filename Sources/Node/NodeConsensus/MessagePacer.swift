@@ -1,17 +1,19 @@
 import NIOCore
 import Raft
 
-/// Keeps back a leader's messages for which nothing waits, for one pause at most, and joins them. With a quick series of small commits, a member
-/// that is not needed for the quorum then writes and syncs once for several, and a member without readers learns of a commit with the next entry.
+/// Delays and merges the Raft messages of a leader that no commit and no binlog client waits for.
 ///
-/// For `Raft` this is only a network with a delay. Entries wait for a whole pause only if the others commit them. If a member that was needed
-/// becomes slow, another one has the entries at the next check, answers first, and takes its place.
+/// In a cluster of three, a commit needs only the faster follower. With many small commits, the other follower gets its entries once in a
+/// ``pause``, and so needs one fsync for several entries. A follower without binlog clients gets the commit index with the next entry.
+///
+/// To `Raft`, this is only a network with a delay. An entry waits for a whole pause only if the other members commit it. If the faster follower
+/// slows down, the other follower gets the uncommitted entries after ``checkTime``, responds first, and from then on counts as the faster one.
 struct MessagePacer {
     /// What a member must get at once.
     enum Need {
-        /// It has readers.
+        /// The member serves binlog clients.
         case entriesAndCommits
-        /// Commits wait for it.
+        /// The member is needed for the quorum.
         case entries
         case nothing
     }
@@ -31,7 +33,7 @@ struct MessagePacer {
     /// Whether ``endPause()`` must be called, at most ``pause`` from now.
     var needsPause: Bool { hasSentSpare || !held.isEmpty }
 
-    /// Takes a message, and appends to `due` what must be sent now. Each member gets its messages in their order.
+    /// Holds a message back if it may wait, and appends to `due` the messages that must be sent now. Each member gets its messages in their order.
     mutating func pass(_ message: OutgoingMessage, need: Need, into due: inout [OutgoingMessage]) {
         var message = message
         if let place = held.firstIndex(where: { $0.message.to == message.message.to }) {
@@ -54,8 +56,8 @@ struct MessagePacer {
     /// Whether an entry that is kept back is not committed. Then ``check(commitIndex:)`` must be called, at most ``checkTime`` from now.
     func needsCheck(commitIndex: LogIndex) -> Bool { held.contains { $0.lastIndex > commitIndex } }
 
-    /// Returns the messages with entries that are not committed, however new these are. If one commit follows the other on a busy machine, the
-    /// needed member often waits for a processor, and the other one is quicker.
+    /// Returns the messages with entries that are not committed, however new these are. On a busy host, the
+    /// faster follower often waits for a processor, and the other follower then completes the quorum sooner.
     mutating func check(commitIndex: LogIndex) -> [OutgoingMessage] {
         defer { held.removeAll { $0.lastIndex > commitIndex } }
         return held.filter { $0.lastIndex > commitIndex }
@@ -65,7 +67,7 @@ struct MessagePacer {
         switch outgoing.message.body {
         case .commit: need != .entriesAndCommits
         case .append(let append):
-            // Entries that are only in files are for a member that is behind.
+            // Entries that are only in files are for a member that lags.
             need == .nothing && !append.isSnapshot && (1...maxHeldEntries).contains(append.entries.count)
                 && append.entries.reduce(0) { $0 + $1.byteCount } <= maxHeldBytes && outgoing.entries.allSatisfy { $0 != nil }
         default: false
@@ -80,7 +82,7 @@ extension OutgoingMessage {
         return append.previous.index + LogIndex(append.entries.count)
     }
 
-    /// Adds what `earlier`, a message to the same member, says. Returns false, and changes nothing, if one message cannot say both.
+    /// Merges an earlier message to the same member into this one. Returns false, and changes nothing, if one message cannot carry both.
     fileprivate mutating func join(after earlier: OutgoingMessage) -> Bool {
         guard earlier.message.term == message.term else { return false }
         switch (earlier.message.body, message.body) {

@@ -19,7 +19,7 @@ package struct OutgoingMessage: Sendable {
 
 /// A complete message from another member.
 ///
-/// The entries of an append have right checksums, their indexes follow `previous`, and the chain connects them. The `byteCount` of an entry
+/// The entries of an append have valid checksums, their indexes follow `previous`, and the chain connects them. The `byteCount` of an entry
 /// is that of its payload and ``EntryHeader/fixedByteCount``. `Consensus` decodes the configurations.
 package struct IncomingMessage: Sendable {
     var message: Message

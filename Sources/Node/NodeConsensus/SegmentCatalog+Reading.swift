@@ -2,6 +2,7 @@ import Common
 import LogFormat
 import LogStore
 
+/// Queries of the log's segment files that also need the replicated state, such as the GTIDs that are purged.
 extension SegmentCatalog {
     /// The segment that follows `segment`; nil after the last one.
     package func segment(after segment: Segment) -> Segment? {

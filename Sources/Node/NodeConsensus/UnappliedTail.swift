@@ -40,7 +40,7 @@ struct UnappliedTail {
     }
 
     /// Returns all completions, and removes them so that none is called twice. The entries stay.
-    mutating func takeCompletions() -> [Completion] {
+    mutating func takeCompletions() -> [Completion] {  // RENAME takeCompletions=removeCompletions
         items.indices.compactMap { index in
             defer { items[index].completion = nil }
             return items[index].completion
@@ -49,9 +49,9 @@ struct UnappliedTail {
 
     /// Removes the entries after `index`, and returns their completions.
     mutating func truncate(after index: UInt64) -> [Completion] {
-        var cut: [Completion] = []
-        while nextIndex > index + 1, let last = items.popLast() { if let completion = last.completion { cut.append(completion) } }
+        var removed: [Completion] = []
+        while nextIndex > index + 1, let last = items.popLast() { if let completion = last.completion { removed.append(completion) } }
         if items.isEmpty { firstIndex = min(firstIndex, index + 1) }
-        return cut
+        return removed
     }
 }

@@ -83,13 +83,19 @@ final class InboundPeer: ChannelInboundHandler, @unchecked Sendable {  // Touche
         switch action {
         case .otherVersion(let version): refuse(PeerAdmission.otherVersion(version, owner.local))
         case .hello(let hello): check(hello)
-        case .message(let message): owner.handlers.message(message)
-        case .bytes: if let member { owner.handlers.bytes(member) }
-        case .report(let bytes): if let member { owner.handlers.report(member, bytes) }
+        case .message(let message): if supportedMember != nil { owner.handlers.message(message) }
+        case .bytes: if let supportedMember { owner.handlers.bytes(supportedMember) }
+        case .report(let bytes): if let supportedMember { owner.handlers.report(supportedMember, bytes) }
         case .request(let id, let bytes): answer(id, bytes)
         case .found(let entry): found(entry)
         case .fetch(let index, let offset): send(segment: index, from: offset)
         }
+    }
+
+    /// The member, unless its release is too old or not known yet. Its messages are dropped until then; `Raft` repeats them.
+    private var supportedMember: MemberID? {
+        guard let member, let run = hello?.run, owner.mayListen(to: member, run: run) else { return nil }
+        return member
     }
 
     private func check(_ hello: PeerHello) {

@@ -32,8 +32,10 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
     private(set) var isUp = false
     /// Since when there is no accepted connection; nil if there is one.
     private var downSince: NIODeadline?
-    /// The refusal in the member's last answer, if it was one.
+    /// The refusal in the member's last answer, or this node's refusal of the member's release.
     private(set) var refusal: PeerError?
+    /// The member's process that has answered last, and whether its release is supported. It stays after the connection has ended.
+    private(set) var probed: (run: UInt64, isSupported: Bool)?
     private var pause = PeerDialer.firstPause
     private var retry: Scheduled<Void>?
     private var upSince = NIODeadline.distantPast
@@ -117,6 +119,11 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
 
     private func answered(_ answer: PeerAnswer, _ peer: OutboundPeer) {
         guard !isStopped, !isUp else { return }
+        var answer = answer
+        if answer.refusal == nil, let hello = answer.hello {
+            answer.refusal = hello.releaseRefusal
+            probed = (hello.run.id, isSupported: answer.refusal == nil)
+        }
         // At the address that the member has given, there may be another node.
         if let refusal = answer.refusal, target != address, refusal.code == .otherMember || refusal.code == .otherCluster {
             return peer.end(refusal)
@@ -167,7 +174,7 @@ final class PeerDialer: @unchecked Sendable {  // Touched on the peers' loop onl
         connection = nil
         // A new node reads in the log's older part of members that may be gone.
         let mayBeGone = !owner.isMember && owner.inbound[id] == nil
-        let level: Logger.Level = mayBeGone ? .info : .warning
+        let level: Logger.Level = reason.code == .oldRelease ? .error : mayBeGone ? .info : .warning
         if logged[target]?.reason != reason.message || logged[target]?.level != level {
             logged[target] = (reason.message, level)
             owner.logger.log(level: level, "no connection to \(member.name): \(reason.message)")

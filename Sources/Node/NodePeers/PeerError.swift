@@ -16,6 +16,8 @@ package struct PeerError: Error, Hashable, Sendable, CustomStringConvertible {
 
         // Reasons for which nodes refuse each other.
         static let version = Code(rawValue: "version")
+        /// The other node runs a release that does not support ``FeatureLevel/oldestWritten``.
+        package static let oldRelease: Code = Code(rawValue: "old_release")
         package static let clusterExists = Code(rawValue: "cluster_exists")
         package static let wait = Code(rawValue: "wait")
         static let otherCluster = Code(rawValue: "other_cluster")

@@ -71,7 +71,7 @@ struct PeerAnswer: Sendable, Hashable {
     var hello: PeerHello?
 
     /// Flags (1): bit 0 refused, bit 1 a hello follows; then the code and message of a refusal, then the hello, and the number of the supported
-    /// feature level (8), and the room for the log (8) if it is known. Older releases do not send the last fields, and ignore them.
+    /// feature level (8), and the room for the log (8) if it is known. Release 0.8.0 ignores the room, and does not send it.
     func encoded() -> [UInt8] {
         var bytes: [UInt8] = [(refusal == nil ? 0 : 1) | (hello == nil ? 0 : 2)]
         if let refusal {

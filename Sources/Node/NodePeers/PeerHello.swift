@@ -35,10 +35,20 @@ package struct PeerHello: Sendable, Hashable {
     var run = PeerRun()
     /// Whether the connection is used to look at the other node or to get a file of its log, and not for messages.
     var isProbe = false
-    /// What the node can read of a cluster's log. Only known from an answer.
+    /// What the node can read of a cluster's log. Only the hello in an answer has it, and only from release 0.4.0 on.
     package var supportedLevel = FeatureLevel.one
     /// The size to which the log could grow on the node's disk when it started. Only known from an answer of release 0.9.0 or newer.
     package var logRoomBytes: UInt64?
 
     var identity: PeerIdentity { PeerIdentity(name: name, incarnation: incarnation) }
+
+    /// For the hello in an answer: why this node cannot share a cluster with the sender; nil if it can.
+    var releaseRefusal: PeerError? {
+        guard supportedLevel < .oldestWritten else { return nil }
+        let oldest = FeatureLevel.oldestWritten.release
+        return PeerError(
+            .oldRelease,
+            "\(name) runs 0.7.0 or older, and this release can share a cluster only with \(oldest) or newer. Install \(oldest) on this host "
+                + "and upgrade the others to it, or stop all nodes and start them with this release")
+    }
 }

@@ -17,7 +17,7 @@ import Raft
 /// | 9 stale term, 10 timeout now | |
 /// | 11 read index | read id |
 /// | 12 read index response | read id, index |
-/// | 13 offer, from feature level 5 on | index |
+/// | 13 offer | index |
 enum PeerMessageCodec {
     /// - Parameter message: must not be an append with entries; for these, see ``encodeAppend(_:_:)``.
     static func encode(_ message: Message) -> [UInt8] {

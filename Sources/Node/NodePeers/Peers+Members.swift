@@ -58,6 +58,16 @@ extension Peers {
         return dialer
     }
 
+    /// Whether the messages and reports of a connected node may be handled.
+    ///
+    /// A leader of release 0.7.0 or older must not rule this node's log. But a hello does not show the release; only the answer to this node's
+    /// own hello does. So while the log has an old feature level, this node waits for that answer from the process that is connected. From
+    /// ``FeatureLevel/oldestWritten`` on, it need not wait, because an old release cannot win an election any more.
+    func mayListen(to id: MemberID, run: PeerRun) -> Bool {
+        guard let probed = (hasOldLog ? dialer(for: id) : dialers[id])?.probed, probed.run == run.id else { return !hasOldLog }
+        return probed.isSupported
+    }
+
     /// Closes the connection to a node that is not a member, after the node has disconnected.
     func dismiss(_ id: MemberID) {
         guard guests.remove(id) != nil else { return }

@@ -12,7 +12,7 @@ extension Peers {
     /// - Parameters:
     ///   - expecting: the node that must be there; nil for any.
     ///   - lookupTimeout: see ``Connector/lookupTimeout``.
-    /// - Throws: ``PeerError`` with the reason of a refusal, or if no node answers.
+    /// - Throws: ``PeerError`` with the reason of a refusal, if no node responds, or if its release is too old.
     package func probe(
         _ address: HostPort, expecting: (name: String, incarnation: UInt64)?, lookupTimeout: TimeAmount = Connector.defaultLookupTimeout
     ) async throws -> PeerHello {
@@ -26,6 +26,7 @@ extension Peers {
                 .otherMember,
                 "the node at \(address) is \(hello.name) with data directory ID \(found), not \(expecting.name) with ID \(wanted)")
         }
+        if let refusal = hello.releaseRefusal { throw refusal }
         return hello
     }
 

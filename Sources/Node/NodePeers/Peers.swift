@@ -139,6 +139,8 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
     /// The number of members that are getting files.
     var fetching = 0
     var isClosed = false
+    /// Whether the committed log is below ``FeatureLevel/oldestWritten``; see ``mayListen(to:run:)``.
+    private(set) var hasOldLog = false
     private var serverChannel: (any Channel)?
     /// What was logged about strangers, and when.
     private var loggedStrangers: [String: NIODeadline] = [:]
@@ -206,6 +208,9 @@ package final class Peers: @unchecked Sendable {  // Mutable state is touched on
     package func setTLS(_ tls: PeerTLS) { currentTLS.set(tls) }
 
     package func setHandlers(_ handlers: Handlers) { onLoop { self.handlers = handlers } }
+
+    /// Sets the feature level of the committed log. Call this before ``setHandlers(_:)``, and after each change.
+    package func setFeatureLevel(_ level: FeatureLevel) { onLoop { self.hasOldLog = level < .oldestWritten } }
 
     /// Changes the identity of this node in the next hellos, and the members to which it connects.
     package func setLocal(_ local: Local, members: [LogFormat.Member]) {

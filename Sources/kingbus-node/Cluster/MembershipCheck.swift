@@ -4,7 +4,7 @@ import FoundationEssentials
 ///
 /// A removed node gets no more entries, so it may never get the one that removes it. It therefore asks the others while it has no leader.
 struct MembershipCheck: Codable, Hashable, Sendable {
-    /// The request to another node. Older releases answer it with an error.
+    /// The request to another node.
     static let request = Array("membership\n".utf8)
 
     /// Whether the node in question is a member, by the entries up to ``appliedIndex``.

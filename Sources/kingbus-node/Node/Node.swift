@@ -330,6 +330,7 @@ final class Node: Sendable {
             consensus.onSettingsChange = { [self] settings in
                 secretRotation.applyPasswords(in: settings)
                 mysql.endRevokedConnections(requiringTLS: settings.tls.isRequired)
+                peers.setFeatureLevel(settings.featureLevel)
                 upstream.settingsChanged(settings.upstream)
                 failover.settingsChanged(settings.failover)
                 observer.serverChanges.announce()
@@ -350,6 +351,7 @@ final class Node: Sendable {
                     isUnlisted: upstream.status.state == .running && failover.isUnlisted)
             }
             consensus.start(tick: .nanoseconds(configuration.tickNanoseconds))
+            peers.setFeatureLevel(consensus.committed.snapshot.state.settings.featureLevel)
             peers.setHandlers(handlers)
         }
         diskGuard.start()

@@ -24,10 +24,6 @@ enum Bootstrap {
         settings.featureLevel = level
         settings.name = configuration.clusterName ?? ""
         try fill(&settings, configuration, sealer)
-        do { try settings.checkLevel() } catch {
-            throw NodeError(
-                "\(error); upgrade the nodes, or start without that setting and add it later with kingbus-ctl upstream set", exitCode: 64)
-        }
         let derivedID = UInt32(truncatingIfNeeded: clusterID.low) & 0x7fff_ffff | 1
         let empty = LogState(
             clusterID: clusterID, serverID: configuration.serverID ?? derivedID, serverUUID: configuration.serverUUID ?? clusterID,

@@ -53,10 +53,7 @@ struct Joining: Sendable {
                 return .cluster
             } catch {
                 guard error.code == .unreachable else { return .cluster }
-                // Fallback for nodes before 0.7.0, which send only the text.
-                let isOlderAndEmpty =
-                    error.has(.noLeader) && error.message.hasPrefix("\(url): this node is starting: it waits for its cluster")
-                if !error.isFromEmptyNode, !isOlderAndEmpty, !error.isUnknownName { finding = .unknown(error.message) }
+                if !error.isFromEmptyNode, !error.isUnknownName { finding = .unknown(error.message) }
             }
         }
         return finding
@@ -74,8 +71,7 @@ extension Joining {
     init?(_ configuration: NodeConfiguration) {
         guard let join = configuration.join else { return nil }
         var addition = MemberAddition(name: configuration.name, peer: "\(configuration.peerAdvertise)")
-        // Older releases refuse a field that they do not know.
-        if configuration.rejoins { addition.rejoin = true }
+        addition.rejoin = configuration.rejoins
         self.init(
             urls: join.split(separator: ",").map(String.init), addition: addition, token: configuration.adminToken,
             authority: configuration.adminAuthority)

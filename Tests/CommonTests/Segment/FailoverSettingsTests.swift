@@ -87,16 +87,13 @@ import Testing
         #expect(settings.upstream.version == 2 && settings.upstream.sealedPassword == [2])
     }
 
-    @Test(arguments: [(FeatureLevel.six, 1), (.seven, 3)])
-    func `from level 7 on, the epoch goes on after all servers were removed`(level: FeatureLevel, next: Int) throws {
+    @Test func `the epoch goes on after all servers were removed`() throws {
         var settings = settings()
-        settings.featureLevel = level
         let isRemoved = settings.closePrimary(of: 1, because: .silence, at: 2) && settings.unregister("db2") && settings.unregister("db1")
-        try settings.checkLevel()
         settings = try ClusterSettings(decoding: settings.encoded().span.bytes)
-        #expect(isRemoved && settings.failover.epoch == next - 1)
+        #expect(isRemoved && settings.failover.epoch == 2)
         settings.register(server("db2"), at: 3)
-        #expect(step(settings) == "open db2 \(next)")
+        #expect(step(settings) == "open db2 3")
     }
 
     @Test func `after three automatic changes within an hour a person has to decide`() {
@@ -114,14 +111,8 @@ import Testing
         #expect(!settings.failover.mayChangeAutomatically(at: 4600))
     }
 
-    @Test func `all of it survives encoding and decoding, and needs level 4`() throws {
-        var settings = try SegmentSamples.fullState().settings
+    @Test func `all of it survives encoding and decoding`() throws {
+        let settings = try SegmentSamples.fullState().settings
         #expect(try ClusterSettings(decoding: settings.encoded().span.bytes) == settings)
-        settings.users = []
-        settings.featureLevel = .three
-        let error = #expect(throws: ClusterSettings.LevelError.self) { try settings.checkLevel() }
-        #expect(error?.level == .four)
-        settings.failover = FailoverSettings()
-        try settings.checkLevel()
     }
 }

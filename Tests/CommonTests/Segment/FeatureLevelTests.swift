@@ -61,6 +61,16 @@ import Testing
         #expect(error?.code == .invalid)
     }
 
+    @Test func `a raise never lowers the level, and leaves the stored policy of an old cluster alone`() {
+        var settings = ClusterSettings(segmentSize: 1)
+        let policy = settings.failover.policy
+        settings.raiseFeatureLevel(to: .oldestWritten)
+        #expect(settings.featureLevel == .eight && settings.failover.policy == policy && policy.refusalTime == .unset)
+        settings.raiseFeatureLevel(to: .nine)
+        settings.raiseFeatureLevel(to: .oldestWritten)
+        #expect(settings.featureLevel == .nine)
+    }
+
     @Test func `an entry cannot lower the level`() throws {
         var state = try SegmentSamples.begun()
         var settings = state.settings
@@ -71,45 +81,17 @@ import Testing
         #expect(state.settings.featureLevel == .two)
     }
 
-    @Test func `an upstream's URL asks for compression only when all members understand it`() throws {
-        var settings = ClusterSettings(segmentSize: 1)
-        settings.upstream.urls = ["mysql://repl@db1?ssl-mode=required", "mysql://repl@db2?compression=zstd"]
-        #expect(throws: ClusterSettings.LevelError.self) { try settings.checkLevel() }
-        settings.upstream.urls.removeLast()
-        try settings.checkLevel()
-    }
-
-    @Test func `release 0.1.0 can read users, but an old password that still works needs a newer release`() throws {
+    @Test func `users have the bytes that release 0.1.0 stored, unless they have an old password`() throws {
         var settings = ClusterSettings(segmentSize: 1)
         let empty = settings.encoded()
         settings.users = [.init(name: "a", sealedVerifier: [1]), .init(name: "b", sealedVerifier: [2])]
-        try settings.checkLevel()
         // The fields of that release, before the key check, which comes last.
         let users = field(8, field(1, Array("a".utf8)) + field(2, [1])) + field(8, field(1, Array("b".utf8)) + field(2, [2]))
         let keyCheck = field(10, [])
         #expect(settings.encoded() == Array(empty.dropLast(keyCheck.count)) + users + keyCheck)
 
         settings.users[0].oldPassword = .init(sealedVerifier: [3], end: 5)
-        for level in [FeatureLevel.one, .two] {
-            settings.featureLevel = level
-            let error = #expect(throws: ClusterSettings.LevelError.self) { try settings.checkLevel() }
-            #expect(error?.description == "retaining an old password requires all members to run 0.3.0 or newer")
-        }
-        settings.featureLevel = .three
-        try settings.checkLevel()
         #expect(try ClusterSettings(decoding: settings.encoded().span.bytes) == settings)
-    }
-
-    @Test func `a user gets definitions only when all members run release 0.5.0`() throws {
-        var settings = ClusterSettings(segmentSize: 1)
-        settings.featureLevel = .four
-        settings.users = [.init(name: "a", sealedVerifier: [1])]
-        settings.users[0].getsDefinitions = true
-        let error = #expect(throws: ClusterSettings.LevelError.self) { try settings.checkLevel() }
-        #expect(error?.description == "a user with access to table definitions requires all members to run 0.5.0 or newer")
-        settings.featureLevel = .five
-        try settings.checkLevel()
-        #expect(try ClusterSettings(decoding: settings.encoded().span.bytes).users[0].getsDefinitions)
     }
 
     @Test func `a setting that older members cannot read is refused until the level allows it`() throws {

@@ -2,11 +2,11 @@ import Testing
 
 @testable import LogFormat
 
-/// The history, and the other parts of the settings that need feature level 5.
+/// The history, and the other controls in the settings.
 struct HistoryTests {
-    private static func settings(level: FeatureLevel = .five) -> ClusterSettings {
+    private static func settings() -> ClusterSettings {
         var settings = ClusterSettings(segmentSize: 1 << 20)
-        settings.featureLevel = level
+        settings.featureLevel = .oldestWritten
         for name in ["db1", "db2"] {
             settings.register(RegisteredServer(name: name, url: "mysql://k@\(name)", sealedPassword: [], serverUUID: name), at: 1)
         }
@@ -62,20 +62,7 @@ struct HistoryTests {
         #expect(settings.history.events.map { "\($0.kind.rawValue) \($0.author)" } == ["leaving ann", "failed ann", "closed "])
     }
 
-    @Test func `while older members exist, a failover writes nothing that they cannot read`() throws {
-        var settings = Self.settings(level: .four)
-        Self.replacePrimary(in: &settings)
-        Self.change(&settings) { _ = $0.closePrimary(of: 2, because: .request, to: "db1", at: 1) }
-        settings.recordMembers(Membership(members: [Self.member("n1")]), at: 1, by: "")
-        try settings.checkLevel()
-        #expect(settings.failover.primary?.step == .closed && settings.failover.primary?.target == "db1")
-        let bytes = settings.encoded()
-        var (fields, highest) = (TaggedFieldReader(bytes.span.bytes), UInt16(0))
-        while try fields.next() != nil { highest = max(highest, fields.tag) }
-        #expect(highest < 20)
-    }
-
-    @Test func `each addition survives its encoding, and is refused at level 4`() throws {
+    @Test func `each addition survives its encoding`() throws {
         let additions: [(inout ClusterSettings) -> Void] = [
             { ($0.failover.policy.stuckSeconds, $0.failover.policy.enablesEvents) = (30, true) },
             { $0.failover.begin(Maintenance(server: "db2", since: 1, until: 2, reason: "r", author: "a", epoch: 3)) },
@@ -89,8 +76,6 @@ struct HistoryTests {
             var settings = Self.settings()
             add(&settings)
             #expect(try ClusterSettings(decoding: settings.encoded().span.bytes) == settings)
-            settings.featureLevel = .four
-            #expect(throws: ClusterSettings.LevelError.self) { try settings.checkLevel() }
         }
     }
 

@@ -2,9 +2,8 @@ import LogFormat
 import Testing
 
 @Suite struct ServedNamesTests {
-    private func state(_ level: FeatureLevel, epoch: UInt64 = 1, file: String = "binlog.000002") throws -> LogState {
+    private func state(epoch: UInt64 = 1, file: String = "binlog.000002") throws -> LogState {
         var state = try SegmentSamples.begun()
-        state.settings.featureLevel = level
         state.epoch = epoch
         state.file = Array(file.utf8)
         return state
@@ -13,7 +12,7 @@ import Testing
     private func served(_ state: LogState) -> String { String(decoding: state.servedFile, as: UTF8.self) }
 
     @Test func `files keep the upstream's names until it is changed, and then have the epoch before them`() throws {
-        var state = try state(.two, epoch: 0)
+        var state = try state(epoch: 0)
         for expected in ["binlog.000002", "e2-binlog.000002", "e3-binlog.000002"] {
             state.beginEpoch(state.nextEpoch)
             #expect(served(state) == expected)
@@ -24,15 +23,8 @@ import Testing
         }
     }
 
-    @Test func `epochs that began before the cluster's upgrade keep the names that consumers know, and write nothing new`() throws {
-        var state = try state(.one)
-        let before = state
-        state.beginEpoch(2)
-        #expect(served(state) == "binlog.000002")
-        var known = before
-        known.epoch = 2
-        #expect(state.encoded() == known.encoded())
-        state.settings.featureLevel = .two
+    @Test func `an epoch that release 0.1.0 began keeps the names that consumers know`() throws {
+        var state = try state(epoch: 2)
         #expect(served(state) == "binlog.000002")
         state.beginEpoch(3)
         #expect(served(state) == "e3-binlog.000002")
@@ -40,7 +32,7 @@ import Testing
     }
 
     @Test func `names of a cluster that is the upstream of another do not come again`() throws {
-        var state = try state(.two, file: "e4-binlog.000002")
+        var state = try state(file: "e4-binlog.000002")
         #expect(served(state) == "e4-binlog.000002")
         state.beginEpoch(state.nextEpoch)
         #expect(served(state) == "e5-e4-binlog.000002")
@@ -56,7 +48,7 @@ import Testing
     }
 
     @Test func `later files have later names, whatever the servers call them`() throws {
-        var state = try state(.six, file: "mysql-bin.000005")
+        var state = try state(file: "mysql-bin.000005")
         let steps: [(beginsEpoch: Bool, file: String, served: String)] = [
             (true, "mysql-bin.000001", "mysql-bin_kb.000006"), (false, "mysql-bin.000003", "mysql-bin_kb.000008"),
             (true, "db3.000700", "mysql-bin_kb.000009"), (false, "db3_kb.000701", "mysql-bin_kb.000010"),

@@ -207,26 +207,19 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(5))) func `files get new names from the first epoch on that begins after all members were upgraded`()
-        async throws
-    {
+    @Test(.timeLimit(.minutes(5))) func `the files of a new upstream continue the numbers of the earlier files`() async throws {
         defer { removeDirectory() }
         try await withMember { member in
             let term = try await member.ingestTerm()
-            let (log, consensus) = (member.log, member.consensus)
             func served(epoch: UInt64) async -> String {
                 var file = SourceFile("b.000001")
                 #expect(await member.propose(batch([file.format()], isFormat: true), term: term, epoch: epoch) == .committed)
                 return String(decoding: member.committed.snapshot.state.servedFile, as: UTF8.self)
             }
             #expect(await served(epoch: 1) == "b.000001")
-            #expect(await served(epoch: 2) == "b.000001")
-            try await consensus.loop.submit {
-                consensus.raiseFeatureLevel(LevelSupport(term: term, leader: memberID(log.recovered.identity)))
-            }.get()
+            #expect(await served(epoch: 2) == "b_kb.000002")
             // The next format of the same server begins a segment, but not an epoch.
-            #expect(await served(epoch: 2) == "b.000001")
-            #expect(await served(epoch: 3) == "b_kb.000002")
+            #expect(await served(epoch: 2) == "b_kb.000002")
         }
     }
 
@@ -302,8 +295,8 @@ import Testing
             #expect(outcome == .committed)
             #expect(member.committed.snapshot.state.settings.upstream.urls == ["mysql://r@db1"])
             // A change of the settings cannot change the feature level, which depends on what the members can read.
-            #expect(try await member.change { $0.featureLevel = .two } == .committed)
-            #expect(member.committed.snapshot.state.settings.featureLevel == .one)
+            #expect(try await member.change { $0.featureLevel = .supported } == .committed)
+            #expect(member.committed.snapshot.state.settings.featureLevel == .oldestWritten)
         }
         try await withMember { member in
             _ = try await member.ingestTerm()
@@ -335,6 +328,21 @@ import Testing
             ])
     }
 
+    @Test(.timeLimit(.minutes(5))) func `a new leader raises an old log right after its no-op, and the next leader does not repeat that`()
+        async throws
+    {
+        defer { removeDirectory() }
+        for expected in [[.segment, .noop, .settings], [.segment, .noop, .settings, .noop]] as [[EntryKind]] {
+            try await withMember { member in
+                _ = try await member.ingestTerm()
+                let state = member.committed.snapshot.state
+                var kinds: [EntryKind] = []
+                try member.log.catalog.forEachEntry(from: 1, through: state.index) { header, _ in kinds.append(header.kind) }
+                #expect(kinds == expected && state.settings.featureLevel == .oldestWritten)
+            }
+        }
+    }
+
     @Test(.timeLimit(.minutes(5))) func `the feature level rises once, in the term in which all members support it`() async throws {
         defer { removeDirectory() }
         try await withMember { member in
@@ -344,7 +352,7 @@ import Testing
             for leadership in [term - 1, term, term] {
                 try await consensus.loop.submit {
                     consensus.raiseFeatureLevel(LevelSupport(term: leadership, leader: memberID(log.recovered.identity)))
-                    #expect((consensus.factory.state.settings.featureLevel == .one) == (leadership < term))
+                    #expect((consensus.factory.state.settings.featureLevel == .oldestWritten) == (leadership < term))
                 }.get()
             }
             // This change is committed after the change of the feature level.
@@ -370,23 +378,18 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(5))) func `a segment says when it began, once all members can read that`() async throws {
+    @Test(.timeLimit(.minutes(5))) func `a segment says when it began`() async throws {
         defer { removeDirectory() }
         try await withMember { member in
             let term = try await member.ingestTerm()
-            let (log, consensus) = (member.log, member.consensus)
+            let before = UnixTime.now.seconds
             var file = SourceFile("b.000001")
             _ = await member.propose(batch([file.format()], isFormat: true), term: term)
-            #expect(log.catalog.segments().allSatisfy { $0.startState.segmentBeganAt == 0 })
-            let before = UnixTime.now.seconds
-            try await consensus.loop.submit {
-                consensus.raiseFeatureLevel(LevelSupport(term: term, leader: memberID(log.recovered.identity)))
-            }.get()
             // The first transaction fills its segment, and the second one is in the next segment.
             for (number, bytes) in [(1, 1 << 20), (2, 10)] as [(UInt64, Int)] {
                 #expect(await member.propose(batch(file.transaction(number, rowBytes: [bytes])), term: term) == .committed)
             }
-            let last = try #require(log.catalog.segments().last).startState.segmentBeganAt
+            let last = try #require(member.log.catalog.segments().last).startState.segmentBeganAt
             #expect((before...UnixTime.now.seconds).contains(last))
             #expect(member.committed.snapshot.state.segmentBeganAt == last)
         }

@@ -68,7 +68,8 @@ import Testing
         let node = try await PeerNode("n1", group: PeerNode.busyGroup)
         var accepted = ByteBuffer(bytes: PeerPreface.encoded())
         let hello = PeerHello(
-            clusterID: PeerNode.cluster, name: "n2", incarnation: 1, initialCluster: "", peer: "", mysql: "", admin: "", segmentSize: 1)
+            clusterID: PeerNode.cluster, name: "n2", incarnation: 1, initialCluster: "", peer: "", mysql: "", admin: "", segmentSize: 1,
+            supportedLevel: .supported)
         accepted.writeFrame(.answer, body: PeerAnswer(refusal: nil, hello: hello).encoded())
         let server = try await RawServer(answer: Array(accepted.readableBytesView))
         let deaf = LogFormat.Member(

@@ -65,7 +65,14 @@ final class LogFixture {
             next.lost = startSet
             next.executed = next.executed.union(startSet)
         }
-        if next.epoch == 0 || beginsEpoch { next.beginEpoch(next.nextEpoch, with: format.file) }
+        if next.epoch == 0 || beginsEpoch {
+            // Older releases named the files of a new upstream in other ways, and their logs must still be served.
+            switch next.settings.featureLevel {
+            case .one: next.epoch = next.nextEpoch
+            case ..<(.six): next.beginEpoch(next.nextEpoch)
+            default: next.beginEpoch(next.nextEpoch, with: format.file)
+            }
+        }
         next.file = format.file
         next.position = format.position
         try write(try factory.segment(next, term: 1, commitIndex: factory.state.index))

@@ -24,8 +24,8 @@ struct RecoveredSettings {
         settings = archived
         self.isDetached = isDetached
         droppedHooks = archived.history.awaitingHook
-        // The archive may end before the entry that raised the level. The only member runs this release.
-        settings.featureLevel = max(archived.featureLevel, isDetached ? .six : .five)
+        // An older release may have written the archive. The only member runs this release.
+        settings.raiseFeatureLevel(to: .oldestWritten)
         for event in droppedHooks {
             _ = settings.history.endHook(of: event.number, failure: isDetached ? nil : "not retried after a restore")
         }

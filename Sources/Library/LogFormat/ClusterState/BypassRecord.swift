@@ -55,8 +55,8 @@ extension [BypassRecord] {
 }
 
 extension ClusterSettings {
-    /// Stores the steps of bypasses. Below feature level 7, they are not stored.
-    package mutating func note(bypasses: [BypassRecord]) { if featureLevel >= .seven { failover.bypasses.merge(bypasses) } }
+    /// Stores the steps of bypasses.
+    package mutating func note(bypasses: [BypassRecord]) { failover.bypasses.merge(bypasses) }  // RENAME note=record
 }
 
 // MARK: - Bytes

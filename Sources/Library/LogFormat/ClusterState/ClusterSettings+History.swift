@@ -1,11 +1,9 @@
 import Common
 
 /// Writes the history. Most events are derived from the difference between two versions of the settings, so that no change can forget its event.
-///
-/// Below feature level 5 nothing is written, because older members could not read it.
 extension ClusterSettings {
     /// Adds an event that the settings do not show by themselves. ``recordChanges(since:at:by:)`` gives it its time and author.
-    package mutating func note(_ event: HistoryEvent) { if featureLevel >= .five { history.append(event) } }
+    package mutating func note(_ event: HistoryEvent) { history.append(event) }  // RENAME note=addEvent
 
     /// Adds the events of a change, before it is proposed.
     ///
@@ -13,14 +11,12 @@ extension ClusterSettings {
     ///   - time: milliseconds since 1970.
     ///   - author: the person or address that asked for the change; empty if the cluster acts by itself.
     package mutating func recordChanges(since old: ClusterSettings, at time: UInt64, by author: String) {
-        guard featureLevel >= .five else { return }
         let noted = history.removeEvents(after: old.history.lastNumber)
         for event in events(since: old) + noted { record(event, at: time, by: author) }
     }
 
     /// Adds an event for each member that has changed since the last call.
     package mutating func recordMembers(_ membership: Membership, at time: UInt64, by author: String) {
-        guard featureLevel >= .five else { return }
         let new = membership.leavingJoint()
         for event in history.members.map(new.events) ?? [] { record(event, at: time, by: author) }
         history.members = new
@@ -48,7 +44,7 @@ extension ClusterSettings {
         }
     }
 
-    /// The events that lead from `old` to these settings, without number, time, epoch and author. This works at every feature level.
+    /// The events that lead from `old` to these settings, without number, time, epoch and author.
     package func events(since old: ClusterSettings) -> [HistoryEvent] {
         failover.serverEvents(since: old.failover) + failover.primaryEvents(since: old.failover)
             + failover.controlEvents(since: old.failover)

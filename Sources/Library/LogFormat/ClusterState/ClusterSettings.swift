@@ -167,7 +167,7 @@ public struct UpstreamSettings: Hashable, Sendable {
     public var sealedPassword: [UInt8] = []
     /// Whether Kingbus is meant to pull from them.
     public var isStarted = true
-    /// The variables of the server that wrote the log's last events. Empty until they are known, and while a member runs an older release.
+    /// The variables of the server that wrote the log's last events. Empty until they are known.
     public var facts = UpstreamVariables()
     /// The epoch to which ``facts`` belong. If the log is in another epoch, its last events come from another server.
     public var factsEpoch: UInt64 = 0

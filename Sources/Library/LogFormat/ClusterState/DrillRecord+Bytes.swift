@@ -1,6 +1,6 @@
 import Common
 
-/// The selection without a name has its fields among those of the record. So level 6 can read a record that has no other one.
+/// The selection without a name has its fields among those of the record. Level 6 stored only that one.
 extension DrillRecord {
     private enum Tag {
         static let passed: UInt16 = 1, failed: UInt16 = 2, every: UInt16 = 3, heldSince: UInt16 = 4, window: UInt16 = 5

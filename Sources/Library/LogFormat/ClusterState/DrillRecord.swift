@@ -72,11 +72,6 @@ package struct DrillRecord: Hashable, Sendable {
                 + [ProvedBackup(name: passed.backup, time: passed.backupTime, gtids: passed.backupGTIDs)]
         }
 
-        /// Whether a member below feature level 7 could not read it.
-        var needsLevelSeven: Bool {
-            !name.isEmpty || windowSeconds != nil || maxAgeSeconds != nil || !earlier.isEmpty || passed?.excluded.isEmpty == false
-        }
-
         fileprivate mutating func note(_ drill: Passed) {
             var kept: [Earlier] = []
             for older in backups where older.gtids != drill.backupGTIDs && older.gtids.isSubset(of: drill.backupGTIDs) {

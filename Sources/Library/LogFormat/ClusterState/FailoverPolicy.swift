@@ -165,7 +165,6 @@ extension FailoverPolicy {
         writer.field(Tag.stuck, stuckSeconds)
         writer.field(Tag.maxPerHour, maxPerHour)
         writer.field(Tag.events, enablesEvents)
-        // Builds of level 5 refuse this field.
         if !crossesZones { writer.field(Tag.zones, UInt64(0)) }
         switch refusalTime {
         case .unset: break

@@ -132,7 +132,7 @@ public struct RegisteredServer: Hashable, Sendable {
     package internal(set) var answeredAt: UInt64?
     /// It counts only if it is ``Standing/held``. Nil if it was held below feature level 7.
     package internal(set) var holdCause: HoldCause?
-    /// It does not depend on the ``standing``: the primary can be suspect, too. Below feature level 8, it is always ``Durability/synced``.
+    /// It does not depend on the ``standing``: the primary can be suspect, too.
     package internal(set) var durability: Durability = .synced
     /// GTIDs of transactions that were rolled back or accepted at another server. This server may have the original transactions, or the
     /// empty ones that have replaced them in the log, and its `gtid_executed` does not show which.
@@ -232,7 +232,7 @@ extension ClusterSettings {
             failover.servers.sort { $0.name < $1.name }
         }
         if failover.primary == nil {
-            if featureLevel >= .seven { failover.policy.refusalTime = .usual }
+            failover.policy.refusalTime = .usual
             if featureLevel >= .nine { failover.policy.enablesEvents = true }
             failover.primary = PrimaryStep(
                 epoch: failover.retiredEpoch + 1, step: .open, server: server.name, former: "", target: "", cause: .first, since: now)
@@ -266,7 +266,7 @@ extension ClusterSettings {
         let old = failover
         failover = FailoverSettings()
         // Proxies and hooks refuse a lower epoch.
-        if featureLevel >= .seven { failover.retiredEpoch = old.epoch }
+        failover.retiredEpoch = old.epoch
         // These transactions are still needed, because the server may be registered again, or be the upstream.
         (failover.undone, failover.covers, failover.uncheckedAtRemoved) = (old.undone, old.covers, old.uncheckedAtRemoved)
         return true
@@ -370,10 +370,10 @@ extension ClusterSettings {
         return true
     }
 
-    /// Leaves a server to a person. Below feature level 7, the cause is not stored.
+    /// Leaves a server to a person.
     package mutating func hold(_ name: String, because cause: RegisteredServer.HoldCause, surplus: GTIDSet, reason: String) -> Bool {
         guard setStanding(.held, of: name, surplus: surplus, reason: reason) else { return false }
-        if featureLevel >= .seven { failover.update(name) { $0.holdCause = cause } }
+        failover.update(name) { $0.holdCause = cause }
         return true
     }
 
@@ -384,18 +384,18 @@ extension ClusterSettings {
     ///   - answeredAt: see ``RegisteredServer/answeredAt``.
     package mutating func noteLastAnswer(of name: String, lossRisk: String?, answeredAt: UInt64?) -> Bool {
         guard setStanding(.left, of: name, reason: lossRisk ?? "") else { return false }
-        if featureLevel >= .seven { failover.update(name) { $0.answeredAt = answeredAt } }
+        failover.update(name) { $0.answeredAt = answeredAt }
         return true
     }
 
-    /// Changes ``RegisteredServer/durability`` if it is still `old`. It needs feature level 8.
+    /// Changes ``RegisteredServer/durability`` if it is still `old`.
     package mutating func changeDurability(of name: String, from old: Durability, to new: Durability) -> Bool {
         guard failover[name]?.durability == old else { return false }
         failover.update(name) { $0.durability = new }
         return true
     }
 
-    /// Notes ``PrimaryStep/hasCrashed``, in the entry that closes a primary. It needs feature level 7.
+    /// Notes ``PrimaryStep/hasCrashed``, in the entry that closes a primary.
     package mutating func noteCrash() { failover.primary?.hasCrashed = true }
 
     private mutating func pullFromPrimary() {
@@ -431,9 +431,7 @@ extension RegisteredServer {
         writer.field(Tag.standing, standing.rawValue)
         writer.field(Tag.surplus, surplus.encoded())
         writer.field(Tag.reason, reason)
-        // Builds of level 4 refuse this field.
         if !zone.isEmpty { writer.field(Tag.zone, zone) }
-        // Builds of level 5 refuse this field.
         if isLeaving { writer.field(Tag.leaving, true) }
         if let answeredAt { writer.field(Tag.answeredAt, answeredAt) }
         if let holdCause { writer.field(Tag.holdCause, holdCause.rawValue) }

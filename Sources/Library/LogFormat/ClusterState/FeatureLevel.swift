@@ -48,6 +48,10 @@ public enum FeatureLevel: UInt64, Comparable, CaseIterable, Sendable {
     /// The highest level that this build reads and writes.
     public static let supported = FeatureLevel.nine
 
+    /// The lowest level at which this build runs a cluster. It still reads logs of all lower levels, but a leader raises such a log to this
+    /// level with its first entries, and members that do not support this level are refused.
+    package static let oldestWritten: FeatureLevel = .eight
+
     /// The first release that supports it.
     public var release: String {
         switch self {
@@ -100,7 +104,7 @@ extension FeatureLevel {
 }
 
 extension ClusterSettings {
-    /// A part of the settings that builds of level 1 do not know.
+    /// A part of the settings that some supported releases do not know.
     public struct Addition: Sendable {
         /// Its name in an error, as the subject of a sentence in the singular: "a second password of a user".
         public var name: String
@@ -115,54 +119,16 @@ extension ClusterSettings {
         }
     }
 
-    /// Every field of the settings above 11, and every later field of their users, consumers and upstream.
+    /// The parts of the settings that need a higher level than every running cluster has.
     public static let additions = [
-        Addition("recording details of the upstream servers", .two) { settings in
-            !settings.upstream.facts.isEmpty || settings.upstream.factsEpoch > 0 || !settings.upstream.blocks.isEmpty
-        },
-        // Older builds refuse such a URL when they are to pull from it.
-        Addition("compression in an upstream URL", .two) { $0.upstream.hasURL { $0.compression != nil } },
-        Addition("a client certificate in an upstream URL", .two) { $0.upstream.hasURL { $0.sslCertificate != nil } },
-        Addition("retaining an old password", .three) { $0.users.contains { $0.oldPassword != nil } },
-        Addition("a registered MySQL server", .four) { $0.failover != FailoverSettings() },
-        Addition("a user with access to table definitions", .five) { $0.users.contains(where: \.getsDefinitions) },
-        Addition("a failover setting", .five) { $0.failover.policy != FailoverPolicy() },
-        Addition("maintenance", .five) { !$0.failover.maintenance.isEmpty },
-        Addition("a zone", .five) { $0.failover.servers.contains { !$0.zone.isEmpty } },
-        Addition("the list of scheduled events", .five) { $0.failover.scheduledEvents != ScheduledEvents() },
-        Addition("this failover cause", .five) { [.stuck, .adoption].contains($0.failover.primary?.cause) },
-        Addition("the history", .five) { $0.history != History() },
-        Addition("an archive", .five) { $0.archive != nil },
-        Addition("restricting failover to one zone", .six) { !$0.failover.policy.crossesZones },
-        Addition("a detached archive", .six) { $0.archive?.isDetached == true },
-        Addition("recording archive check results", .six) { $0.archive.map { $0.findings != ArchiveFindings() } ?? false },
-        Addition("the archive check rate", .six) { $0.archive.map { $0.checkRate != ArchiveSettings.defaultCheckRate } ?? false },
-        Addition("recording a restore drill", .six) { $0.drill != DrillRecord() },
-        Addition("a cluster name", .six) { !$0.name.isEmpty },
-        Addition("choosing whether the cluster acknowledges commits", .six) { $0.upstream.acknowledging != .undecided },
-        Addition("a login for the registered servers", .six) { !$0.sealedServerLogin.isEmpty },
-        Addition("recording a server's original settings", .six) { !$0.formerSettings.isEmpty },
-        Addition("detaching a server from Kingbus", .six) { $0.failover.servers.contains(where: \.isLeaving) },
-        Addition("recording when a primary last responded", .seven) { $0.failover.servers.contains { $0.answeredAt != nil } },
-        Addition("recording why a server is held", .seven) { $0.failover.servers.contains { $0.holdCause != nil } },
-        Addition("the refused-after setting", .seven) { $0.failover.policy.refusalTime != .unset },
-        Addition("recording a crash", .seven) { $0.failover.primary?.hasCrashed == true },
-        Addition("recording a bypass", .seven) { !$0.failover.bypasses.isEmpty },
-        Addition("recording the epoch of a detached primary", .seven) { $0.failover.retiredEpoch > 0 },
-        Addition("a TLS setting", .seven) { $0.tls != TLSSettings() },
-        Addition("recording former passwords", .seven) { !$0.sealedFormerPasswords.isEmpty },
-        Addition("closing a user's connections", .seven) { $0.users.contains { $0.generation > 0 } },
-        Addition("a restore drill's selection, window or age", .seven) { $0.drill.selections.contains(where: \.needsLevelSeven) },
-        Addition("retaining the log for a recovery", .seven) { !$0.recoveryHolds.isEmpty },
-        Addition("recording a server's non-durable settings", .eight) { $0.failover.servers.contains { $0.durability != .synced } },
-        Addition("flow control", .eight) { $0.failover.policy.targetLagSeconds != nil },
         Addition("recording where transactions were rolled back", .nine) { settings in
             !settings.failover.covers.isEmpty || settings.failover.servers.contains { !$0.unchecked.isEmpty }
-        },
+        }
     ]
 
-    /// Sets a higher level, and the defaults that come with it.
+    /// Raises the level, and sets the defaults that come with it. It does nothing if the settings have this level or a higher one.
     package mutating func raiseFeatureLevel(to level: FeatureLevel) {
+        guard level > featureLevel else { return }
         // Below level 9, the log does not show whether an operator has switched this off, or has never set it. But an upgrade must not start
         // events that an operator has left disabled after a failover.
         let areLeftDisabled = !failover.scheduledEvents.names.isEmpty && failover.scheduledEvents.epoch < failover.epoch
@@ -187,11 +153,5 @@ extension ClusterSettings {
         for addition in additions where addition.level > featureLevel && addition.isSet(self) {
             throw LevelError(name: addition.name, level: addition.level)
         }
-    }
-}
-
-extension UpstreamSettings {
-    fileprivate func hasURL(where condition: (MySQLURL) -> Bool) -> Bool {
-        urls.contains { (try? MySQLURL(parsing: $0)).map(condition) ?? false }
     }
 }

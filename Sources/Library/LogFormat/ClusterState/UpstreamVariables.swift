@@ -63,7 +63,7 @@ public struct UpstreamVariables: Hashable, Sendable {
     }
 }
 
-/// Values that Kingbus itself stores among ``facts``. All releases of feature level 2 keep variables that they do not know.
+/// Values that Kingbus itself stores among ``facts``.
 extension UpstreamSettings {
     private static let candidateName = "kingbus_candidate"
     private static let acceptedLossName = "kingbus_accepted_loss"

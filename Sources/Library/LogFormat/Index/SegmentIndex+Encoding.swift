@@ -23,7 +23,7 @@ import Common
 /// A place is index, offset, the two halves of the chain and position, each u64; then the bytes of the file's name, and those of the
 /// FORMAT_DESCRIPTION, or none if it is that of the place before. An event is position, index and offset, each u64.
 ///
-/// Release 0.5.0 reads only `KBT1`, and treats another magic number like a missing index.
+/// Release 0.5.0 wrote only `KBT1`.
 /// If a later version needs more of the events that count as ordinary today, it must use another magic number.
 extension SegmentIndex {
     private static let magicWithoutParts: UInt32 = 0x3154_424B

@@ -69,17 +69,16 @@ extension LogState {
 
     /// Begins an epoch: the next events are in other files than the last ones.
     ///
-    /// The files of the first epoch, and of epochs that began below feature level 2, keep the upstream's names, because consumers know them
-    /// by these names.
+    /// The files of the first epoch keep the upstream's names, because consumers know them by these names.
     public mutating func beginEpoch(_ number: UInt64) {
-        hasFilePrefix = epoch > 0 && settings.featureLevel >= .two
+        hasFilePrefix = epoch > 0
         fileNumbering = nil
         epoch = number
     }
 
-    /// Begins an epoch with one of the upstream's files. From feature level 6 on, it continues the numbers of the earlier files.
+    /// Begins an epoch with one of the upstream's files. It continues the numbers of the earlier files.
     package mutating func beginEpoch(_ number: UInt64, with file: [UInt8]) {
-        let numbering = epoch > 0 && settings.featureLevel >= .six ? FileNumbering(beginningWith: file, after: self) : nil
+        let numbering = epoch > 0 ? FileNumbering(beginningWith: file, after: self) : nil
         beginEpoch(number)
         if numbering != nil { (hasFilePrefix, fileNumbering) = (false, numbering) }
         self.file = file

@@ -113,7 +113,6 @@ extension ClusterSettings {
             writer.field(Tag.consumer, inner.bytes)
         }
         writer.field(Tag.keyCheck, keyCheck)
-        // Builds of level 1 refuse this field and the following ones.
         for variable in upstream.facts.variables {
             var inner = TaggedFieldWriter()
             inner.field(VariableTag.name, variable.name)
@@ -320,7 +319,6 @@ extension LogState {
             runBytes.append(littleEndian: run.term)
             writer.field(Tag.termRun, runBytes)
         }
-        // Builds of level 1 refuse these fields.
         if hasFilePrefix { writer.field(Tag.filePrefix, true) }
         if segmentBeganAt > 0 { writer.field(Tag.segmentBeganAt, segmentBeganAt) }
         // Builds of levels 1 to 5 refuse this field.

@@ -25,8 +25,6 @@ final class ArchiveSession: Sendable {
         var archive: ArchiveStore?
         var isCancelled = false
         var conflict: String?
-        /// Below feature level 6, the log cannot have them.
-        var unlogged: ArchiveFindings?
         var reportedSuspects: [UInt64] = []
         var surveys = Surveys()
         var repairedSegments: UInt64 = 0
@@ -58,13 +56,10 @@ final class ArchiveSession: Sendable {
     /// The object because of which this session has paused the archive.
     var conflict: String? { state.withLock { $0.conflict } }
 
-    /// The committed settings, with the findings that the log cannot have; nil if the session is over.
+    /// The committed settings; nil if the session is over.
     var settings: ArchiveSettings? {
-        guard !isCancelled, var settings = host.snapshot.state.settings.archive, Key(term: host.leadingTerm, settings) == key else {
-            return nil
-        }
-        if let unlogged = state.withLock({ $0.unlogged }) { settings.findings = unlogged }
-        return settings
+        guard !isCancelled, let settings = host.snapshot.state.settings.archive else { return nil }
+        return Key(term: host.leadingTerm, settings) == key ? settings : nil
     }
 
     var surveys: Surveys { state.withLock { $0.surveys } }
@@ -91,18 +86,15 @@ final class ArchiveSession: Sendable {
 
     /// Commits a change of the findings, if it is one. Only the keeper's thread may call this.
     func changeFindings(_ change: @escaping @Sendable (inout ArchiveFindings) -> Void) throws {
-        let (committed, unlogged) = (host.snapshot.state.settings, state.withLock { $0.unlogged })
         guard let seen = settings else { throw ArchiveRefusal.changed }
         let changed = { @Sendable (archive: ArchiveSettings) in
-            var findings = unlogged ?? archive.findings
+            var findings = archive.findings
             findings.clamp(to: archive.floor..<archive.archivedBelow)
             change(&findings)
             findings.clamp(to: archive.floor..<archive.archivedBelow)
             return findings
         }
-        guard committed.featureLevel >= .six else { return state.withLock { $0.unlogged = changed(seen) } }
-        if changed(seen) != committed.archive?.findings { try self.change(seen) { $0.findings = changed($0) } }
-        state.withLock { $0.unlogged = nil }
+        if changed(seen) != seen.findings { try self.change(seen) { $0.findings = changed($0) } }
     }
 
     /// Ends the requests that are under way. It does not block.

@@ -44,7 +44,7 @@ package final class ArchiveOperations: Sendable {
     /// Turns the archive on, or changes it. The store is used only if the order has a URL, credentials or keys, or asks for a new timeline. A
     /// paused cluster only reads it.
     ///
-    /// - Throws: also ``ClusterSettings/LevelError`` if a member is too old; ``NodeError`` if no secret can be stored.
+    /// - Throws: also ``NodeError`` if no secret can be stored.
     package func set(_ order: ArchiveOrder) throws {
         try order.check()
         try asLeader { term, state in
@@ -60,12 +60,6 @@ package final class ArchiveOperations: Sendable {
                 if settings.isTimelineStored { try catalog.checkTimeline() }
                 let isComplete = try settings.holes.isEmpty && catalog.tally().0 >= settings.segmentCount
                 return isComplete ? try catalog.unneeded(of: keys) : []
-            }
-            var all = state.settings
-            all.archive = next
-            try all.checkLevel()
-            if case .s3(let location)? = order.url?.place, location.encryption != nil, all.featureLevel < .six {
-                throw ArchiveRefusal(.invalid, "nodes of release 0.5.0 cannot read a URL with sse=", hint: "Upgrade all nodes first.")
             }
             expiry.withLock { $0 = nil }
             if next.url != seen?.url { try order.checkIsOutside(host.log.directory) }

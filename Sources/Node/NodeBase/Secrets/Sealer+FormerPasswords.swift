@@ -24,14 +24,14 @@ extension Sealer {
         formerHashes(settings).contains(Self.hash(password, owner))
     }
 
-    /// Notes that a password is replaced or removed. Below feature level 7, the log cannot have that.
+    /// Notes that a password is replaced or removed.
     ///
     /// - Parameter new: a person may have chosen a former password again.
     /// - Throws: like ``seal(_:label:)``.
     package func retire(_ old: PasswordVerifier, for new: PasswordVerifier?, of owner: Owner, in settings: inout ClusterSettings)
         throws(NodeError)
     {
-        guard settings.featureLevel >= .seven, old != new else { return }
+        guard old != new else { return }
         let (added, chosen) = (Self.hash(old, owner), new.map { Self.hash($0, owner) })
         let hashes = formerHashes(settings).filter { $0 != added && $0 != chosen } + [added]
         settings.sealedFormerPasswords = try seal(hashes.suffix(Self.maxFormerPasswords).flatMap(\.self), label: Self.formerPasswordsLabel)

@@ -20,8 +20,7 @@ extension ArchiveAPI {
             guard settings.archive?.accept(holeAt: index) == true else {
                 throw AdminError(
                     .conflict, code: .archiveNoHole, message: "no recorded archive gap starts at Raft log entry \(index)",
-                    hint: "kingbus-ctl archive verify lists the gaps. "
-                        + "Gaps are recorded only if all members run \(FeatureLevel.six.release) or newer.")
+                    hint: "kingbus-ctl archive verify lists the gaps.")
             }
         }
         logger.change("archive accept", from: "hole_at=\(index)", to: "loss of its transactions accepted")

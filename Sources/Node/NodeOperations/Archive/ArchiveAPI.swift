@@ -32,7 +32,6 @@ struct ArchiveAPI: ArchiveBackend {
 
     func setArchive(_ change: ArchiveChange) async throws(AdminError) -> ArchiveAnswer {
         let order = try ArchiveOrder(change)
-        _ = await proposer.waitForLevel(.five)
         var answer = try await changeArchive(.set(change)) { try $0.set(order) }
         answer.expiry = try? operate { $0.announcedExpiry }
         return answer

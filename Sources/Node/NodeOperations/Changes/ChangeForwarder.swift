@@ -48,9 +48,6 @@ struct ChangeForwarder: LeaderBackend {
                 hint: "Try again in a moment. GET /v1/status shows which nodes are reachable.")
         }
         change.origin?.node = identity.name
-        // A leader of an older release refuses what it does not know. A node that has just started has no report of the leader yet.
-        let takesOrigin = observer.reports.all[leader]?.report.takesOrigin ?? (committed.snapshot.state.settings.featureLevel >= .five)
-        if !takesOrigin { change.origin = nil }
         let members = committed.snapshot.state.membership
         let name = role.leaderName.map { "the leader '\($0)'" } ?? "the leader"
         let request = change.encoded()

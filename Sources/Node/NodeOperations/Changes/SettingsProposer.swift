@@ -67,10 +67,10 @@ package struct SettingsProposer: Sendable {
     }
 
     /// Waits until the cluster has a feature level, if all members support it. The leader raises it within a second or two after the last member
-    /// has reported that, also in a new cluster.
+    /// has reported that.
     ///
     /// - Returns: whether the cluster has it.
-    func waitForLevel(_ level: FeatureLevel) async -> Bool {
+    private func waitForLevel(_ level: FeatureLevel) async -> Bool {
         let deadline = ContinuousClock.now + Self.levelTimeout
         while consensus.committed.snapshot.state.settings.featureLevel < level {
             guard observer.clusterView().obstacles(to: level).isEmpty, .now < deadline, !Task.isCancelled else { return false }

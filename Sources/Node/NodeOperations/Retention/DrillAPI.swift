@@ -22,11 +22,7 @@ struct DrillAPI: DrillBackend {
         // A dry run and a refused report write nothing to the log.
         var trial = state.settings
         try trial.drill.note(report, executed: state.executed, at: now)
-        if report.dryRun != true {
-            try await proposer.change { try $0.drill.note(report, executed: state.executed, at: now) }
-        } else if await !proposer.waitForLevel(report.selection == nil ? .six : .seven) {
-            do { try trial.checkLevel() } catch { throw proposer.adminError(error) }
-        }
+        if report.dryRun != true { try await proposer.change { try $0.drill.note(report, executed: state.executed, at: now) } }
         return drillAnswer()
     }
 

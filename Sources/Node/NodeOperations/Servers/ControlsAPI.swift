@@ -19,8 +19,6 @@ struct ControlsAPI: ControlsBackend {
     func failoverSettingsAnswer() -> FailoverSettingsAnswer { FailoverSettingsAnswer(committed.snapshot.state.settings.failover.policy) }
 
     func setFailoverSettings(_ change: FailoverSettingsChange) async throws(AdminError) -> FailoverSettingsAnswer {
-        if change.crossZones == false { _ = await proposer.waitForLevel(.six) }
-        if change.targetLag?.amount != nil { _ = await proposer.waitForLevel(.eight) }
         try await proposer.change { try $0.failover.apply(change) }
         return failoverSettingsAnswer()
     }

@@ -19,7 +19,6 @@ extension ServersAPI {
     }
 
     private func release(_ name: String, _ leaving: ServerLeaving) async throws(AdminError) -> HandoverAnswer {
-        try await requireLevel()
         let state = committed.snapshot.state
         // The answer to an earlier request may have been lost.
         guard let server = state.settings.failover[name] else { return HandoverAnswer() }

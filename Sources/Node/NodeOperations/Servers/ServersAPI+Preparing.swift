@@ -31,7 +31,6 @@ extension ServersAPI: HandoverBackend {
                 throw .badRequest("\"replication_tls\": \(error.reason)")
             }
         }
-        try await requireLevel()
         var admission = try await admission(
             of: ServerAddition(name: name, url: preparation.url, password: preparation.password, priority: preparation.priority?.value))
         let passwordChange = admission.changesPassword ? ["store its new password"] : []
@@ -44,8 +43,8 @@ extension ServersAPI: HandoverBackend {
         let settings = committed.snapshot.state.settings
         let role = role(of: admission, inventory.facts, isCopy: isCopy, asReplica: preparation.asReplica == true, settings.failover)
         if role == .copy { admission.forgetPredecessor() }
-        // An older leader does not take the tuning back. A copy without a model gets no record of its former settings.
-        let isReversible = settings.featureLevel >= .eight && (role != .copy || settings.model(for: admission.server) != nil)
+        // A copy without a model gets no record of its former settings.
+        let isReversible = role != .copy || settings.model(for: admission.server) != nil
         let takeover = Takeover(
             of: inventory, role: role, isCandidate: role == .primary || admission.server.priority > 0,
             clone: preparation.donor == true ? .required : admission.known == nil ? .wanted : .unneeded,
@@ -127,12 +126,6 @@ extension ServersAPI: HandoverBackend {
             facts.isReadOnly
             || facts.isReplicating && facts.executed.committed(at: facts.serverUUID).isSubset(of: committed.snapshot.state.executed)
         return known.standing == .member && isReplica && !isInMaintenance && primary.step == .open ? .replica : .untouched
-    }
-
-    /// - Throws: 409 while a member runs an older release.
-    func requireLevel() async throws(AdminError) {
-        guard await !proposer.waitForLevel(.six) else { return }
-        throw AdminError(ClusterSettings.LevelError(name: "this", level: .six), observer.clusterView().obstacles(to: .six))
     }
 
     /// The risk at a registered server whose syncs an operator has relaxed, now or for its next start.
@@ -295,10 +288,9 @@ extension ServersAPI: HandoverBackend {
 
     // MARK: - The log
 
-    /// Notes the settings of a new server, and makes the login of the registered servers. Below feature level 6, neither is possible.
+    /// Notes the settings of a new server, and makes the login of the registered servers.
     func remember(_ inventory: ServerInventory, _ admission: ServerAdmission, isCopy: Bool = false) async throws(AdminError) {
         let change: @Sendable (inout ClusterSettings) throws -> Void = { [sealer] settings in
-            guard settings.featureLevel >= .six else { return }
             try sealer.makeServerLogin(in: &settings)
             guard admission.known == nil, var former = inventory.formerSettings(asPrimary: settings.failover.servers.isEmpty) else {
                 return

@@ -35,18 +35,10 @@ struct ServersAPI: ServersBackend {
 
     /// The checks that need no answer of the server.
     func admission(of addition: ServerAddition) async throws(AdminError) -> ServerAdmission {
-        _ = await proposer.waitForLevel(addition.zone == nil ? .four : .five)
         let state = committed.snapshot.state
         let sourceUUID = state.settings.failover.servers.isEmpty ? await upstream.sourceFacts().serverUUID : ""
-        let admission = try ServerAdmission(
+        return try ServerAdmission(
             addition, to: state.settings, clusterUUID: "\(state.serverUUID)", sourceUUID: sourceUUID, sealer: sealer)
-        // Change nothing at the server if the log cannot have it yet.
-        var trial = state.settings
-        trial.register(admission.server, at: 0)
-        do throws(ClusterSettings.LevelError) { try trial.checkLevel() } catch {
-            throw AdminError(error, observer.clusterView().obstacles(to: error.level))
-        }
-        return admission
     }
 
     /// The `server_id` of the registered servers, by name.

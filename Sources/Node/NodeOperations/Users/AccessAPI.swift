@@ -56,7 +56,7 @@ struct AccessAPI: AccessBackend {
     func changeServerPassword(_ change: ServerPasswordChange) async throws(AdminError) -> RotationAnswer {
         if turn.isTaken.exchange(true, ordering: .acquiring) { throw Self.busy("another command is changing the password") }
         defer { turn.isTaken.store(false, ordering: .releasing) }
-        let primary = try await openPrimary()
+        let primary = try currentPrimary()
         guard let present = storedPassword(of: primary) else {
             throw Self.refusal("the cluster has no password for \(primary.name)", hint: "Set one with kingbus-ctl servers add.")
         }
@@ -140,7 +140,7 @@ struct AccessAPI: AccessBackend {
 
     /// The leader gives the new password to each other replica as soon as a node refuses it.
     func changeReplicaPassword() async throws(AdminError) -> RotationAnswer {
-        let primary = try await openPrimary()
+        let primary = try currentPrimary()
         try await proposer.change { [sealer] settings in
             settings.sealedServerLogin = []
             try sealer.makeServerLogin(in: &settings)
@@ -155,10 +155,7 @@ struct AccessAPI: AccessBackend {
 
     // MARK: - Both
 
-    private func openPrimary() async throws(AdminError) -> RegisteredServer {
-        guard await proposer.waitForLevel(.seven) else {
-            throw AdminError(ClusterSettings.LevelError(name: "this", level: .seven), observer.clusterView().obstacles(to: .seven))
-        }
+    private func currentPrimary() throws(AdminError) -> RegisteredServer {
         let failover = settings.failover
         guard failover.primary != nil else { throw .noServers }
         guard failover.primary?.step == .open, let primary = failover.openPrimary else {
