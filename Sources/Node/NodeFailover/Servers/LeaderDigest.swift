@@ -40,7 +40,7 @@ struct LeaderDigest {
         return own
     }
 
-    /// - Parameter digest: nil if the leader has no recent answer, or is of a release that reports none.
+    /// - Parameter digest: nil if the leader has no recent answer.
     /// - Returns: whether the leader has seen a change that this node has not. The server must then be asked at once.
     mutating func take(_ digest: UInt32?, at now: NIODeadline) -> Bool {
         let isNews = digest != nil && own != nil && digest != own && digest != reported?.digest
