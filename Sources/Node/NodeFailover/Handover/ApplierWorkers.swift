@@ -1,14 +1,15 @@
 import MySQLClient
 import MySQLWire
 
-/// The number of applier workers that a registration sets. Each worker waits for its syncs, so MySQL's four leave the processors idle.
+/// The `replica_parallel_workers` that Kingbus sets when it registers a server, so that the server replicates faster. Each worker spends
+/// much of its time waiting for fsyncs, so MySQL's default of four leaves the processors idle.
 enum ApplierWorkers {
     static let setting = TunedVariable(name: variable, value: "16")
     private static let variable = "replica_parallel_workers"
     private static let mysqlDefault = "4"
     private static let orderVariable = "replica_preserve_commit_order"
 
-    /// Whether a server has MySQL's default, and more workers cannot change the order of its commits.
+    /// Whether the server has MySQL's default, which nobody has configured, and more workers cannot change the order of its commits.
     static func areWanted(at inventory: ServerInventory) -> Bool {
         let facts = inventory.facts
         guard facts[variable] == mysqlDefault, facts[orderVariable] == "ON", let persisted = facts.persisted else { return false }

@@ -1,7 +1,9 @@
 import MySQLClient
 
-/// The `max_connect_errors` that a registration sets. MySQL counts each check of a proxy's port as an error of the application's host, and by
-/// default blocks that host after 100 in a row. A replica without readers gets nothing else, and may be the next primary.
+/// The `max_connect_errors` that Kingbus sets when it registers a server, so that health checks cannot get an application's host blocked.
+///
+/// MySQL counts each TCP health check through a proxy as a connection error of that host, and by default blocks the host after 100 in a
+/// row. A replica without readers gets no successful login that resets the count, and it may be the next primary.
 package enum ConnectErrors {
     static let setting = TunedVariable(name: "max_connect_errors", value: "\(UInt64.max)")
 

@@ -2,14 +2,15 @@ import Common
 import LogFormat
 import MySQLClient
 
-/// The statements that take back what Kingbus has changed at a server. It is a value without IO.
+/// The plan with which `leave` reverts what Kingbus has changed on a server: semi-sync, startup settings, the replication source and
+/// plugins. It only computes statements, from the ``FormerSettings`` that were recorded at the ``Takeover``.
 ///
-/// A server gets its own former settings back. If a failover has changed its role, those that follow the role come from a server that had
-/// this role before. Without any record, they get MySQL's defaults, and a replica stays read-only.
+/// A server gets its own former settings back. If a failover has changed its role, the settings that depend on the role come from a server
+/// that had this role before Kingbus. Without any record, they get MySQL's defaults, and a replica stays read-only.
 package struct Handback: Sendable {
-    /// Runs first, at a primary: it ends the waiting for the cluster.
+    /// Runs first, on a primary: it disables semi-sync, so that commits no longer wait for the cluster.
     private(set) var first: [String] = []
-    /// The new source of a replica; nil if it stays at the nodes.
+    /// The new source of a replica; nil if it keeps replicating from the nodes.
     private(set) var source: FormerSettings.Channel?
     /// Runs while the replication is stopped for ``source``.
     private(set) var whileStopped: [String] = []
@@ -18,11 +19,13 @@ package struct Handback: Sendable {
     private(set) var plugins: [String] = []
     /// Each change as a phrase.
     package private(set) var changes: [String] = []
-    /// What stays, and what a person should do.
+    /// What is not reverted, and what the operator should do.
     package private(set) var warnings: [String] = []
 
     private let inventory: ServerInventory
+    /// The server's own settings before Kingbus.
     private let own: FormerSettings?
+    /// The former settings of a server that had the role which this server has now. They equal ``own`` if the role has not changed.
     private let model: FormerSettings?
     private let isPrimary: Bool
     /// Whether a replica has `super_read_only` afterwards.
@@ -31,7 +34,7 @@ package struct Handback: Sendable {
     private var switchName: String { facts.name(of: Requirement.semiSyncSwitch) }
 
     /// - Parameters:
-    ///   - keepsReplication: whether only the saved settings are taken back.
+    ///   - keepsReplication: whether replication and semi-sync keep running, and only the startup settings are reverted.
     ///   - user: the user that a replica logs in as at the primary; nil for its former one.
     ///   - clusterUUID: the `server_uuid` with which the cluster reads from the primary.
     package init(
@@ -40,7 +43,8 @@ package struct Handback: Sendable {
         clusterUUID: String
     ) {
         self.inventory = inventory
-        (own, model) = (cluster.formerSettings(of: server.serverUUID), cluster.model(for: server))
+        own = cluster.formerSettings(of: server.serverUUID)
+        model = cluster.model(for: server)
         isPrimary = cluster.failover.openPrimary?.name == server.name
         var former = formerVariables()
         if !keepsReplication { plugins = (own?.absentPlugins ?? []).filter(inventory.plugins.contains) }
@@ -55,7 +59,7 @@ package struct Handback: Sendable {
                         + "SET PERSIST \(switchName) = ON, \(facts.name(of: "rpl_semi_sync_source_timeout")) = 4294967295"
                     : "it still replicates from the Kingbus nodes, and stays read-only until it restarts")
         } else if isPrimary {
-            endWaiting(&former, otherReplicas: inventory.acknowledgers.subtracting([clusterUUID]).count)
+            planSemiSync(&former, otherReplicas: inventory.acknowledgers.subtracting([clusterUUID]).count)
         } else if let primary = cluster.failover.openPrimary {
             replicate(from: primary, as: user, needsTLS: cluster.tls.ofReplicas != nil)
             whileStopped =
@@ -64,13 +68,15 @@ package struct Handback: Sendable {
         }
         for name in ServerInventory.roleVariables + [ServerInventory.timeoutVariable, ServerInventory.startVariable] {
             guard let variable = former[name] else { continue }
-            // A person may have made the primary read-only.
+            // Some variables keep their running value, and only their persisted value is reverted. That includes read_only on the primary,
+            // because an operator may have set it.
             let isKept = keepsReplication || name == ServerInventory.startVariable || isPrimary && name.hasSuffix("read_only")
             settings += isKept ? Self.statements(saving: name, as: variable.persisted, at: facts) : statements(name, variable)
         }
         for name in ObservedServer.syncVariables {
             guard let variable = own?.variables[name], facts[name] == "1" || facts.persisted?[name] == "1" else { continue }
-            // A primary whose commits still wait for the cluster needs its syncs. And a person may have set another value since.
+            // A primary whose commits still wait for the cluster keeps its durable settings. A value that an operator has changed since is
+            // kept, too.
             let isKept = keepsReplication && isPrimary || facts[name] != "1"
             if !isKept, variable.value != "1" {
                 changes.append("restore \(name)=\(variable.value), which can lose rows in a power failure")
@@ -81,7 +87,7 @@ package struct Handback: Sendable {
         let workers = ApplierWorkers.setting.statements(revertingTo: own, at: facts)
         if source == nil { settings += workers } else { whileStopped += workers }
         settings += ConnectErrors.setting.statements(revertingTo: own, at: facts)
-        // It has restarted in the middle of this.
+        // The primary has restarted during `leave`, and is read-only from its start.
         if isPrimary, !keepsReplication, facts.isYetToBeOpened { settings.append("SET GLOBAL read_only = OFF") }
         if !settings.isEmpty { changes.append("restore its global and persisted variables") }
         changes += plugins.map { "uninstall the plugin \($0)" }
@@ -92,7 +98,7 @@ package struct Handback: Sendable {
         let change = source.map {
             ["STOP REPLICA"] + whileStopped + $0.statements(at: inventory.replica, password: nil) + ["START REPLICA"]
         }
-        // The server may have restarted by the time that a person runs them.
+        // The primary may have restarted read-only by the time that an operator runs the script.
         return first + (isPrimary ? ["SET GLOBAL read_only = OFF"] : []) + (change ?? []) + settings
             + uninstalling(isSuperReadOnly: staysSuperReadOnly)
     }
@@ -114,12 +120,14 @@ package struct Handback: Sendable {
                 if !name.hasSuffix("read_only") || isPrimary { wanted[name] = .init(value: "DEFAULT") }
                 continue
             }
-            // Its my.cnf was written for another role.
+            // If the role has changed, the server's my.cnf was written for the other role. So a value is persisted if the two servers'
+            // my.cnf differ in it.
             let option = own?.variables[name].flatMap { $0.isOption ? $0.value : nil }
             if variable.persisted == nil, own != model, option != (variable.isOption ? variable.value : nil) {
                 variable.persisted = variable.value
             }
-            // MySQL forgets that a value is from my.cnf when somebody sets it.
+            // MySQL forgets that a value came from my.cnf once somebody sets it. So an ON that was not persisted may be in the my.cnf of a
+            // former replica, and the new primary needs a persisted OFF. A new replica needs a persisted ON if its model was read-only.
             let mayBeOption = own?.variables[name].map { $0.value == "ON" && $0.persisted == nil } ?? false
             if name.hasSuffix("read_only"), own != model, isPrimary ? mayBeOption : variable.value == "ON" {
                 variable.persisted = isPrimary ? "OFF" : "ON"
@@ -142,14 +150,14 @@ package struct Handback: Sendable {
     }
 
     private func statements(_ name: String, _ variable: FormerSettings.Variable) -> [String] {
-        // The variables of a plugin end with it.
+        // The variables of a plugin disappear when it is uninstalled, so only their persisted values are removed.
         guard name.hasPrefix("rpl_semi_sync"), plugins.contains(ServerPlugin.semiSync.name) else {
             return Self.statements(setting: name, to: variable, at: facts)
         }
         return Self.statements(saving: name, as: nil, at: facts)
     }
 
-    /// The statements that give a variable a value and a saved value; none for nil.
+    /// The statements that give a variable its running value and its persisted value; none for nil.
     static func statements(setting name: String, to variable: FormerSettings.Variable?, at facts: ObservedServer) -> [String] {
         guard let variable else { return [] }
         let value = facts[name] == variable.value ? [] : ["SET GLOBAL \(facts.name(of: name)) = \(variable.value)"]
@@ -164,7 +172,7 @@ package struct Handback: Sendable {
 
     // MARK: - The primary
 
-    /// A primary that starts the channel of its time as a replica is refused by the cluster.
+    /// Removes the channel that the primary still has from its time as a replica. If it started that channel, the cluster would refuse it.
     private mutating func removeChannel(_ former: inout [String: FormerSettings.Variable]) {
         guard facts.channel != nil else { return }
         settings += inventory.replica.statements(toList: [])
@@ -178,7 +186,8 @@ package struct Handback: Sendable {
                 + "Run on it: RESET REPLICA ALL; RESET PERSIST IF EXISTS skip_replica_start")
     }
 
-    private mutating func endWaiting(_ former: inout [String: FormerSettings.Variable], otherReplicas: Int) {
+    /// Disables semi-sync, unless the primary used it before Kingbus and enough of its own replicas acknowledge commits.
+    private mutating func planSemiSync(_ former: inout [String: FormerSettings.Variable], otherReplicas: Int) {
         guard facts[Requirement.semiSyncSwitch] != nil else { return }
         let awaited = former["rpl_semi_sync_source_wait_for_replica_count"].flatMap { Int($0.value) } ?? 1
         if former[Requirement.semiSyncSwitch]?.value == "ON" {
@@ -197,8 +206,8 @@ package struct Handback: Sendable {
 
     // MARK: - A replica
 
-    /// A former primary has its events enabled, and so has a copy of a primary. `read_only` alone does not stop an event of an administrator. Its
-    /// rows would then stop the replication.
+    /// Keeps `super_read_only` on a replica that has enabled scheduled events, as a former primary or a clone of a primary does.
+    /// `read_only` alone does not stop an administrator's event, and the rows that it writes would break replication.
     private mutating func keepEventsFromWriting(_ former: inout [String: FormerSettings.Variable]) {
         staysSuperReadOnly = former["super_read_only"]?.value != "OFF" || !inventory.enabledEvents.isEmpty
         if !staysSuperReadOnly, facts.grants?.has("EVENT") == false {
@@ -227,14 +236,15 @@ package struct Handback: Sendable {
         let retries = facts.release >= ServerVersion(8, 1, 0) ? 10 : 86_400
         let defaults = ["SOURCE_CONNECT_RETRY=60", "SOURCE_RETRY_COUNT=\(retries)", "SOURCE_HEARTBEAT_PERIOD=30"]
         var channel = FormerSettings.Channel(source: primary.address, sourceUUID: "", user: user ?? "repl", options: defaults)
-        // A replica that was attached by hand had the nodes as its source.
+        // SOURCE_RETRY_COUNT=1 marks a replica that was attached to the nodes by hand. Its options do not suit a MySQL source.
         if let former, !former.options.contains("SOURCE_RETRY_COUNT=1") {
-            (channel.user, channel.options) = (user ?? former.user, former.options)
+            channel.user = user ?? former.user
+            channel.options = former.options
             if former.sourceUUID == primary.serverUUID {
                 // Replicas may reach the primary over another network than the nodes.
                 channel.source = former.source
             } else {
-                // Without TLS, the first login at another server needs its key.
+                // Without TLS, the first login to another server needs that server's public key.
                 channel.options.removeAll { $0 == "GET_SOURCE_PUBLIC_KEY=0" && former.options.contains("SOURCE_SSL=0") }
             }
         }

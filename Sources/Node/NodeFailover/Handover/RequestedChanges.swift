@@ -1,7 +1,7 @@
 import NIOCore
 
-/// The changes of servers that this node makes for a person. Their sessions hold the ``TaskLock``, and must not be taken for those of an
-/// earlier task.
+/// Tracks the servers that this node is changing at an operator's request, as for `servers add` or `leave`. Such a change holds the
+/// ``TaskLock``. The leader normally kills a holder of that lock as the leftover of an earlier task, and must spare these sessions.
 struct RequestedChanges {
     /// A server's name is here once for each change.
     private var running: [String] = []
@@ -16,8 +16,8 @@ struct RequestedChanges {
 
     func isRunning(at name: String) -> Bool { running.contains(name) }
 
-    /// The servers that are being changed, or whose answer may still show the session of such a change.
-    func servers(in answers: [String: ServerMonitor.Answer]) -> Set<String> {
-        Set(running).union(endedAt.filter { name, end in answers[name].map { $0.askedAt <= end } ?? false }.keys)
+    /// The servers that are being changed, or whose last poll began before a change ended, and so may still show its session.
+    func servers(in responses: [String: ServerMonitor.Answer]) -> Set<String> {
+        Set(running).union(endedAt.filter { name, end in responses[name].map { $0.askedAt <= end } ?? false }.keys)
     }
 }

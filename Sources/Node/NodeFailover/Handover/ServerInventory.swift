@@ -3,11 +3,13 @@ import LogFormat
 import MySQLClient
 import MySQLWire
 
-/// Everything about a server that Kingbus changes when it takes the server over, or gives it back.
+/// The present state of everything that Kingbus changes on a server when it registers the server or gives it back: variables, plugins and
+/// the replication channel. It is the input of ``Takeover`` and ``Handback``, and the source of the ``FormerSettings`` in the cluster log.
 package struct ServerInventory: Sendable {
     /// The variables that follow the role of a server, by their names in the newest MySQL. MySQL applies saved values in this order.
     static let roleVariables = ["read_only", "super_read_only"] + Requirement.semiSyncSettings.map(\.name) + [Requirement.semiSyncSwitch]
-    static let (timeoutVariable, startVariable) = ("replica_net_timeout", "skip_replica_start")
+    static let timeoutVariable = "replica_net_timeout"
+    static let startVariable = "skip_replica_start"
 
     package var replica: ReplicaServer
     /// The names of its active plugins.
@@ -26,7 +28,7 @@ package struct ServerInventory: Sendable {
 
     package init(replica: ReplicaServer) { self.replica = replica }
 
-    /// Asks the server for the rest. Nothing is changed there. What the user may not read is left out.
+    /// Queries the server for what `facts` does not contain, without changing anything. What the account may not read is left out.
     package init(_ facts: ObservedServer, over connection: MySQLConnection) throws(ClientError) {
         do throws(ClientError) { replica = try ReplicaServer(facts, over: connection) } catch {
             guard case .server = error.code else { throw error }
@@ -74,12 +76,12 @@ package struct ServerInventory: Sendable {
             source: "\(present.source)", sourceUUID: present.sourceUUID, user: rows.text(row: 0, column: "USER") ?? "", options: values)
     }
 
-    /// Whether a value can stand in a statement without quotes. The values of one server are set at others, too.
+    /// Whether a value is safe in a statement without quotes. This matters because the values of one server are set on other servers, too.
     private static func isWord(_ text: String) -> Bool {
         (1...32).contains(text.utf8.count) && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "_.".contains($0)) }
     }
 
-    /// The record for the log; nil if the user may not read the saved settings.
+    /// The record for the cluster log, from which `leave` restores the server; nil if the account may not read the persisted variables.
     package func formerSettings(asPrimary: Bool) -> FormerSettings? {
         guard facts.persisted != nil else { return nil }
         var former = FormerSettings(serverUUID: facts.serverUUID, wasPrimary: asPrimary)
@@ -98,15 +100,15 @@ package struct ServerInventory: Sendable {
         }
     }
 
-    /// The record of a server that is to be set up like another one.
+    /// The record for a cloned server, so that `leave` sets it up like `model`.
     package func formerSettings(like model: FormerSettings) -> FormerSettings {
         var former = model
         former.serverUUID = facts.serverUUID
-        // A copy keeps its own syncs and tuning.
+        // A clone keeps its own durability settings and tuning.
         for name in ObservedServer.syncVariables + TunedVariable.all.map(\.name) { former.variables[name] = nil }
         for (name, variable) in former.variables where !options.contains(facts.name(of: name)) {
             guard variable.isOption || name.hasSuffix("read_only") && variable.value == "ON" else { continue }
-            // Its own my.cnf may lack the line, and it would start writable.
+            // The clone's my.cnf may lack the model's line, so the value is persisted. Otherwise the clone could start writable.
             former.variables[name] = .init(value: variable.value, persisted: variable.value)
         }
         return former
@@ -117,8 +119,8 @@ extension FormerSettings.Channel {
     /// The statements that give these settings to a replica whose replication is stopped.
     ///
     /// - Parameters:
-    ///   - password: nil for text that people read.
-    ///   - tls: its options, apart from `SOURCE_SSL`; nil for those that it has and that another source than a node can fit.
+    ///   - password: nil for a placeholder, in text that is shown to an operator.
+    ///   - tls: the TLS options, apart from `SOURCE_SSL`; nil to keep the present ones, except the CA of the nodes.
     func statements(at replica: ReplicaServer, password: String?, tls: ChannelTLS? = nil) -> [String] {
         guard let address = HostPort(parsing: source) else { return [] }
         let login = [
@@ -129,7 +131,7 @@ extension FormerSettings.Channel {
         let wanted = tls ?? present.withoutNodeAuthority
         present.isOn = wanted.isOn
         let all = login + options + wanted.options(replacing: present).map { "SOURCE_\($0)" }
-        // With its list of sources, it would be back at a node within seconds.
+        // Clear the source list for asynchronous connection failover. Otherwise the replica would return to a node within seconds.
         return ["CHANGE REPLICATION SOURCE TO \(all.joined(separator: ", "))"] + replica.statements(toList: [])
     }
 }

@@ -3,7 +3,8 @@ import LogFormat
 import MySQLClient
 import MySQLWire
 
-/// What Kingbus changes at a server before it is registered: the plugins, some variables, and the source of a replica. It is a value without IO.
+/// The plan of what `apply` and `servers add` change on a server before it is registered: plugins, some variables, and the source of a
+/// replica. It does no IO, so the changes can be checked and shown first. ``Handback`` plans the reverse.
 ///
 ///     let takeover = Takeover(of: inventory, role: .replica, isCandidate: true, clone: .wanted, clusterUUID: uuid)
 ///     try check(takeover.expected)
@@ -12,38 +13,41 @@ package struct Takeover: Sendable {
     package enum Role: Sendable {
         case primary
         case replica
-        /// A replica that has just got a copy of another server's data.
+        /// A replica that has just been cloned from another server.
         case copy
-        /// A replica that was being given back. Its replication may have been left stopped.
+        /// A replica for which `leave` had begun. Its replication may have been left stopped.
         case leaving
         /// A former primary, or a server that is held, writable or in maintenance. Only the leader's tasks may change it.
         case untouched
     }
 
-    /// How much a server needs the plugin for copies. Some builds of MySQL do not have it.
+    /// How much a server needs the clone plugin. Some builds of MySQL do not have it.
     package enum CloneNeed: Sendable { case unneeded, wanted, required }
 
     let inventory: ServerInventory
     let role: Role
     let clone: CloneNeed
     let plugins: [ServerPlugin]
-    /// Whether its replication gets the nodes as its source, and is started.
+    /// Whether the server's replication is pointed at the nodes, and started.
     package let movesReplication: Bool
     /// What changes at a replica that has the nodes as its source already; nil for nothing.
     let update: ChannelUpdate?
     fileprivate let wanted: WantedChannel
-    /// The variables that it gets.
+    /// The variables that are set and persisted on the server.
     package let tuning: [TunedVariable]
 
     /// - Parameters:
-    ///   - isCandidate: whether it may become the primary.
+    ///   - isCandidate: whether the server may become the primary.
     ///   - clusterUUID: the `server_uuid` with which the cluster serves replicas.
-    ///   - mayTune: whether it is new, and `leave` could take a ``TunedVariable`` back.
+    ///   - mayTune: whether the server is new, and `leave` could revert a ``TunedVariable``.
     package init(
         of inventory: ServerInventory, role: Role, isCandidate: Bool, clone: CloneNeed, clusterUUID: String,
         wanted: WantedChannel = WantedChannel(), mayTune: Bool = false
     ) {
-        (self.inventory, self.role, self.clone, self.wanted) = (inventory, role, clone, wanted)
+        self.inventory = inventory
+        self.role = role
+        self.clone = clone
+        self.wanted = wanted
         let facts = inventory.facts
         let workers = ApplierWorkers.areWanted(at: inventory) ? [ApplierWorkers.setting] : []
         tuning = mayTune ? workers + (ConnectErrors.isWanted(at: facts) ? [ConnectErrors.setting] : []) : []
@@ -56,7 +60,7 @@ package struct Takeover: Sendable {
         self.update = role == .replica && isAttached && !update.changes.isEmpty ? update : nil
     }
 
-    /// Whether the replica would get new options for TLS without a connection that shows whether they work.
+    /// Whether the replica would get new TLS options while its receiver is stopped, so that no connection tests them.
     package var leavesTLSUntested: Bool {
         update?.formerOptions.isEmpty == false && inventory.facts.channel.map { $0.isReceiving || $0.isRefused } != true
     }
@@ -70,14 +74,15 @@ package struct Takeover: Sendable {
         if movesReplication {
             var channel = facts.channel ?? ReplicationChannel()
             if facts.channel == nil { channel.filters = inventory.replica.waitingFilters }
-            (channel.sourceUUID, channel.usesGTIDs) = ("", true)
+            channel.sourceUUID = ""
+            channel.usesGTIDs = true
             facts.channels = facts.channels.filter { !$0.name.isEmpty } + [channel]
         }
         facts.checkRequirements()
         return facts
     }
 
-    /// What may keep the replica from the nodes, and what `leave` will not bring back.
+    /// Warnings for the operator: what may keep the replica from connecting to the nodes, and what `leave` will not restore.
     package var warnings: [String] {
         guard role == .replica, movesReplication, let channel = inventory.facts.channel,
             inventory.channel?.user != ClusterSettings.serverUser
@@ -90,7 +95,7 @@ package struct Takeover: Sendable {
                 ? [] : ["its source list for asynchronous connection failover will be replaced, and kingbus-ctl leave does not restore it"])
     }
 
-    /// Each change as a phrase, with those that the registration makes.
+    /// Each change as a phrase, including the changes that the leader makes after the registration.
     ///
     /// - Parameter isNew: whether the server is not registered yet.
     package func changes(isNew: Bool) -> [String] {
@@ -121,12 +126,12 @@ package struct Takeover: Sendable {
 }
 
 extension ServerSession {
-    /// Each step can be repeated. If the replica cannot connect to the nodes, it gets its former source back.
+    /// Carries out a takeover. Each step can be repeated. If the replica cannot connect to the nodes, its former source is restored.
     ///
-    /// - Returns: why a plugin that is not required is missing, if one is.
+    /// - Returns: a warning if the optional clone plugin could not be installed.
     func perform(_ takeover: Takeover, _ login: NodeLogin?) throws(ServerTaskError) -> String? {
         var warning: String?
-        // The leader may have opened the server before this session had the lock.
+        // Read the state again, because the leader may have made the server writable before this session got the lock.
         let before = try inventory()
         for plugin in takeover.plugins where !before.plugins.contains(plugin.name) {
             do throws(ServerTaskError) { try runTogether(before.facts.despiteReadOnly([plugin.installation])) } catch {
@@ -139,7 +144,7 @@ extension ServerSession {
         guard takeover.movesReplication else { return warning }
         guard var login else { throw ServerTaskError(reason: "the MySQL address of the Kingbus nodes is unknown") }
         login.wanted.tls = takeover.wanted.tls
-        // It applies nothing while it waits for ACKs, and so STOP REPLICA would wait, too.
+        // A replica with semi-sync enabled as a source waits for ACKs and applies nothing, so STOP REPLICA would wait, too.
         if before.facts.waitsForACK { try run("SET PERSIST \(before.facts.name(of: Requirement.semiSyncSwitch)) = OFF") }
         try makeReadOnly()
         let secret = try? run("SELECT User_password FROM mysql.slave_master_info WHERE Channel_name = ''")
@@ -148,7 +153,7 @@ extension ServerSession {
             guard takeover.role != .copy, let former = before.channel, former.user != ClusterSettings.serverUser, let secret,
                 !secret.rows.isEmpty
             else { throw error }
-            try setBack(to: before, former, password: secret.text(row: 0, column: 0) ?? "")
+            try revertTakeover(to: before, former, password: secret.text(row: 0, column: 0) ?? "")
             throw ServerTaskError(reason: "\(error.reason); its source was reverted to \(former.source)")
         }
         if takeover.role == .copy {
@@ -158,9 +163,10 @@ extension ServerSession {
         return warning
     }
 
-    /// Undoes the takeover of a replica. It is not registered, so `leave` would not do that.
-    private func setBack(to before: ServerInventory, _ source: FormerSettings.Channel, password: String) throws(ServerTaskError) {
-        let (now, former) = (try inventory(), before.formerSettings(asPrimary: false)?.variables ?? [:])
+    /// Reverts the failed takeover of a replica. The replica is not registered, so `leave` would not do that.
+    private func revertTakeover(to before: ServerInventory, _ source: FormerSettings.Channel, password: String) throws(ServerTaskError) {
+        let now = try inventory()
+        let former = before.formerSettings(asPrimary: false)?.variables ?? [:]
         func restoring(_ names: String...) -> [String] { names.flatMap { Handback.statements(setting: $0, to: former[$0], at: now.facts) } }
         var statements = ["STOP REPLICA"] + restoring(ServerInventory.timeoutVariable)
         statements += before.record(of: TunedVariable.all.map(\.name)).flatMap { Handback.statements(setting: $0, to: $1, at: now.facts) }

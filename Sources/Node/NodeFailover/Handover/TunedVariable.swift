@@ -1,7 +1,8 @@
 import LogFormat
 import MySQLClient
 
-/// A variable that a registration saves once, and that `leave` takes back. Kingbus does not set it again if an operator changes it.
+/// A MySQL variable that Kingbus persists once, when it registers a server, and that `leave` reverts. Kingbus does not set it again if an
+/// operator changes it.
 package struct TunedVariable: Hashable, Sendable {
     static let all = [ApplierWorkers.setting, ConnectErrors.setting]
 
@@ -10,9 +11,10 @@ package struct TunedVariable: Hashable, Sendable {
 
     var statement: String { "SET PERSIST \(name) = \(value)" }
 
-    /// The statements that take it back; none if Kingbus has not set it, or an operator has saved another value since.
+    /// The statements that restore the former value; none if Kingbus has not set the variable, or an operator has persisted another value
+    /// since.
     ///
-    /// - Parameter own: the server's record.
+    /// - Parameter own: the server's settings before Kingbus.
     func statements(revertingTo own: FormerSettings?, at facts: ObservedServer) -> [String] {
         guard let former = own?.variables[name], facts.persisted?[name] == value else { return [] }
         let saving = Handback.statements(saving: name, as: former.persisted, at: facts)

@@ -5,7 +5,8 @@ import Logging
 import MySQLClient
 import NodeBase
 
-/// The program of `--failover-hook`, with the node's options for it.
+/// The operator's program from `--failover-hook`, with the node's options for it. The leader runs the program around a failover or
+/// switchover, for example to power off the old primary or to move an address.
 package struct FailoverHook: Hashable, Sendable {
     /// How a call has ended.
     package struct Result: Hashable, Sendable {
@@ -15,7 +16,7 @@ package struct FailoverHook: Hashable, Sendable {
         package var lines: [String] = []
     }
 
-    /// The time limits that can be set, in seconds. Writers wait for the call `closed`.
+    /// The timeouts that can be set, in seconds. Writers are blocked during the call for the event `closed`.
     package static let timeoutRange: ClosedRange<UInt64> = 1...300
     /// How much of the end of the output is logged.
     private static let maxOutputBytes: Int = 16 << 10, maxLines: Int = 100
@@ -40,11 +41,11 @@ package struct FailoverHook: Hashable, Sendable {
         do throws(NodeError) {
             let run = try program(for: call).run(within: timeoutSeconds * 1000, stopper: stopper)
             result.lines = run.output.split(whereSeparator: \.isNewline).suffix(Self.maxLines).map { String($0) }
-            let lastWords = result.lines.last.map { ": " + TerminalText.escaped($0, upTo: HistoryEvent.maxWordBytes) } ?? ""
+            let lastLine = result.lines.last.map { ": " + TerminalText.escaped($0, upTo: HistoryEvent.maxWordBytes) } ?? ""
             result.failure =
                 switch run.ending {
                 case .exited(0): nil
-                case .exited(let code): "exited with code \(code)\(lastWords)"
+                case .exited(let code): "exited with code \(code)\(lastLine)"
                 case .killed(let signal): "was killed by signal \(signal)"
                 case .timedOut: "timed out after \(timeoutSeconds) \(timeoutSeconds == 1 ? "second" : "seconds")"
                 case .interrupted: "was interrupted"
@@ -56,7 +57,7 @@ package struct FailoverHook: Hashable, Sendable {
     }
 
     private func program(for call: HookCall) -> Program {
-        // The node's own variables can have passwords, and systemd's socket is only for the node.
+        // The node's own environment variables can contain passwords, and systemd's socket is only for the node.
         let hidden = ProcessInfo.processInfo.environment.keys.filter {
             $0.hasPrefix("KINGBUS_") || ["MYSQL_PWD", "NOTIFY_SOCKET"].contains($0)
         }

@@ -4,9 +4,10 @@ import LogFormat
 import MySQLClient
 import MySQLWire
 
-/// One run of the program of `--failover-hook`: its argument, its input and its variables.
+/// The argument, standard input and environment variables for one run of the ``FailoverHook``. They describe an event of the failover
+/// history, such as `closed`.
 struct HookCall: Hashable, Sendable {
-    /// The argument before a planned change. The other ones are the names of events of the history.
+    /// The argument before a switchover. The other arguments are the names of history events.
     static let beforeChange = "before-change"
 
     var name: String
@@ -15,24 +16,26 @@ struct HookCall: Hashable, Sendable {
     var epoch: UInt64
     /// One line of JSON.
     var input: String
-    /// The fields of ``input``, for programs that cannot read JSON. What is not known is empty.
+    /// The fields of ``input``, for programs that cannot read JSON. An unknown field is empty.
     var variables: [String: String] = [:]
 
-    /// The call of ``HookTrial``. It is planned and has no old or next primary, so a hook that overlooks its name finds nothing to act on.
+    /// The call for a ``HookTrial``. It is marked as planned and names no old or new primary, so a hook that ignores its argument finds
+    /// nothing to act on.
     static func test(in settings: ClusterSettings) -> HookCall {
         let event = HistoryEvent(.leaving, "manual test of the hook", subject: settings.failover.openPrimary?.name ?? "", cause: .request)
         return HookCall("test", for: event, in: settings)
     }
 
     /// - Parameters:
-    ///   - name: nil for that of the event's kind.
-    ///   - event: it has the number 0 if it is not in the history.
+    ///   - name: the argument; nil for the name of the event's kind.
+    ///   - event: its number is 0 if it is not in the history.
     init(_ name: String? = nil, for event: HistoryEvent, in settings: ClusterSettings) {
         let isRecorded = event.number > 0
         self.name = name ?? event.kind.rawValue
         number = isRecorded ? event.number : nil
         epoch = isRecorded ? event.epoch : settings.failover.primary?.epoch ?? 0
-        // A change with --force has no step before this one.
+        // A failover with --force is requested by an operator, but is not planned. The event `closed` is its first step, and a first step
+        // has no duration.
         let isForced = settings.history.events.contains { [epoch] in $0.kind == .closed && $0.epoch == epoch && $0.duration == nil }
         var fields: [String: Field] = [
             "event": .text(self.name), "epoch": .number(epoch), "message": .text(event.message),
@@ -56,7 +59,7 @@ struct HookCall: Hashable, Sendable {
 
         var variable: String {
             switch self {
-            // A message can quote a server, and no program starts with a zero byte in a variable.
+            // A message can quote text from a server, and a program cannot be started with a zero byte in a variable.
             case .text(let value): value.onOneLine
             case .number(let value): "\(value)"
             case .flag(let value): "\(value)"

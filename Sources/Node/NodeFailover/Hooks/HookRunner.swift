@@ -4,11 +4,12 @@ import MySQLClient
 import NodeBase
 import Synchronization
 
-/// Runs the program of `--failover-hook`, each call on a thread of its own. One thread uses it.
+/// Runs calls of the ``FailoverHook`` in the background, each on its own thread, so that the leader's failover loop does not block. Only
+/// the thread of that loop may use the runner.
 final class HookRunner {
     private final class Run: Sendable {
         let stopper = Stopper()
-        /// Set at its end: why it has failed, if it has.
+        /// Nil while the program runs. Afterwards it holds the failure, which is nil after a success.
         let end = Mutex<String??>(nil)
     }
 
@@ -34,8 +35,8 @@ final class HookRunner {
         runs[call] = (run, thread)
     }
 
-    /// The calls that have ended since the last question. A failure completes "the hook …".
-    func takeEnded() -> [(call: HookCall, failure: String?)] {
+    /// Removes the calls that have finished, and returns them. A failure completes "the hook …".
+    func takeEnded() -> [(call: HookCall, failure: String?)] {  // RENAME takeEnded=removeFinished
         runs.compactMap { call, entry in
             guard let failure = entry.run.end.withLock({ $0 }) else { return nil }
             runs.removeValue(forKey: call)?.thread.join()
@@ -43,7 +44,7 @@ final class HookRunner {
         }
     }
 
-    /// Kills the programs of all other calls. Their ends are not reported.
+    /// Kills the programs of all other calls. Their results are not reported.
     func keep(only calls: [HookCall]) {
         for (call, entry) in runs where !calls.contains(call) {
             entry.run.stopper.stop()

@@ -5,9 +5,9 @@ import MySQLClient
 import NodeBase
 import Synchronization
 
-/// Runs this node's hook with the event `test` for a person, one call at a time. Any thread may use it.
+/// Runs this node's hook with the event `test` at an operator's request, one call at a time. Any thread may use it.
 ///
-/// A request cannot choose the event or its fields. Otherwise a token could make the hook power off a working primary.
+/// A request cannot choose the event or its fields. Otherwise anyone with an admin token could make the hook power off a working primary.
 package final class HookTrial: Sendable {
     /// How far a test is.
     package enum Progress: Hashable, Sendable {
@@ -22,7 +22,7 @@ package final class HookTrial: Sendable {
         var results: [(id: UInt64, result: FailoverHook.Result)] = []
     }
 
-    /// The next test may end before the client of the last one asks again.
+    /// Several results are kept, because the next test may finish before the client of the previous test polls again.
     private static let maxResults: Int = 8
 
     /// The program that is tested.
@@ -36,7 +36,8 @@ package final class HookTrial: Sendable {
         self.logger = logger
     }
 
-    /// Begins the test with this id, unless it has begun or another one runs.
+    /// Returns the progress of the test with this id, and starts the test unless it has started or another one runs. The client repeats the
+    /// call until the test has ended.
     package func progress(of id: UInt64, in settings: ClusterSettings) -> Progress {
         let (result, begins) = state.withLock { state -> (FailoverHook.Result?, Bool) in
             if let known = state.results.first(where: { $0.id == id }) { return (known.result, false) }

@@ -7,7 +7,8 @@ import Subprocess
 import Synchronization
 import SystemPackage
 
-/// Another program, which a thread runs without a shell and waits for.
+/// Runs an external program without a shell, with a timeout, and blocks the calling thread meanwhile. The node uses it for the failover
+/// hook, and to run `flashback` for the rollback of errant transactions.
 ///
 ///     let result = try Program(path: "/bin/cat", input: "text").run(within: 1000, stopper: stopper)
 ///     result.ending; result.output  // .exited(0), "text"
@@ -17,13 +18,13 @@ struct Program: Sendable {
         /// By a signal that did not come from this process.
         case killed(signal: Int32)
         case timedOut
-        /// The stopper has ended the waiting.
+        /// The stopper interrupted the wait.
         case interrupted
     }
 
     struct Result: Sendable {
         var ending: Ending
-        /// The end of its output and its errors.
+        /// The end of its standard output and standard error, combined.
         var output: String
     }
 
@@ -35,13 +36,15 @@ struct Program: Sendable {
     /// How much of the output is kept, in bytes.
     var maxOutputBytes = 16 << 10
 
-    /// The pause between two checks of the stopper, and the longest wait for a program that was killed, in milliseconds.
-    private static let (interval, killTimeout): (UInt64, UInt64) = (20, 500)
+    /// The pause between two checks of the stopper, in milliseconds.
+    private static let interval: UInt64 = 20
+    /// The longest wait for a program that was killed, in milliseconds.
+    private static let killTimeout: UInt64 = 500
     /// The pause after each read of a program that has printed more than is kept. Otherwise, endless output would use a whole core.
     private static let readPause = Duration.milliseconds(5)
 
-    /// The folder of this process's program, with a slash at the end.
-    static let ownFolder: String = {
+    /// The directory of this process's executable, with a slash at the end.
+    static let ownFolder: String = {  // RENAME ownFolder=ownDirectory
         let program = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? ""
         return program.lastIndex(of: "/").map { String(program[...$0]) } ?? ""
     }()
@@ -62,12 +65,12 @@ struct Program: Sendable {
         }
     }
 
-    /// Blocks the thread until the program has ended. If the time is over, or the stopper ends the waiting, the program is killed with its
-    /// process group. Programs that it leaves behind when it exits are not waited for.
+    /// Blocks the thread until the program has exited. After the timeout, or if the stopper interrupts the wait, the program is killed with
+    /// its process group. Child processes that it leaves behind when it exits are not waited for.
     ///
     /// - Throws: ``NodeError`` if it cannot be started.
     func run(within milliseconds: UInt64, stopper: Stopper) throws(NodeError) -> Result {
-        // Otherwise a program that exits before it has got its input would end this process.
+        // Otherwise a program that exits before it has got its input would kill this process.
         signal(SIGPIPE, SIG_IGN)
         let deadline = MonotonicTime.inMilliseconds(milliseconds)
         let run = Run()
@@ -88,10 +91,12 @@ struct Program: Sendable {
             case nil:
                 guard stopper.isStopped || MonotonicTime.now >= deadline else { continue }
                 ending = stopper.isStopped ? .interrupted : .timedOut
-                // The task closes the output. If that came first, the program could exit by itself, with a code that is not its result.
+                // Kill before cancelling, because the cancelled task closes the output pipe. The program could then exit by itself, with a
+                // code that is not its result.
                 run.group.withLock { if let group = $0 { kill(-group, SIGKILL) } }
                 task.cancel()
-                // It may have exited long ago, and left a program behind that goes on printing. One that waits for a disk does not end at all.
+                // The program may have exited long ago, and left a child that keeps printing; its exit code then counts. The wait is
+                // limited, because a program that is blocked on a disk does not die even from SIGKILL.
                 if case .success(.exited(let code))? = run.wait(until: .inMilliseconds(Self.killTimeout)) { ending = .exited(code) }
             }
         }

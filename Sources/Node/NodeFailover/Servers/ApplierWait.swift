@@ -1,17 +1,19 @@
 import MySQLClient
 import MySQLWire
 
-/// A lock or a flush for which a replica's applier waits.
+/// A lock or a table flush for which a replica's applier waits. It explains a replica's lag in an alert, and shows which sessions a
+/// failover must kill on the chosen server.
 ///
-/// The list of sessions shows that it waits, whatever the server's settings are. Only performance_schema shows for whom, and it hides that if
-/// it is off, if an instrument is disabled, or if the account may not read it.
+/// SHOW PROCESSLIST always shows that the applier waits. Only performance_schema shows the blocking sessions. They are hidden if
+/// performance_schema is off, if an instrument is disabled, or if the account may not read it.
 struct ApplierWait {
     /// The state of the waiting thread, such as "Waiting for table flush"; nil if it waits for a row lock.
     var state: String?
-    /// The ids of the sessions that block it; empty if they are hidden. For a hidden row lock, all sessions that have locked rows.
+    /// The ids of the blocking sessions; empty if they are hidden. If the holder of a row lock is hidden, all sessions that have locked
+    /// rows.
     var holders: Set<UInt32>
 
-    /// Whether it waits for the sessions that had a table open before a FLUSH TABLES.
+    /// Whether the applier waits for the sessions that had a table open before a FLUSH TABLES.
     var isFlush: Bool { state == WaitingFlush.state }
 
     /// - Returns: nil if the applier does not wait for a lock or a flush.
@@ -47,8 +49,8 @@ struct ApplierWait {
             AND (w.lock_type NOT IN \(ordinary) AND h.lock_status = 'GRANTED' \
             OR h.lock_type NOT IN \(ordinary) AND (h.lock_type <> 'SHARED' OR h.object_type <> 'TABLE'))
             """
-        // After FLUSH TABLES, the applier has its lock, but waits for the sessions that opened the table before. Later readers wait with it,
-        // and an idle transaction has closed the table.
+        // After FLUSH TABLES, the applier has its lock, but waits for the sessions that opened the table before the flush. Two kinds of
+        // sessions do not block it: later readers, which wait for the flush too, and idle transactions, which have closed the table.
         let ofFlush = """
             \(pairs) JOIN performance_schema.threads wt ON wt.thread_id = w.owner_thread_id \
             JOIN performance_schema.threads ht ON ht.thread_id = h.owner_thread_id \

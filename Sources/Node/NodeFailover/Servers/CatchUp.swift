@@ -1,12 +1,17 @@
 import NIOCore
 import NodeUpstream
 
-/// How long a replica needs to apply its backlog, from a series of polls. It is a value without a clock.
+/// Estimates how long a replica needs to apply its backlog, from a series of polls. Flow control and the choice of a candidate use the
+/// estimate. The caller passes in the time.
 ///
-/// `Seconds_Behind_Source` is the age of the oldest missing transaction. That grows only after the backlog has, and says nothing about how fast
-/// the replica applies.
+/// Each poll gives the end of the cluster log and the number of transactions that the replica lacks. The estimate is the backlog divided by
+/// the recent apply rate. Both are measured in *work*, which counts transactions and their bytes; see
+/// ``ACKPacer/work(transactions:bytes:)``.
+///
+/// `Seconds_Behind_Source` cannot replace this. It is the age of the oldest missing transaction, which grows only after the backlog has
+/// grown, and does not show how fast the replica applies.
 package struct CatchUp: Hashable, Sendable {
-    /// A place in the log.
+    /// The end of the log at one poll: the transactions and the work since the log began.
     private struct Mark: Hashable {
         var transactions: UInt64
         var work: Double
@@ -15,44 +20,46 @@ package struct CatchUp: Hashable, Sendable {
         var workPerSecond: Double
     }
 
-    /// The time between two polls at which the replica had advanced, and what it has applied in it.
+    /// The time between two polls at which the replica had advanced, and what it applied in that time.
     private struct Step: Hashable {
         var duration: TimeAmount
         var transactions: UInt64
         var work: Double
         var hasPause: Bool
-        /// The highest ``Mark/workPerSecond`` of what it has applied.
+        /// The highest ``Mark/workPerSecond`` among the transactions of this step.
         var writeRate: Double
 
         var isStall: Bool { duration >= CatchUp.stallTime }
     }
 
-    /// The rate is the mean of this time.
+    /// The apply rate is the mean over this time.
     private static let window = TimeAmount.seconds(2)
-    /// This many pauses in this time belong to the load, as those for the chunks of a batch job. The rate is then the mean of this time.
+    /// If the replica pauses this often within this time, the pauses are part of the load, as with the chunks of a batch job. The apply
+    /// rate is then the mean over this longer time, including the pauses.
     private static let recurring = (pauses: 3, window: TimeAmount.seconds(10))
-    /// As many stalls in this time belong to the load, too.
+    /// Stalls are part of the load, too, if there are `recurring.pauses` of them within this time.
     private static let stallWindow = TimeAmount.seconds(60)
     /// A replica that applies nothing for this long is stalled. Polls are at most a second apart.
     static let stallTime = TimeAmount.milliseconds(1500)
     private static let pauseTime = TimeAmount.milliseconds(500)
     /// A replica commits in groups, so the rate of a shorter time can be far off.
     private static let minSpan = TimeAmount.milliseconds(150)
-    /// A replica that keeps up shows only the writers' rate. It is taken to be able to apply at least this much a second.
+    /// A replica that keeps up shows only the write rate, not what it could apply. It is assumed to manage at least this much work a
+    /// second.
     private static let minIdleRate = 100.0
     private static let maxMarks = 256
     /// Writes below this share of the highest rate in the backlog are another load, such as the usual traffic after a batch job.
     private static let sameLoadShare: Double = 2.0 / 3
 
-    /// What it has yet to apply, in units of ``ACKPacer/work(transactions:bytes:)``.
+    /// The work that the replica has yet to apply.
     private(set) var backlog: Double = 0
-    /// The time that it needs for the backlog; nil if it is stalled, or too few polls have seen it advance.
+    /// The time that the replica needs for the backlog; nil if it is stalled, or too few polls have seen it advance.
     package private(set) var seconds: Double?
-    /// Whether it still lacks transactions that the log had at the poll before.
+    /// Whether the replica still lacks transactions that the log had at the previous poll. It then applies as fast as it can.
     private(set) var isAtLimit: Bool = false
-    /// What it applies in a second; nil unless it ``isAtLimit``, and advances steadily.
+    /// The work that the replica applies in a second; nil unless it ``isAtLimit`` and advances steadily.
     private(set) var fullRate: Double?
-    /// The time of the last poll at which it had advanced, or had kept up.
+    /// The time of the last poll at which the replica had advanced, or had kept up.
     private(set) var advancedAt: NIODeadline = .distantPast
     private(set) var writeRate: WriteRate = WriteRate()
 
@@ -60,7 +67,7 @@ package struct CatchUp: Hashable, Sendable {
     private var marks: [Mark] = []
     private var steps: [Step] = []
     private var polledAt: NIODeadline?
-    /// The transactions of the log that it had at the last poll.
+    /// The number of the log's transactions that the replica had at the last poll.
     private var applied: UInt64 = 0
 
     /// For how long polls have seen the oldest transaction of the backlog.
@@ -68,25 +75,27 @@ package struct CatchUp: Hashable, Sendable {
 
     /// Whether the writes that caused the backlog go on, and exceed what the replica applies.
     ///
-    /// The ``fullRate`` is measured on the oldest transactions of the backlog. If those came in a burst that has ended, it says nothing about
-    /// the present ones, and slower commits would gain nothing.
+    /// The ``fullRate`` is measured on the oldest transactions of the backlog. If they came in a burst that has ended, that rate does not
+    /// apply to the present writes, and throttling them would gain nothing.
     var isOverloaded: Bool { fullRate.map { writeRate.lasting.work > max($0, Self.sameLoadShare * peakWriteRate) } ?? false }
 
-    /// Whether the writes take more than a share of the ``fullRate``, so that slower ones would let it catch up sooner.
+    /// Whether the writes exceed a share of the ``fullRate``, so that throttling would let the replica catch up sooner.
     func writesExceed(share: Double) -> Bool { fullRate.map { writeRate.lasting.work > share * $0 } ?? false }
 
-    /// Whether most of the backlog was written outside of its burst. That part may be far lighter, so ``seconds`` may be far too high.
+    /// Whether most of the backlog was written at a clearly lower rate than its peak. Those transactions may be far lighter than the ones
+    /// of the burst, so ``seconds`` may be far too high.
     var hasMixedBacklog: Bool {
-        let (threshold, appliedWork) = (Self.sameLoadShare * peakWriteRate, work(upTo: applied))
+        let threshold = Self.sameLoadShare * peakWriteRate
+        let appliedWork = work(upTo: applied)
         let others = zip(marks, marks.dropFirst()).filter { $1.transactions > applied && $1.workPerSecond < threshold }
         return others.reduce(0) { $0 + $1.1.work - max($1.0.work, appliedWork) } > backlog / 2
     }
 
-    /// Whether it lacks most of what was written in the last second, and no poll has shown yet how heavy that is.
+    /// Whether the replica lacks most of what was written in the last second, and no poll has shown yet how fast it applies that.
     var hasNewBacklog: Bool { !isAtLimit && backlog > max(Self.minIdleRate / 10, (writeRate.workPerSecond ?? 0) / 2) }
 
-    /// The transactions that it has applied in a second: the lower mean of the last two windows. So it rises only after a whole window has
-    /// passed without heavy transactions. It is nil unless the replica ``isAtLimit``.
+    /// The transactions that the replica applies in a second: the lower mean of the last two windows. So the value rises only after a whole
+    /// window without heavy transactions. It is nil unless the replica ``isAtLimit``.
     var lowCommitsPerSecond: Double? {
         let recent = lastSteps(in: Self.window)[...]
         let earlier = lastSteps(in: 2 * Self.window).dropLast(recent.count)
@@ -94,19 +103,19 @@ package struct CatchUp: Hashable, Sendable {
             .map { Double($0.reduce(0) { $0 + $1.transactions }) / Self.duration(of: $0).inSeconds }.min()
     }
 
-    /// Of the backlog, and of the transactions on which the rate was measured.
+    /// The highest write rate among the backlog and the transactions on which the apply rate was measured.
     private var peakWriteRate: Double {
         (marks.filter { $0.transactions > applied }.map(\.workPerSecond) + lastSteps(in: Self.window).map(\.writeRate)).max() ?? 0
     }
 
-    /// Takes in the next poll.
+    /// Records a poll, and updates the estimate.
     ///
     /// - Parameters:
     ///   - missing: the number of the log's `transactions` that the replica lacks.
     ///   - bytes: see ``LogMoment/eventBytes``.
-    mutating func take(missing: UInt64, of transactions: UInt64, bytes: UInt64, at now: NIODeadline) {
+    mutating func take(missing: UInt64, of transactions: UInt64, bytes: UInt64, at now: NIODeadline) {  // RENAME take=record
         let count = transactions - min(transactions, missing)
-        // The server has lost transactions, or an operator has accepted a loss.
+        // Start over if a count has fallen: the server has lost transactions, or an operator has accepted a loss.
         if count < applied || transactions < marks.last?.transactions ?? 0 { self = CatchUp() }
         isAtLimit = count < marks.last?.transactions ?? 0
         let total = ACKPacer.work(transactions: transactions, bytes: bytes)
@@ -124,38 +133,49 @@ package struct CatchUp: Hashable, Sendable {
             }
             advancedAt = now
         }
-        (backlog, applied, polledAt) = (work(upTo: transactions) - work(upTo: count), count, now)
+        backlog = work(upTo: transactions) - work(upTo: count)
+        applied = count
+        polledAt = now
         while marks.count > 1, marks[1].transactions <= count { marks.removeFirst() }
         steps.removeFirst(steps.count - lastSteps(in: Self.stallWindow).count)
         if isAtLimit { estimateAtLimit(at: now) } else { estimateWhileKeepingUp() }
     }
 
-    /// It may have been idle for a part of the time, so the rate can be far too low. The next poll shows whether the backlog stays.
+    /// A replica that keeps up may have been idle for a part of the time, so its measured rate can be far too low. The estimate is
+    /// therefore at most a second, and the next poll shows whether the backlog stays.
     private mutating func estimateWhileKeepingUp() {
         seconds =
             backlog == 0 ? 0 : steps.isEmpty ? nil : min(1, backlog / max(Self.rate(of: lastSteps(in: Self.window)) ?? 0, Self.minIdleRate))
-        (fullRate, steps) = (nil, [])
+        fullRate = nil
+        steps = []
     }
 
-    /// A single lock or ALTER says nothing about the rate for other transactions, so that time is left out.
+    /// A single pause, as for a lock or an ALTER TABLE, does not show the rate for other transactions. So pauses count only if they recur.
     private mutating func estimateAtLimit(at now: NIODeadline) {
-        guard now - advancedAt < Self.stallTime else { return (seconds, fullRate) = (nil, nil) }
-        let (recent, short) = (lastSteps(in: Self.window), lastSteps(in: Self.recurring.window).filter { !$0.isStall })
+        guard now - advancedAt < Self.stallTime else {
+            seconds = nil
+            fullRate = nil
+            return
+        }
+        let recent = lastSteps(in: Self.window)
+        let short = lastSteps(in: Self.recurring.window).filter { !$0.isStall }
         let typical = short.count(where: \.hasPause) >= Self.recurring.pauses ? short : recent.filter { !$0.hasPause }
         fullRate = typical.count > 1 ? Self.rate(of: typical) : nil
         let estimate = [fullRate ?? roughRate, rateWithStalls].compactMap(\.self).min().map { backlog / $0 } ?? seconds
         seconds = estimate.map { max($0, (now - advancedAt).inSeconds) }
     }
 
-    /// For the first polls at the limit, and those after a stall. A single step beside a stall may have been a part of it.
+    /// The rate while there is no ``fullRate`` yet: at the first polls at the limit, and after a stall. A single step next to a stall does
+    /// not count, because it may have been a part of the stall.
     private var roughRate: Double? {
         guard steps.contains(where: \.isStall) else { return Self.rate(of: lastSteps(in: Self.window)) }
         let smooth = lastSteps(in: Self.recurring.window).filter { !$0.hasPause }
         return smooth.count > 1 ? Self.rate(of: smooth) : nil
     }
 
-    /// The mean since the end of the first stall; nil unless stalls recur, and the next one is not long overdue. The writers' limit must not
-    /// follow it: between the stalls, they would get far less than half of what the replica applies.
+    /// The mean rate since the end of the first stall; nil unless stalls recur, and the next one is not long overdue. It affects only
+    /// ``seconds``. If flow control used it as the ``fullRate``, writers would get far less than half of what the replica applies between
+    /// stalls.
     private var rateWithStalls: Double? {
         let gaps = steps.split(omittingEmptySubsequences: false, whereSeparator: \.isStall).dropFirst().map(Self.duration)
         guard gaps.count >= Self.recurring.pauses, let last = gaps.last, let longest = gaps.dropLast().max(), last <= 2 * longest
@@ -165,18 +185,24 @@ package struct CatchUp: Hashable, Sendable {
 
     /// The fewest steps that cover this time, or all of them.
     private func lastSteps(in window: TimeAmount) -> [Step] {
-        var (first, time) = (steps.count, TimeAmount.zero)
-        while first > 0, time < window { (first, time) = (first - 1, time + steps[first - 1].duration) }
+        var first = steps.count
+        var time = TimeAmount.zero
+        while first > 0, time < window {
+            first -= 1
+            time += steps[first].duration
+        }
         return Array(steps[first...])
     }
 
     private static func duration(of steps: ArraySlice<Step>) -> TimeAmount { steps.reduce(.zero) { $0 + $1.duration } }
 
     private static func rate(of steps: [Step]) -> Double? {
-        let (work, time) = (steps.reduce(0) { $0 + $1.work }, duration(of: steps[...]))
+        let work = steps.reduce(0) { $0 + $1.work }
+        let time = duration(of: steps[...])
         return work > 0 && time >= minSpan ? work / time.inSeconds : nil
     }
 
+    /// Appends a mark. If there are too many, it drops the mark whose neighbours are closest together.
     private mutating func add(_ mark: Mark) {
         guard mark.transactions != marks.last?.transactions else { return }
         marks.append(mark)
@@ -185,7 +211,8 @@ package struct CatchUp: Hashable, Sendable {
         if let densest = marks.indices.dropFirst().dropLast().min(by: { span(around: $0) < span(around: $1) }) { marks.remove(at: densest) }
     }
 
-    /// The transactions between two marks count as equal in size. Those before the first poll count as the mean of the later ones.
+    /// The work of the log's first `count` transactions, interpolated between two marks. Transactions from before the first mark count as
+    /// the mean of the later ones.
     private func work(upTo count: UInt64) -> Double {
         guard let first = marks.first, let last = marks.last else { return 0 }
         let index = marks.firstIndex { $0.transactions >= count } ?? 0

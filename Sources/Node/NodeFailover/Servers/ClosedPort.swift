@@ -1,8 +1,10 @@
 import NIOCore
 
-/// For how long a server's machine has answered that nothing listens at the port. It is a value without a clock.
+/// Tracks for how long a server's host has refused connections to the MySQL port. If MySQL crashes but its host is up, this lets a failover
+/// start sooner than the timeout for an unreachable primary. The caller passes in the time.
 ///
-/// Only the time between two refusals counts. A node that was paused after the first one has seen nothing since.
+/// Only the time between the first and the last refusal counts, not the time until now. A node that was paused after one refusal has
+/// observed nothing since.
 struct ClosedPort: Sendable {
     /// See ``FailoverPolicy/crashMilliseconds``.
     var crashTime: TimeAmount?
@@ -15,13 +17,14 @@ struct ClosedPort: Sendable {
     /// Whether all connections were refused for ``crashTime``.
     var isLasting: Bool { missingTime.map { $0 <= .zero } ?? false }
 
-    /// The time from the last refusal until another one makes it ``isLasting``, rounded up; nil if no such refusal is awaited.
+    /// How long after the last refusal another one would make ``isLasting`` true, rounded up. It is nil without a refusal or a
+    /// ``crashTime``, or if ``isLasting`` is true already.
     var missingMilliseconds: UInt64? { missingTime.flatMap { $0 > .zero ? UInt64($0.nanoseconds / 1_000_000) + 1 : nil } }
 
     private var missingTime: TimeAmount? { refusals.flatMap { refusals in crashTime.map { $0 - (refusals.last - refusals.first) } } }
 
-    mutating func refused(at now: NIODeadline) { refusals = (refusals?.first ?? now, now) }
+    mutating func refused(at now: NIODeadline) { refusals = (refusals?.first ?? now, now) }  // RENAME refused=recordRefusal
 
-    /// Notes a sign of life, or a failure that is not a refusal.
-    mutating func end() { refusals = nil }
+    /// Call this after any contact with the server, and after a failure that is not a refusal.
+    mutating func end() { refusals = nil }  // RENAME end=reset
 }

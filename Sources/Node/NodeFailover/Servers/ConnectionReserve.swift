@@ -2,51 +2,54 @@ import Common
 import MySQLClient
 import NodeUpstream
 
-/// Idle connections to the primary, for a bypass, and for the ``Fence`` after it has been replaced.
+/// Idle connections to the primary that each node opens in advance. A bypass uses them, and so does the ``Fence`` after a failover.
 ///
-/// Nobody can log in there if a CREATE USER or GRANT waits for its ACK, or if waiting commits have taken all connections. A node's other connections
-/// are given up when the server is silent, but these have no time limit.
+/// Nobody can log in to the primary while a CREATE USER or GRANT waits for its ACK, or after blocked commits have used up all connections.
+/// A node closes its other connections when the server is unreachable, but keeps these through the outage.
 ///
-/// Every second one gives up ``AccountRoles/empty`` roles. A fence needs two with a role and any third one. If those with a role are blocked, a
-/// bypass needs two without.
+/// If the account has ``AccountRoles/empty`` roles, every second connection deactivates them, because a waiting account statement can block
+/// either kind of session. A fence needs two connections with a role and any third one. If the sessions with a role are blocked, a bypass
+/// needs two without.
 final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the variables, and the connections in `kept`.
-    /// How long the server keeps them, in seconds. That also holds after this node's machine has failed.
+    /// The `wait_timeout` of these connections. The server also keeps them this long after this node's host has failed.
     private static let idleSeconds = 3600
     /// The lowest `max_connections` and `max_user_connections` that leave room for all three connections of a fence.
     private static let ampleConnections = 100
     private static let pingMilliseconds: UInt64 = 500
-    /// How long a question may take. After that its connection is lost, and no login may be able to replace it.
-    private static let answerMilliseconds: UInt64 = 10_000
-    /// It is shorter, because the detection of a crash waits for it.
+    /// The timeout of a query. It is long, because a timeout loses the connection, and a new login may be impossible.
+    private static let queryMilliseconds: UInt64 = 10_000
+    /// The timeout of the ping that checks for a shutdown. It is short, because it delays the detection of a crash.
     private static let shutdownMilliseconds: UInt64 = 200
 
     private struct Kept {
         let connection: MySQLConnection
         var facts: ObservedServer
         let hasRole: Bool
-        /// Whether the answer to a ping is outstanding.
+        /// Whether the response to a ping is outstanding.
         var isPinged = false
     }
 
     private let monitor = Monitor()
     /// The newest is the last.
     private var kept: [Kept] = []
-    /// Whether ``ask()`` uses a connection. It does so without the lock, so that a server that stalls cannot delay a bypass.
-    private var isAsking = false
-    private var taken: (id: UInt32, facts: ObservedServer, hasRole: Bool)?
+    /// Whether ``poll()`` is using a connection. It does not hold the lock meanwhile, so that a stalled server cannot delay a bypass.
+    private var isPolling = false
+    /// The connection that was acquired last, for ``giveBack(_:)``.
+    private var acquired: (id: UInt32, facts: ObservedServer, hasRole: Bool)?
 
-    /// Keeps a new login instead of the oldest one if commits at its server wait for ACKs, or will after a bypass. Otherwise it keeps none.
+    /// Adds a new connection, and drops the oldest one if there are enough. The reserve is emptied instead unless commits on the server
+    /// wait for ACKs, or will wait again after a bypass.
     ///
     /// - Returns: whether it has kept the connection.
     @discardableResult
     func renew(with connection: MySQLConnection, _ facts: ObservedServer, _ roles: AccountRoles) -> Bool {
-        // The last connections of a server are for its clients, the dump and the tasks.
+        // A nearly full server needs its last connections for its clients, the binlog dump and the tasks.
         guard facts.hasFreeConnection else { return false }
         func isLow(_ limit: String) -> Bool { (1..<Self.ampleConnections).contains(facts[limit].flatMap { Int($0) } ?? 0) }
-        // One is enough to raise max_connections.
-        let isAwaited = facts.waitsForACK || facts.wasBypassed && !facts.isReadOnly
-        let count = !isAwaited || isLow("max_user_connections") ? 0 : isLow("max_connections") ? 1 : roles == .empty ? 4 : 3
-        if count > 0 { connection.answerTimeoutMilliseconds = Self.answerMilliseconds }
+        // With a low max_connections, one connection is enough, because the fence can use it to raise that limit.
+        let needsReserve = facts.waitsForACK || facts.wasBypassed && !facts.isReadOnly
+        let count = !needsReserve || isLow("max_user_connections") ? 0 : isLow("max_connections") ? 1 : roles == .empty ? 4 : 3
+        if count > 0 { connection.answerTimeoutMilliseconds = Self.queryMilliseconds }
         guard count == 0 || (try? connection.query("SET SESSION wait_timeout = \(Self.idleSeconds)")) != nil else { return false }
         let givesUpRoles = count > 1 && roles == .empty && monitor.locked { kept.last?.hasRole == true }
         guard !givesUpRoles || (try? connection.query(AccountRoles.giveUp)) != nil else { return false }
@@ -56,43 +59,45 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
         return count > 0
     }
 
-    /// Hands a connection over; nil if there is none, or the server does not answer.
+    /// Removes a working connection from the reserve, and returns it; nil if there is none, or the server does not respond.
     ///
-    /// - Parameter milliseconds: how long it waits for ``ask()``, then for a connection with a role, and then for one without.
-    func take(withinMilliseconds milliseconds: UInt64 = pingMilliseconds) -> MySQLConnection? {
+    /// - Parameter milliseconds: the limit for each of three waits: for a running ``poll()``, for the ping of a connection with a role, and
+    ///   for the ping of one without.
+    func take(withinMilliseconds milliseconds: UInt64 = pingMilliseconds) -> MySQLConnection? {  // RENAME take=acquire
         monitor.locked {
             let deadline = MonotonicTime.inMilliseconds(milliseconds)
-            while isAsking, monitor.wait(until: deadline) {}
-            guard let last = takeAnswering(milliseconds) else { return nil }
-            taken = (last.connection.connectionID, last.facts, last.hasRole)
+            while isPolling, monitor.wait(until: deadline) {}
+            guard let last = removeResponsive(milliseconds) else { return nil }
+            acquired = (last.connection.connectionID, last.facts, last.hasRole)
             return last.connection
         }
     }
 
-    /// Keeps a connection again if it is the one that was taken last.
-    func takeBack(_ connection: MySQLConnection) {
+    /// Returns a connection to the reserve, if it is the one that was acquired last.
+    func takeBack(_ connection: MySQLConnection) {  // RENAME takeBack=giveBack
         monitor.locked {
-            if let last = taken.take(), last.id == connection.connectionID {
-                connection.answerTimeoutMilliseconds = Self.answerMilliseconds
+            if let last = acquired.take(), last.id == connection.connectionID {
+                connection.answerTimeoutMilliseconds = Self.queryMilliseconds
                 putBack(Kept(connection: connection, facts: last.facts, hasRole: last.hasRole))
             }
         }
     }
 
-    /// Asks the server for its state. The connections are given up if it no longer needs a fence.
+    /// Polls a former primary whose logins are blocked. The reserve is emptied once semi-sync is off there, because no fence is needed
+    /// then.
     ///
-    /// - Returns: nil without an answer. `hasTask` is ``ServerMonitor/Answer/hasTask``.
-    func ask() -> (facts: ObservedServer, hasTask: Bool)? {
-        let answering = monitor.locked {
-            let last = takeAnswering(Self.pingMilliseconds)
-            isAsking = last != nil
+    /// - Returns: nil without a response. `hasTask` is ``ServerMonitor/Response/hasTask``.
+    func ask() -> (facts: ObservedServer, hasTask: Bool)? {  // RENAME ask=poll
+        let responsive = monitor.locked {
+            let last = removeResponsive(Self.pingMilliseconds)
+            isPolling = last != nil
             return last
         }
-        guard var last = answering else { return nil }
+        guard var last = responsive else { return nil }
         let hasTask = try? TaskLock.isHeld(at: last.connection)
         let isPolled = hasTask != nil && (try? last.facts.poll(over: last.connection, .all)) != nil
         return monitor.locked {
-            isAsking = false
+            isPolling = false
             monitor.changed()
             guard let hasTask, isPolled else { return nil }
             if last.facts.waitsForACK { putBack(last) } else { kept = [] }
@@ -117,23 +122,23 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
         }
     }
 
-    /// Keeps the order of the logins, so that both kinds go on alternating.
+    /// Inserts a connection in the order of the logins, so that connections with and without a role keep alternating.
     private func putBack(_ one: Kept) {
         kept.insert(one, at: kept.firstIndex { $0.connection.connectionID > one.connection.connectionID } ?? kept.count)
     }
 
-    private func takeAnswering(_ milliseconds: UInt64) -> Kept? {
-        takeAnswering(withRole: true, milliseconds) ?? takeAnswering(withRole: false, milliseconds)
+    private func removeResponsive(_ milliseconds: UInt64) -> Kept? {
+        removeResponsive(withRole: true, milliseconds) ?? removeResponsive(withRole: false, milliseconds)
     }
 
-    /// Pings the newest connection of a kind, and removes it if it answers. Unlike a question, a ping can stay without an answer for as long as
-    /// the server stands still.
-    private func takeAnswering(withRole hasRole: Bool, _ milliseconds: UInt64) -> Kept? {
+    /// Pings the newest connection of one kind, and removes it from the reserve if it responds. Unlike a query that times out, a ping can
+    /// stay outstanding for as long as the server is stalled, so the connection is not lost.
+    private func removeResponsive(withRole hasRole: Bool, _ milliseconds: UInt64) -> Kept? {
         while let index = kept.lastIndex(where: { $0.hasRole == hasRole }) {
             var last = kept.remove(at: index)
             if !last.isPinged { last.connection.begin("DO 1") }
             guard let hasEnded = try? last.connection.hasEnded(withinMilliseconds: milliseconds) else { continue }
-            // The answer to an earlier ping does not show that statements run now.
+            // The response to an earlier ping does not prove that statements run now, so such a connection is pinged again.
             let isOld = exchange(&last.isPinged, with: !hasEnded)
             if hasEnded, !isOld { return last }
             kept.insert(last, at: index)

@@ -2,37 +2,38 @@ import Common
 import MySQLClient
 import MySQLWire
 
-/// Makes a former primary read-only, and ends its waiting commits without reporting them to their clients.
+/// Fences a former primary: makes it read-only, and releases its commits that wait for an ACK without confirming them to their clients. The
+/// leader runs this as a ``ServerTask`` before the server can rejoin. The cluster does not have these commits, so no client may get an OK.
 ///
-/// Offline mode does not keep out an account with ALL, SUPER or CONNECTION_ADMIN. Only the wait for an ACK stops its commits, so semi-synchronous
-/// replication is switched off last. Wherever the leader dies, commits still wait, or the server is read-only.
+/// Offline mode does not keep out an account with ALL, SUPER or CONNECTION_ADMIN. Only the wait for an ACK stops its commits, so semi-sync
+/// is disabled last. If the leader dies at any step, either commits still wait, or the server is read-only.
 ///
-/// 1. `SET GLOBAL super_read_only = ON` is left waiting in a connection of its own. New statements that write wait behind it.
-/// 2. The end of the binlog is read, and then all clients are disconnected.
-/// 3. That position gets an ACK, once the statement of step 1 waits. The cluster does not have these commits, but no client is left to hear of them.
+/// 1. A separate connection starts `SET GLOBAL super_read_only = ON`. The statement waits for the blocked commits, and blocks new writes.
+/// 2. The fence reads the end of the binlog, and then kills all client sessions.
+/// 3. Once the statement of step 1 is waiting, the fence sends an ACK for that position. The commits finish, but their clients are gone.
 /// 4. Steps 2 and 3 are repeated until the statement returns. The variable itself shows ON too early.
-/// 5. The clients are disconnected again, and semi-synchronous replication is switched off.
+/// 5. The fence kills the client sessions again, and disables semi-sync.
 struct Fence {
-    /// Usually three turns are enough. The server's next task continues.
+    /// How often steps 2 and 3 are repeated at most; three turns are usual. The server's next task continues.
     private static let maxTurns = 40
     /// How long a turn waits for the server to become read-only, in milliseconds.
     private static let turnMilliseconds: UInt64 = 50
-    /// How long the question for the end of the binlog may take, in milliseconds.
+    /// How long the query for the end of the binlog may take, in milliseconds.
     private static let statusMilliseconds: UInt64 = 1500
-    /// How long a connection of the reserve may need for a ping, in milliseconds. The fence ends all that it does not take, so there is no
-    /// second attempt.
+    /// How long a reserved connection may need for a ping, in milliseconds. There is no second attempt, because the fence kills all
+    /// reserved connections that it does not use.
     private static let reserveMilliseconds: UInt64 = 3000
 
     /// Holds the ``TaskLock``.
     private let session: ServerSession
     /// Runs the statement of step 1.
-    private let closer: ServerSession
-    /// For the next ACK, which uses up a connection.
+    private let readOnlySetter: ServerSession
+    /// The connection for the next ACK. Sending an ACK uses up a connection.
     private var spare: ServerSession?
     /// Whether the login for another ACK has failed.
     private var lacksSpare = false
 
-    /// Opens the other connections. Nobody could log in later if a CREATE USER or GRANT began to wait.
+    /// Opens the other two connections in advance, because a CREATE USER or GRANT that begins to wait would block later logins.
     ///
     /// - Parameters:
     ///   - session: holds the ``TaskLock``.
@@ -40,15 +41,16 @@ struct Fence {
     init(in session: ServerSession, isLockedOut: Bool = false) throws(ServerTaskError) {
         var isLockedOut = isLockedOut
         self.session = session
-        closer = try Self.connect(to: session.target, isLockedOut: &isLockedOut)
+        readOnlySetter = try Self.connect(to: session.target, isLockedOut: &isLockedOut)
         spare = try Self.connect(to: session.target, isLockedOut: &isLockedOut)
         session.stopper.watch(session.connection)
     }
 
-    /// Fences a server, also if its waiting commits have taken all connections or block all logins.
+    /// Fences a server, even if its blocked commits have used up all connections or block all logins.
     ///
-    /// - Parameter unreported: see ``close(unreported:)``.
-    static func run(at target: ServerTarget, unreported: inout GTIDSet) throws(ServerTaskError) {
+    /// - Parameter unconfirmed: see ``runSteps(unconfirmed:)``.
+    // RENAME unreported:=unconfirmed:
+    static func run(at target: ServerTarget, unreported unconfirmed: inout GTIDSet) throws(ServerTaskError) {
         var isLockedOut = false
         var session = try connect(to: target, isLockedOut: &isLockedOut)
         try session.takeLock()
@@ -60,44 +62,50 @@ struct Fence {
         }
         var fence: Fence
         do throws(ServerTaskError) { fence = try Fence(in: session, isLockedOut: isLockedOut) } catch {
-            // Steps 2 and 3 need only one connection. Logins work again after them, unless the next CREATE USER is faster.
-            try session.keepOutClients(besides: [], unreported: &unreported)
+            // The other connections cannot be opened. If a commit that waits for its ACK is the cause, steps 2 and 3 release it with this
+            // one connection. Logins then work again, unless the next CREATE USER is faster.
+            try session.keepOutClients(besides: [], unconfirmed: &unconfirmed)
             guard sessions.isAwaitingACK else { throw error }
-            try session.releaseCommitsAndLogIn(besides: [], unreported: &unreported)
+            try session.releaseCommitsAndLogIn(besides: [], unconfirmed: &unconfirmed)
             fence = try Fence(in: session)
         }
-        do throws(ServerTaskError) { try fence.close(unreported: &unreported) } catch {
-            // MySQL takes the global read lock twice, first for read_only. A CREATE USER of a privileged account can get in between. The closer
-            // still waits, so no further one can.
+        do throws(ServerTaskError) { try fence.close(unreported: &unconfirmed) } catch {
+            // For super_read_only, MySQL takes the global read lock twice, first for read_only. A CREATE USER of a privileged account can
+            // start in between, and block the login for the next ACK. This session then sends the ACK itself, and the fence starts again.
+            // The statement of step 1 is still waiting, so no further CREATE USER can start.
             guard fence.lacksSpare, (try? session.run("SHOW PROCESSLIST"))?.isAwaitingACK == true else { throw error }
-            try session.releaseCommitsAndLogIn(besides: fence.ownIDs, unreported: &unreported)
+            try session.releaseCommitsAndLogIn(besides: fence.ownIDs, unconfirmed: &unconfirmed)
             fence = try Fence(in: session)
-            try fence.close(unreported: &unreported)
+            try fence.close(unreported: &unconfirmed)
         }
     }
 
-    /// - Parameter unreported: gets the transactions that still waited after their clients were disconnected, also if this fails. No client was told
-    ///   about them, whatever the server's settings were.
-    mutating func close(unreported: inout GTIDSet) throws(ServerTaskError) {
-        try closer.run("SET SESSION lock_wait_timeout = 10")
-        // These statements also show that the lock was held after the closer's login. So the fence of a later leader ends the closer, too.
-        try session.keepOutClients(besides: ownIDs, unreported: &unreported)
-        closer.connection.begin("SET GLOBAL super_read_only = ON")
+    /// Runs steps 1 to 5.
+    ///
+    /// - Parameter unconfirmed: collects the transactions that were still waiting after their clients were disconnected, even if this
+    ///   throws. They were not confirmed to any client, whatever the server's settings were.
+    mutating func close(unreported unconfirmed: inout GTIDSet) throws(ServerTaskError) {  // RENAME close=runSteps unreported:=unconfirmed:
+        try readOnlySetter.run("SET SESSION lock_wait_timeout = 10")
+        // These statements also prove that `session` still held the task lock after `readOnlySetter` logged in. So the fence of a later
+        // leader sees `readOnlySetter`, and kills it too.
+        try session.keepOutClients(besides: ownIDs, unconfirmed: &unconfirmed)
+        readOnlySetter.connection.begin("SET GLOBAL super_read_only = ON")
         for turn in 0..<Self.maxTurns {
             if try isReadOnly() {
                 let name = try session.semiSyncNames()(Requirement.semiSyncSwitch)
-                try session.disconnectClients(besides: ownIDs, unreported: &unreported)
+                try session.disconnectClients(besides: ownIDs, unconfirmed: &unconfirmed)
                 try session.run("SET GLOBAL \(name) = OFF")
                 return
             }
             let sessions = try session.run("SHOW PROCESSLIST")
-            // An ACK before the closer waits lets the next write in. A CREATE USER would then block the login for the next ACK. But the closer
-            // may also be stuck where no lock shows, and need the ACK to get on.
-            let mayAcknowledge = sessions.isWaitingForLock(session: closer.id) || turn >= Self.maxTurns / 2
-            // The query for the end of the binlog would hang with a full disk.
+            // An ACK that is sent before `readOnlySetter` waits for its lock lets the next write in. If that write is a CREATE USER, it
+            // blocks the login for the next ACK. But `readOnlySetter` may also be stuck without showing a lock wait, and need the ACK to
+            // continue. So the second half of the turns sends the ACK anyway.
+            let mayAcknowledge = sessions.isWaitingForLock(session: readOnlySetter.id) || turn >= Self.maxTurns / 2
+            // Query the end of the binlog only if a commit waits for an ACK, because the query would hang if the disk is full.
             let end = try sessions.isAwaitingACK && mayAcknowledge ? binlogEnd() : nil
-            try session.disconnectClients(besides: ownIDs, unreported: &unreported)
-            if let end { try takeSpare().acknowledge(end) }
+            try session.disconnectClients(besides: ownIDs, unconfirmed: &unconfirmed)
+            if let end { try acquireSpare().acknowledge(end) }
         }
         let waitsForDisk = try !session.run("SHOW PROCESSLIST").slowCommits.isEmpty
         throw ServerTaskError(
@@ -105,6 +113,7 @@ struct Fence {
                 + (waitsForDisk ? "commits are waiting for its disk" : "statements have not finished yet"))
     }
 
+    /// Logs in, or uses a reserved connection if the login fails. After one failure, the reserve is tried first.
     private static func connect(to target: ServerTarget, isLockedOut: inout Bool) throws(ServerTaskError) -> ServerSession {
         func reserved() -> ServerSession? {
             target.reserve?.take(withinMilliseconds: reserveMilliseconds).map { ServerSession($0, to: target) }
@@ -117,15 +126,15 @@ struct Fence {
         }
     }
 
-    private var ownIDs: [UInt32] { [closer.id, spare?.id].compactMap(\.self) }
+    private var ownIDs: [UInt32] { [readOnlySetter.id, spare?.id].compactMap(\.self) }
 
     private func isReadOnly() throws(ServerTaskError) -> Bool {
-        do throws(ClientError) { return try closer.connection.hasEnded(withinMilliseconds: Self.turnMilliseconds) } catch {
+        do throws(ClientError) { return try readOnlySetter.connection.hasEnded(withinMilliseconds: Self.turnMilliseconds) } catch {
             throw ServerTaskError(reason: "it cannot be made read-only: \(error.reason)")
         }
     }
 
-    private mutating func takeSpare() throws(ServerTaskError) -> ServerSession {
+    private mutating func acquireSpare() throws(ServerTaskError) -> ServerSession {
         if let spare = spare.take() { return spare }
         do throws(ServerTaskError) { return try logIn() } catch {
             lacksSpare = true
@@ -139,14 +148,17 @@ struct Fence {
     }
 
     private mutating func binlogEnd() throws(ServerTaskError) -> BinlogPosition {
-        let asker = try takeSpare()
-        let usual = exchange(&asker.connection.answerTimeoutMilliseconds, with: Self.statusMilliseconds)
-        if let end = try? asker.binlogEnd() {
-            (asker.connection.answerTimeoutMilliseconds, spare) = (usual, asker)
+        let querier = try acquireSpare()
+        let usual = exchange(&querier.connection.answerTimeoutMilliseconds, with: Self.statusMilliseconds)
+        if let end = try? querier.binlogEnd() {
+            querier.connection.answerTimeoutMilliseconds = usual
+            spare = querier
             return end
         }
-        // A rotation of the binlog waits for the commits, and blocks that question. A dump still works, but makes MySQL read the whole file.
-        let (executed, reader) = (try session.gtidSet("gtid_executed"), try logIn())
+        // A binlog rotation that waits for the blocked commits also blocks that query. A binlog dump still finds the end, but makes MySQL
+        // read the whole file.
+        let executed = try session.gtidSet("gtid_executed")
+        let reader = try logIn()
         do throws(ClientError) { return try reader.connection.endOfDump(lacking: executed) } catch {
             throw ServerTaskError(reason: "failed to read its current binlog position: \(error.reason)")
         }
@@ -154,8 +166,8 @@ struct Fence {
 }
 
 extension ServerSession {
-    /// A waiting commit keeps its connection after its client is gone, and that client connects again. This makes room for both. If the leader
-    /// dies or is locked out, the higher limit stays until the server's next start.
+    /// Raises `max_connections` for the time of the fence. A blocked commit keeps its connection after its client is disconnected, and that
+    /// client connects again, so both need room. If the leader dies or is locked out, the higher limit stays until the server's next start.
     ///
     /// - Returns: the former `max_connections`; nil if it is high enough.
     fileprivate func raiseConnectionLimit(for sessions: Int) throws(ServerTaskError) -> UInt32? {
@@ -166,26 +178,30 @@ extension ServerSession {
         return limit
     }
 
-    /// Disconnects all clients, keeps out the ordinary ones, and makes sure that no commit stops waiting by itself.
-    fileprivate func keepOutClients(besides own: [UInt32], unreported: inout GTIDSet) throws(ServerTaskError) {
-        // This fails without the privilege PROCESS. The list of sessions would silently leave out the clients then.
+    /// Disconnects all clients, keeps ordinary ones out with offline mode, and restores the semi-sync settings so that no commit stops
+    /// waiting by itself.
+    fileprivate func keepOutClients(besides own: [UInt32], unconfirmed: inout GTIDSet) throws(ServerTaskError) {
+        // This statement checks for the PROCESS privilege. Without it, SHOW PROCESSLIST would leave out the clients, and report no error.
         try run("SHOW ENGINE INNODB MUTEX")
         try run("SET GLOBAL offline_mode = ON")
-        // MySQL aborts within a second if a session that waits for a full disk is ended, so the proof must come at once.
-        try disconnectClients(besides: own, unreported: &unreported)
+        // MySQL aborts within a second if a session that waits for a full disk is killed, as offline mode does. So the unconfirmed
+        // transactions must be collected at once.
+        try disconnectClients(besides: own, unconfirmed: &unconfirmed)
         try run("SET \(Self.waiting(try semiSyncNames()))")
     }
 
-    fileprivate func disconnectClients(besides own: [UInt32], unreported: inout GTIDSet) throws(ServerTaskError) {
+    /// Kills all client sessions. A transaction that was in progress before the kill, and is still not committed after it, cannot have been
+    /// confirmed to its client, so it is added to `unconfirmed`.
+    fileprivate func disconnectClients(besides own: [UInt32], unconfirmed: inout GTIDSet) throws(ServerTaskError) {
         let waiting = try gtidSet("gtid_owned")
         try endOthers(besides: own)
-        unreported.formUnion(waiting.subtracting(try gtidSet("gtid_executed")))
+        unconfirmed.formUnion(waiting.subtracting(try gtidSet("gtid_executed")))
     }
 
-    /// Steps 2 and 3 of the ``Fence`` with this session alone. The ACK uses it up, so a new one takes its place.
-    fileprivate mutating func releaseCommitsAndLogIn(besides own: [UInt32], unreported: inout GTIDSet) throws(ServerTaskError) {
+    /// Runs steps 2 and 3 of the ``Fence`` with this session alone. The ACK uses up the connection, so a new session replaces this one.
+    fileprivate mutating func releaseCommitsAndLogIn(besides own: [UInt32], unconfirmed: inout GTIDSet) throws(ServerTaskError) {
         let end = try binlogEnd()
-        try disconnectClients(besides: own, unreported: &unreported)
+        try disconnectClients(besides: own, unconfirmed: &unconfirmed)
         try acknowledge(end)
         self = try ServerSession(changing: target)
     }
@@ -196,7 +212,7 @@ extension ServerSession {
         }
     }
 
-    /// The session cannot be used after this.
+    /// Sends a semi-sync ACK for a position. The session cannot be used after this.
     fileprivate func acknowledge(_ end: BinlogPosition) throws(ServerTaskError) {
         do throws(ClientError) { try connection.acknowledge(end) } catch {
             throw ServerTaskError(reason: "failed to release its commits that are waiting for a semi-sync ACK: \(error.reason)")

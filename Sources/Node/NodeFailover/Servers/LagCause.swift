@@ -2,14 +2,15 @@ import Common
 import MySQLClient
 import MySQLWire
 
-/// Why a replica lags, as its applier's threads show it.
+/// Why a replica lags, for the text and the hint of a lag alert. The leader finds the cause by sampling the replica's applier threads. In
+/// this order, it checks for a lock, a table without a key, a large transaction, and too little parallelism.
 package struct LagCause: Codable, Hashable, Sendable {
     /// A clause about the replica.
     package var text: String
     /// Sentences for an alert's hint.
     package var hint: String
 
-    /// The applier's threads change their states many times a second, so one sample says little.
+    /// The applier's threads change their states many times a second, so one sample is not enough.
     private static let samples = (count: 8, pause: "DO SLEEP(0.02)")
     /// A transaction that has been applied for this long is large, in seconds.
     private static let largeSeconds = 3
@@ -28,7 +29,8 @@ package struct LagCause: Codable, Hashable, Sendable {
             try ApplierWait.find(among: SessionList(ofReplica: connection), over: connection)
         }
         let first = try wait()
-        var (states, tables) = ([String](), [String]())
+        var states = [String]()
+        var tables = [String]()
         for _ in 0..<samples.count {
             states += try column("processlist_state FROM performance_schema.threads WHERE name \(replicationThread) AND name LIKE '%sql'")
             tables += try column(searchedTables)
@@ -96,7 +98,8 @@ package struct LagCause: Codable, Hashable, Sendable {
 
     /// Completes a condition on the name of a thread. With `terminology_use_previous`, the threads have their older names.
     private static let replicationThread = "REGEXP '^thread/sql/(replica|slave)_'"
-    /// With the defaults of MySQL 8.0.26, more workers gain nothing in one database, and commit out of order in several.
+    /// The SET statements that must accompany more workers. With the defaults of MySQL 8.0.26, more workers gain nothing within one
+    /// database, and commit out of order across several.
     private static let settingsForWorkers = """
         CONCAT('SET PERSIST ', VARIABLE_NAME, ' = ', IF(VARIABLE_VALUE = 'OFF', 'ON', 'LOGICAL_CLOCK')) \
         FROM performance_schema.global_variables WHERE VARIABLE_NAME IN ('replica_parallel_type', 'replica_preserve_commit_order') \
@@ -114,8 +117,8 @@ package struct LagCause: Codable, Hashable, Sendable {
         AND processlist_state IN ('altering table', 'copy to tmp table')
         """
 
-    /// The tables of the transactions that search for rows, as `database/name`. Both are in hexadecimal digits, because a name can have any
-    /// character.
+    /// The tables in which the applier is updating or deleting rows, as `database/name`. Both parts are hexadecimal, because a name can
+    /// contain any character.
     private static let searchedTables = """
         DISTINCT CONCAT(HEX(l.object_schema), '/', HEX(l.object_name)) FROM performance_schema.metadata_locks l \
         JOIN performance_schema.threads t ON t.thread_id = l.owner_thread_id WHERE t.name \(replicationThread) \

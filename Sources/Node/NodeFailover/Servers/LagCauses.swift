@@ -3,9 +3,10 @@ import MySQLClient
 import NIOCore
 import Synchronization
 
-/// The last ``LagCause`` that the leader has seen at each replica. Any thread may call it.
+/// The last ``LagCause`` that the leader has found on each replica. The leader examines a replica at each regular login, and sends the
+/// causes to the other nodes in its report, for their alerts. Any thread may call it.
 final class LagCauses: Sendable {
-    /// A server is examined at each regular login, which is five seconds after the last one.
+    /// A cause expires after this time. Regular logins are five seconds apart, so it outlasts one missed login.
     private static let maxAge = TimeAmount.seconds(12)
 
     private let found: Mutex<[String: (cause: LagCause, at: NIODeadline)]> = Mutex([:])
@@ -18,11 +19,11 @@ final class LagCauses: Sendable {
         }
     }
 
-    /// Queries a server only if it lags.
-    func examine(_ name: String, _ answer: ServerMonitor.Answer, over connection: MySQLConnection, logger: Logger) {
+    /// Replaces the server's cause. The server is queried only if it lags although its applier runs, and it is not a delayed replica.
+    func examine(_ name: String, _ response: ServerMonitor.Answer, over connection: MySQLConnection, logger: Logger) {
         var cause: LagCause?
-        let lags = answer.progress.behindSeconds > 1 || answer.progress.catchUp.fullRate != nil
-        if lags, let channel = answer.facts.channel, channel.isApplying, channel.delaySeconds == 0 {
+        let lags = response.progress.behindSeconds > 1 || response.progress.catchUp.fullRate != nil
+        if lags, let channel = response.facts.channel, channel.isApplying, channel.delaySeconds == 0 {
             do throws(ClientError) { cause = try LagCause.find(at: name, over: connection) } catch {
                 logger.debug("failed to determine the cause of the lag on \(name): \(error)")
             }

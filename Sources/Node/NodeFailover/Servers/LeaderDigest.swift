@@ -1,27 +1,29 @@
 import MySQLClient
 import NIOCore
 
-/// What the leader has reported about one server: the ``ObservedServer/digest`` of its last answer. It is a value without a clock.
+/// Lets a follower poll a server with fewer queries. The leader reports a hash of the server's rarely changing facts, the
+/// ``ObservedServer/digest``, and the follower's ``ServerPoller`` compares it with the hash of its own facts. The caller passes in the
+/// time.
 ///
-/// While that equals the digest of a follower's own facts, the follower asks only brief questions. It takes no fact from the leader. If the two
-/// differ, or the leader reports none, the follower asks for everything.
-/// So it sees each change one report after the leader. If the leader's question hangs, the follower asks for itself within three seconds.
+/// While the two digests are equal, the follower's polls are brief. If they differ, or the leader reports none, the follower queries
+/// everything; it never copies a fact from the leader. So the follower sees each change one report after the leader. If the leader's query
+/// hangs, the follower returns to complete polls within three seconds.
 struct LeaderDigest {
-    /// The leader reports no digest of an older answer, or after an older login. Some facts are only asked for at a login.
-    private static let maxAges = (answer: TimeAmount.milliseconds(1500), login: TimeAmount.seconds(6))
-    /// The members report once a second. After this time, the next report is late.
+    /// The leader reports no digest if its last response or its last complete login is older than this. Only a login reads some facts.
+    private static let maxAges = (response: TimeAmount.milliseconds(1500), login: TimeAmount.seconds(6))
+    /// How long a reported digest is valid. The members report once a second, so after this time the next report is late.
     private static let maxAge = TimeAmount.milliseconds(1500)
 
     /// The digest of this node's facts; nil if it has no connection to the server.
     var own: UInt32?
     private var reported: (digest: UInt32, at: NIODeadline)?
-    /// Whether the leader's digest has changed, and this node has not asked the server since.
+    /// Whether the leader's digest has changed, and this node has not polled the server since.
     private var isUnchecked = false
-    /// When this node last asked for everything over a new connection; nil if a brief login has followed.
-    private var wholeLoginAt: NIODeadline?
+    /// When this node last queried everything over a new connection; nil if a brief login has followed.
+    private var completeLoginAt: NIODeadline?
     private var wasLoginBrief = false
 
-    /// The digest of some facts. The old names of variables are left out, because their values are not asked for again.
+    /// The digest of some facts. The old names of variables are left out, because polls do not refresh their values.
     static func of(_ facts: ObservedServer) -> UInt32 {
         var distinct = facts
         for name in facts.variables.keys {
@@ -30,34 +32,40 @@ struct LeaderDigest {
         return distinct.digest
     }
 
-    mutating func loggedIn(_ scope: ObservedServer.Scope, at time: NIODeadline) {
-        (wholeLoginAt, wasLoginBrief) = (scope == .all ? time : nil, scope == .brief)
+    mutating func loggedIn(_ scope: ObservedServer.Scope, at time: NIODeadline) {  // RENAME loggedIn=recordLogin
+        completeLoginAt = scope == .all ? time : nil
+        wasLoginBrief = scope == .brief
     }
 
-    /// What this node reports while it leads: ``own``, if it has read all of these facts just now.
-    func toReport(answeredAt: NIODeadline, at now: NIODeadline) -> UInt32? {
-        guard let wholeLoginAt, now - wholeLoginAt < Self.maxAges.login, now - answeredAt < Self.maxAges.answer else { return nil }
+    /// The digest that this node reports as the leader: ``own``, if all its facts were read recently.
+    func toReport(answeredAt respondedAt: NIODeadline, at now: NIODeadline) -> UInt32? {  // RENAME answeredAt:=respondedAt:
+        guard let completeLoginAt, now - completeLoginAt < Self.maxAges.login, now - respondedAt < Self.maxAges.response else { return nil }
         return own
     }
 
-    /// - Parameter digest: nil if the leader has no recent answer.
-    /// - Returns: whether the leader has seen a change that this node has not. The server must then be asked at once.
-    mutating func take(_ digest: UInt32?, at now: NIODeadline) -> Bool {
+    /// Records the digest from a report of the leader.
+    ///
+    /// - Parameter digest: nil if the leader has no recent response.
+    /// - Returns: whether the leader has seen a change that this node has not. The server must then be polled at once.
+    mutating func take(_ digest: UInt32?, at now: NIODeadline) -> Bool {  // RENAME take=record
         let isNews = digest != nil && own != nil && digest != own && digest != reported?.digest
         reported = digest.map { ($0, now) }
         isUnchecked = isUnchecked || isNews
         return isNews
     }
 
-    /// Whether brief questions are enough.
+    /// Whether the leader has recently reported the same digest, so that brief polls are enough.
     func isConfirmed(at now: NIODeadline) -> Bool { reported.map { $0.digest == own && now - $0.at < Self.maxAge } ?? false }
 
-    /// Call this after all questions over the open connection.
+    /// Call this after a complete poll over the open connection.
     ///
-    /// - Returns: whether a login must follow, because they have not shown the leader's change, or the last login has relied on the leader. It
-    ///   is true once for each cause.
+    /// - Returns: whether a login must follow: either the poll did not find the change that the leader has seen, or the last login was
+    ///   brief. It is true once for each cause.
     mutating func needsLogin() -> Bool {
-        defer { (isUnchecked, wasLoginBrief) = (false, false) }
+        defer {
+            isUnchecked = false
+            wasLoginBrief = false
+        }
         return wasLoginBrief || isUnchecked && reported?.digest != own
     }
 }

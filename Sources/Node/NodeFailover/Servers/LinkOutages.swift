@@ -1,8 +1,10 @@
 import NIOCore
 
-/// Recognises a link that flaps: the server's machine is reached again and again, but never for long. It is a value without a clock.
+/// Detects a flapping link for the ``ServerPoller``: the server's host is reached again and again, but never for long. The caller passes in
+/// the time.
 ///
-/// Each short contact is a sign of life, so such a primary would never count as silent, although hardly a commit gets through.
+/// Without this, each short contact would restart the timeout. Such a primary would never count as unreachable and never be replaced,
+/// although hardly a commit gets through.
 struct LinkOutages: Sendable {
     /// After this time without an outage, the link works.
     private static let steadyTime = TimeAmount.seconds(5)
@@ -17,16 +19,19 @@ struct LinkOutages: Sendable {
     /// When the first of these outages began; nil if the link does not flap.
     var flappingSince: NIODeadline? { count >= Self.maxCount ? firstAt : nil }
 
-    /// Notes a sign of life.
-    mutating func reached(at now: NIODeadline) {
+    mutating func reached(at now: NIODeadline) {  // RENAME reached=recordContact
         let since = upSince ?? now
         upSince = since
-        if now - since >= Self.steadyTime { (count, firstAt) = (0, nil) }
+        if now - since >= Self.steadyTime {
+            count = 0
+            firstAt = nil
+        }
     }
 
-    /// Notes that the server's machine does not answer. A server that is only slow must not count.
-    mutating func lost(at now: NIODeadline) {
+    /// Records that the server's host does not respond. Do not call this for a server that is only slow.
+    mutating func lost(at now: NIODeadline) {  // RENAME lost=recordOutage
         guard upSince.take() != nil else { return }
-        (count, firstAt) = (count + 1, firstAt ?? now)
+        count = count + 1
+        firstAt = firstAt ?? now
     }
 }

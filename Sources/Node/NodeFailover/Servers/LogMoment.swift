@@ -3,7 +3,8 @@ import LogFormat
 import NodeBase
 import NodeConsensus
 
-/// This node's log at the time of a server's answer.
+/// The state of this node's cluster log at the time of a poll. ``ServerProgress`` compares the server's GTIDs with it to find lag and
+/// stalls.
 struct LogMoment: Sendable {
     /// A log that was complete less than this many seconds ago is current. The members report once a second.
     static let currentSeconds = 3.0
@@ -14,11 +15,11 @@ struct LogMoment: Sendable {
     var index: UInt64 = 0
     /// See ``CommittedLog/Snapshot/eventBytes``.
     var eventBytes: UInt64 = 0
-    /// Whether it has all that the cluster had a moment ago.
+    /// Whether this node's log has all that the cluster had a moment ago.
     var isCurrent = true
     /// Whether this node leads.
     var isLeader = true
-    /// Whether the cluster is meant to pull.
+    /// Whether the cluster is configured to read the primary's binlog; false after `upstream stop`.
     var isStarted = true
     /// Returns the time since the first of some transactions was committed, in seconds; nil if that is not known. It may wait for the disk.
     var ageOfFirst: @Sendable (GTIDSet) -> UInt64? = { _ in 0 }
@@ -27,17 +28,18 @@ struct LogMoment: Sendable {
     var isUnattended: Bool { !isStarted || !isCurrent }
 }
 
-/// How old this node's log is, and when its transactions were committed.
+/// Gives the failover code two times: how far this node's log lags behind the cluster, and when a transaction was committed. The node
+/// supplies both as functions.
 package struct LogTimes: Sendable {
-    /// A server's answer waits this long for a search in the log, in milliseconds. A disk that hangs must not make the server look silent.
+    /// How long a poll waits for a search in the log, in milliseconds. If this node's disk hangs, the server must not look unreachable.
     private static let searchTimeout: UInt64 = 200
 
-    /// Returns the time since the log last had all that a majority had, in seconds.
+    /// Returns the time since the log last had all that a quorum had, in seconds.
     let ageSeconds: @Sendable () -> Double
     private let firstCommit: @Sendable (GTIDSet, _ until: MonotonicTime) async -> UInt64?
 
-    /// - Parameter firstCommit: returns when the first of some transactions was committed, in microseconds since 1970; nil if that is not found
-    ///   before the deadline.
+    /// - Parameter firstCommit: returns when the first of some transactions was committed, in microseconds since 1970; nil if that is not
+    ///   found before the deadline.
     package init(
         ageSeconds: @escaping @Sendable () -> Double, firstCommit: @escaping @Sendable (GTIDSet, _ until: MonotonicTime) async -> UInt64?
     ) {
@@ -51,7 +53,8 @@ package struct LogTimes: Sendable {
             required: state.requiredOfServers, index: state.index, eventBytes: snapshot.eventBytes,
             isCurrent: ageSeconds() < LogMoment.currentSeconds, isLeader: isLeader, isStarted: state.settings.upstream.isStarted
         ) { gtids in
-            let (waiter, deadline) = (Waiter<UInt64?>(), MonotonicTime.inMilliseconds(Self.searchTimeout))
+            let waiter = Waiter<UInt64?>()
+            let deadline = MonotonicTime.inMilliseconds(Self.searchTimeout)
             Task { waiter.answer(await firstCommit(gtids, deadline)) }
             guard case let time?? = waiter.wait(until: deadline) else { return nil }
             let now = UnixTime.milliseconds
@@ -61,6 +64,7 @@ package struct LogTimes: Sendable {
 }
 
 extension LogState {
-    /// The transactions that every server must get. This leaves out those that the cluster never got, and those whose loss a person has accepted.
+    /// The transactions that every server must get. This leaves out those that the cluster never got, and those whose loss an operator has
+    /// accepted.
     var requiredOfServers: GTIDSet { executed.subtracting(lost).subtracting(settings.upstream.acceptedLoss) }
 }

@@ -6,16 +6,16 @@ import MySQLWire
 import NIOCore
 import Synchronization
 
-/// Ends the sessions of ordinary clients that try to write at a replica.
+/// Kills the sessions of ordinary clients that try to write to a replica. The leader does this at each of its regular logins.
 ///
-/// After a change of the primary, a name in DNS leads to the former one for a while. A pool that connects in that time keeps its connections,
-/// because a refused write does not close them. Without this, it would never look the name up again.
+/// After a failover or switchover, a DNS name leads to the former primary for a while. A pool that connects in that time keeps its
+/// connections, because a refused write does not close them. Unless they are killed, the pool never resolves the name again.
 final class MisplacedWriters: Sendable {
     /// The sessions that had a write refused in one of their last statements; MySQL keeps ten by default.
     ///
-    /// The error's argument is `--super-read-only` for an account with SUPER or CONNECTION_ADMIN, and `--read-only` for others, in every
-    /// language. So administrators and Kingbus are left out, also if the privilege comes from a role. So are other causes of this error, such
-    /// as `--secure-file-priv`. The table of errors by thread cannot tell these apart.
+    /// In every language, the error message contains `--super-read-only` for an account with SUPER or CONNECTION_ADMIN, and `--read-only`
+    /// for others. So matching the message leaves out administrators and Kingbus, even if the privilege comes from a role. It also leaves
+    /// out other causes of this error, such as `--secure-file-priv`. The summary table of errors by thread cannot distinguish these cases.
     private static let query: String = """
         SELECT /*+ MAX_EXECUTION_TIME(\(queryMilliseconds)) */ processlist_id, processlist_user FROM performance_schema.threads \
         WHERE @@GLOBAL.read_only AND connection_type IS NOT NULL AND processlist_command NOT LIKE 'Binlog Dump%' AND thread_id IN \
@@ -31,19 +31,22 @@ final class MisplacedWriters: Sendable {
 
     init(logger: Logger) { self.logger = logger }
 
-    /// Whether writers at this server should connect again: it is a read-only replica that Kingbus may change, and another server is the primary.
+    /// Whether writers on this server should be disconnected: it is a read-only replica that Kingbus may change, and another server is the
+    /// primary.
     ///
     /// - Parameter now: seconds since 1970.
+    // RENAME areEnded=shouldBeKilled
     static func areEnded(at name: String, _ facts: ObservedServer, settings: FailoverSettings, now: UInt64) -> Bool {
         guard let server = settings[name], let primary = settings.openPrimary, primary.name != name else { return false }
         return server.standing == .member && !server.isLeaving && server.serverUUID == facts.serverUUID && facts.isReadOnly
+            // The empty name stands for the maintenance of the whole cluster.
             && [name, ""].allSatisfy { settings.maintenance(of: $0, at: now) == nil }
     }
 
-    /// Finds and ends the sessions. It finds none without performance_schema, or without the privilege to read it.
+    /// Finds and kills the sessions. It finds none without performance_schema, or without the privilege to read it.
     ///
-    /// - Parameter isCurrent: confirms the leader and the primary. It is called only if there is a session to end.
-    func end(at name: String, over connection: MySQLConnection, isCurrent: () -> Bool) {
+    /// - Parameter isCurrent: confirms the leader and the primary. It is called only if there is a session to kill.
+    func end(at name: String, over connection: MySQLConnection, isCurrent: () -> Bool) {  // RENAME end=killSessions
         connection.answerTimeoutMilliseconds = 2 * Self.queryMilliseconds
         do throws(ClientError) {
             let sessions = try connection.query(Self.query)
@@ -52,8 +55,8 @@ final class MisplacedWriters: Sendable {
             var batch = StatementBatch()
             for id in ids { batch.append(Array("KILL \(id)".utf8).span.bytes) }
             var count = 0
-            try connection.run(batch) { _, answer in
-                if case .refused = answer { return }
+            try connection.run(batch) { _, response in
+                if case .refused = response { return }
                 count += 1
             }
             if count > 0 { log(count, at: name, user: sessions.text(row: 0, column: 1) ?? "") }

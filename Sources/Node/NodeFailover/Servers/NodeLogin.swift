@@ -3,9 +3,10 @@ import LogFormat
 import MySQLClient
 import MySQLWire
 
-/// How a registered server logs in at the nodes.
+/// The replication settings with which a registered server connects to the Kingbus nodes: addresses, password and TLS. The leader passes
+/// them to the tasks that create or change a server's replication channel.
 struct NodeLogin: Sendable {
-    /// The MySQL ports. The server connects to the first one.
+    /// The MySQL addresses of the nodes. The server connects to the first one.
     var nodes: [HostPort]
     var password: SecretBytes
     /// The source that the first primary still had from its time as a replica before Kingbus, as `host:port`.
@@ -13,17 +14,18 @@ struct NodeLogin: Sendable {
     var wanted = WantedChannel()
     /// The strongest TLS with which another registered server replicates, or did so last.
     var usualTLS: ChannelTLS?
-    /// The file from which a server on a node's machine can read the CA of the nodes; nil if there is none.
-    var authority: String?
+    /// The file from which a server on a node's host can read the CA of the nodes; nil if there is none.
+    var authority: String?  // RENAME authority=caFile
 
     /// The option of `CHANGE REPLICATION SOURCE`, without `SOURCE_`.
     var passwordOption: String { "PASSWORD=\(SQLText.quoted(passwordText))" }
 
     private var passwordText: String { password.withBytes { String(decoding: $0, as: UTF8.self) } }
 
-    /// The statements for a server whose replication is stopped.
+    /// The statements that make the nodes the source of a server whose replication is stopped.
     ///
-    /// - Parameter isNew: whether it has no source of its own. It must not check less than the others then.
+    /// - Parameter isNew: whether the server has no channel of its own. It then gets ``usualTLS``, so that it verifies no less than the
+    ///   other servers.
     func statements(at replica: ReplicaServer, isNew: Bool = false) -> [String] {
         let present = replica.facts.channel?.tls ?? ChannelTLS()
         var tls = present.withoutNodeAuthority
@@ -43,7 +45,8 @@ package struct WantedChannel: Sendable {
     package init() {}
 }
 
-/// The differences between a channel to the nodes and the ``WantedChannel``. It is a value without IO.
+/// The changes that bring a replica's channel to the nodes in line with the ``WantedChannel``. It only computes statements; a
+/// ``ServerSession`` runs them.
 struct ChannelUpdate: Sendable {
     /// Each change as a phrase; empty if there is none.
     private(set) var changes: [String] = []
@@ -51,16 +54,18 @@ struct ChannelUpdate: Sendable {
     private(set) var list: [String] = []
     /// The options of `CHANGE REPLICATION SOURCE`, without `SOURCE_`.
     private(set) var options: [String] = []
-    /// The same for the way back.
+    /// The options that restore the previous TLS settings; empty if TLS does not change.
     private(set) var formerOptions: [String] = []
 
     init(of replica: ReplicaServer, to wanted: WantedChannel) {
         guard let channel = replica.facts.channel else { return }
         if let tls = wanted.tls.map(channel.tls.raised), tls != channel.tls {
-            (options, formerOptions) = (tls.options(replacing: channel.tls), channel.tls.options(replacing: tls))
+            options = tls.options(replacing: channel.tls)
+            formerOptions = channel.tls.options(replacing: tls)
             changes.append("replicate with TLS \(tls.link), using the TLS files configured for the cluster")
         }
-        // A person who has attached a replica may know other addresses of the nodes.
+        // Only a source list that Kingbus has set is updated. An operator who attached the replica by hand, with another account, may use
+        // other addresses of the nodes.
         let listed = Set(replica.sources.map(\.address))
         guard channel.user == ClusterSettings.serverUser, !listed.isEmpty, let first = wanted.nodes.first, listed != Set(wanted.nodes)
         else { return }

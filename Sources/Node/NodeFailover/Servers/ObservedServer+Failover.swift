@@ -2,24 +2,25 @@ import Common
 import LogFormat
 import MySQLClient
 
-/// What the state of a registered server means for a failover.
+/// Conclusions that the failover rules and the alerts draw from one poll of a registered server: whether it acts as a primary, whether its
+/// confirmed commits are safe, how it would start, and whether it can recover lost transactions.
 extension ObservedServer {
-    /// Whether it accepts writes, or could make clients wait for an ACK.
-    var isOpen: Bool { !isReadOnly || waitsForACK }
+    /// Whether the server is writable, or has semi-sync enabled, so that clients may be waiting for an ACK.
+    var isOpen: Bool { !isReadOnly || waitsForACK }  // RENAME isOpen=actsAsPrimary
 
-    /// Whether Kingbus has not opened it for writes since its start. If a person made it read-only after that, its commits still wait for ACKs, and
-    /// this is false.
-    package var isYetToBeOpened: Bool { isReadOnly && (!waitsForACK || hasSavedSwitch) }
+    /// Whether the server is read-only, and Kingbus has not made it a writable primary since its start. Kingbus enables semi-sync when it
+    /// does that. So this is false for a primary that an operator has made read-only, because its semi-sync is still enabled.
+    package var isYetToBeOpened: Bool { isReadOnly && (!waitsForACK || hasSavedSwitch) }  // RENAME isYetToBeOpened=isYetToBeMadeWritable
 
-    /// The lock that would delay its opening, with an article; nil if there is none.
+    /// The lock that would delay the server's promotion, as a phrase with an article; nil if there is none.
     package var lock: String? { isLocked ? "a global read lock" : hasBackupLock ? "a backup lock" : nil }
     var hasLock: Bool { isLocked || hasBackupLock }
 
-    /// Whether Debian's package has started it with a temporary file that changes an account and shuts the server down. If the first
-    /// statement is refused, the package waits forever.
+    /// Whether an upgrade of Debian's package has started the server with a temporary `init_file`, which changes an account and then shuts
+    /// the server down. If `super_read_only` refuses the account change, the package waits forever.
     package var isStartedByPackage: Bool { self["init_file"]?.contains(/\/tmp\.[A-Za-z0-9]{10}(\/|$)/) == true }
 
-    /// Why commits that it reports to its clients can be lost, if it is the primary.
+    /// The reasons why commits that the server confirms to clients could be lost, if it is the primary.
     package var weaknesses: [String] {
         var weaknesses: [String] = []
         if !isReadOnly, !waitsForACK { weaknesses.append("semi-sync is disabled, so commits do not wait for the cluster") }
@@ -34,10 +35,11 @@ extension ObservedServer {
     /// Whether each commit that begins now waits for an ACK, however long that takes.
     var waitsWithoutLimit: Bool { waitsForACK && !hasStoppedWaiting && wrongSemiSyncSettings.isEmpty }
 
-    /// Whether the log has all committed transactions of its binary log.
+    /// Whether the cluster log has all committed transactions of the server's binlog.
     func isStored(in log: GTIDSet) -> Bool { executed.subtracting(purged).isSubset(of: log) }
 
-    /// Whether it is or was the primary of a bypass, and still has the mark. Then a crash does not prove that its last commits were not reported.
+    /// Whether the server still has the mark of a bypass in which it was the primary. It may then have confirmed commits without an ACK,
+    /// even if it has crashed since.
     var wasBypassed: Bool { bypass?.record.primaryUUID == serverUUID }
 
     static let bypassRisk = "a bypass allowed it to commit without an ACK from the cluster"
@@ -46,40 +48,41 @@ extension ObservedServer {
         findings(for: .primary, .restored).filter { finding in Requirement.semiSyncSettings.contains { $0.name == finding.requirement } }
     }
 
-    /// What keeps it from being the primary, whatever transactions it has.
+    /// The settings that keep the server from being the primary, whatever transactions it has.
     package var obstacles: [Finding] { findings(for: .primary, .obstacle) }
 
-    /// The settings with which it stores the GTIDs of transactions whose changes it leaves out.
+    /// The server's filters: settings that make it record the GTID of a transaction without all of its changes.
     var filters: [Finding] { obstacles.filter(\.remedy.needsCopy) }
 
     // MARK: - The next start
 
-    /// Whether it is not known to start writable.
+    /// Whether the server will start read-only; also true if that is unknown.
     package var startsReadOnly: Bool { !findings.contains { $0.requirement == "super_read_only" } }
 
-    /// Whether it is not known to start writable, replicating, or waiting for ACKs. A primary must do none of this before Kingbus has checked it.
-    var startsClosed: Bool {
+    /// Whether the server will start read-only, without replication and without semi-sync; also true if its persisted variables are
+    /// unknown. A restarted primary must stay in that state until Kingbus has checked it.
+    var startsClosed: Bool {  // RENAME startsClosed=startsSafely
         guard let persisted else { return true }
         return startsReadOnly && persisted["skip_replica_start"] == "ON" && persisted[name(of: Requirement.semiSyncSwitch)] == "OFF"
     }
 
     // MARK: - Transactions that it has lost
 
-    /// Temporary values of `server_id` for a server that gets back transactions that it committed itself. Hardly any server has one of these numbers
-    /// permanently.
+    /// Temporary values of `server_id` for a server that replicates its own lost transactions, which MySQL would otherwise ignore. Hardly
+    /// any server has one of these numbers permanently.
     static let borrowedServerIDs: ClosedRange<UInt32> = 0xffff_0000...0xffff_ffff
 
-    /// Whether it can get back the transactions that it has lost. If it has later ones, its own or by replication, the lost ones would overwrite
-    /// newer rows.
-    func canGetBack(_ lost: GTIDSet) -> Bool {
+    /// Whether the server can replicate the transactions that it has lost in a crash. It cannot if it has later transactions, its own or
+    /// replicated ones, because the lost ones would overwrite newer rows.
+    func canGetBack(_ lost: GTIDSet) -> Bool {  // RENAME canGetBack=canRecover
         guard self["skip_replica_start"] == "ON" else { return false }
-        // While it gets them back, parallel appliers can leave holes.
+        // A borrowed server_id shows that the recovery has begun. Gaps are then no obstacle, because parallel appliers leave them.
         return Self.borrowedServerIDs.contains(serverID) || !isReplicating && lost.holes(in: executed).isEmpty
     }
 }
 
 extension [DirectReader] {
-    /// Without the nodes and the registered servers.
+    /// The readers other than the Kingbus nodes and the registered servers.
     package func besides(_ state: LogState) -> [DirectReader] {
         filter { reader in
             reader.serverID != state.serverID && !state.settings.failover.servers.contains { $0.serverUUID == reader.serverUUID }

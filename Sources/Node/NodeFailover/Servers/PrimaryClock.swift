@@ -3,29 +3,30 @@ import NIOCore
 import NodeBase
 import Synchronization
 
-/// How far the primary's clock is behind this node's. Any thread may call it.
+/// How far the primary's clock is behind this node's clock. The pollers use it to correct the lag of replicas, on any thread.
 ///
-/// The primary writes its time into each transaction. If its clock is an hour slow, a replica that lacks a single new transaction seems to lag
-/// by an hour, both in `Seconds_Behind_Source` and in the log.
+/// The primary writes its time into each transaction. If its clock is an hour slow, a replica that lacks a single new transaction seems to
+/// lag by an hour, both in `Seconds_Behind_Source` and in the log.
 final class PrimaryClock: Sendable {
     /// Both clocks are read in whole seconds, so a smaller difference proves nothing.
     private static let minOffsetSeconds: UInt64 = 2
 
     private let offsetSeconds: Atomic<UInt64> = Atomic(0)
 
-    /// Records a poll of the primary. The result stays after a crash, because the backlog still has that server's times.
+    /// Records a poll of the primary. The offset is kept if the primary crashes, because the replicas' backlog still has that server's
+    /// times.
     ///
     /// - Parameters:
     ///   - primaryTime: see ``ObservedServer/time``.
-    ///   - askedAt: when this node sent the query. So a slow response does not look like a slow clock.
-    func record(primaryTime: UInt64?, askedAt: NIODeadline) {
+    ///   - queriedAt: when this node sent the query. Using this time keeps a slow response from looking like a slow clock.
+    func record(primaryTime: UInt64?, askedAt queriedAt: NIODeadline) {  // RENAME askedAt:=queriedAt:
         guard let primaryTime else { return }
-        let ownTime = UInt64(max(0, Double(UnixTime.milliseconds) / 1000 - (NIODeadline.now() - askedAt).inSeconds))
+        let ownTime = UInt64(max(0, Double(UnixTime.milliseconds) / 1000 - (NIODeadline.now() - queriedAt).inSeconds))
         let offset = ownTime - min(ownTime, primaryTime)
         offsetSeconds.store(offset < Self.minOffsetSeconds ? 0 : offset, ordering: .relaxed)
     }
 
-    /// Subtracts the difference from the lag that a replica reports, and from the ages in the log.
+    /// Subtracts the offset from the lag that a replica reports, and from the ages in the log.
     func correct(_ facts: inout ObservedServer, _ log: inout LogMoment) {
         let offset = offsetSeconds.load(ordering: .relaxed)
         guard offset > 0 else { return }

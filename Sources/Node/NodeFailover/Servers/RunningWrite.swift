@@ -2,8 +2,8 @@ import Common
 import MySQLClient
 import MySQLWire
 
-/// A session of the primary that has been writing for a second or more. `SET GLOBAL super_read_only = ON` waits for its statement or lock, and
-/// its transaction cannot commit after that.
+/// A session on the primary that has been writing for a second or more, and so can delay a switchover or be aborted by it. `SET GLOBAL
+/// super_read_only = ON` waits for the session's statement or lock, and its transaction cannot commit after that.
 package struct RunningWrite: Hashable, Sendable {
     package var id: UInt64
     package var user: String
@@ -16,7 +16,7 @@ package struct RunningWrite: Hashable, Sendable {
     /// The most sessions that are listed.
     static let maxCount = 20
 
-    /// Statements that change data also before they have changed a row, or without a transaction.
+    /// Statements that count as writes even before they have changed a row, or without a transaction.
     private static let verbs: Set = [
         "INSERT", "UPDATE", "DELETE", "REPLACE", "LOAD", "ALTER", "CREATE", "DROP", "RENAME", "TRUNCATE", "OPTIMIZE", "REPAIR",
     ]
@@ -34,9 +34,9 @@ package struct RunningWrite: Hashable, Sendable {
         HAVING seconds >= 1 ORDER BY seconds DESC, p.id
         """
 
-    /// Asks a server, and blocks the thread meanwhile.
+    /// Queries a server for its running writes, and blocks the thread meanwhile.
     ///
-    /// - Returns: the oldest first.
+    /// - Returns: the sessions, the oldest first.
     static func all(at target: ServerTarget) throws(ServerTaskError) -> [RunningWrite] {
         let session = try ServerSession(at: target)
         // InnoDB shows the start of a transaction in the system's time zone.

@@ -1,9 +1,10 @@
 import NIOCore
 
-/// The number of semi-synchronous replicas of a server, without old connections of nodes.
+/// Filters a server's count of semi-sync replicas for the ``ServerPoller``. A count above one means that a replica besides Kingbus can
+/// acknowledge commits, so that a failover could lose them.
 ///
-/// If a node dies or stops leading, the server counts its connection until it notices that it is closed. So several replicas count only if the server
-/// still reports them after two seconds.
+/// If a node dies or stops leading, the server still counts its connection until it notices that the connection is closed. So a count above
+/// one is passed on only if the server still reports it after two seconds.
 struct SemiSyncReplicaCount {
     private static let minDuration = TimeAmount.seconds(2)
 

@@ -5,24 +5,26 @@ import NIOCore
 import NodeUpstream
 import Synchronization
 
-/// Logs in to one registered server again and again, at the pace of ``LoginRateLimiter``. One thread uses it.
+/// Opens connections to one registered server for a thread of the ``ServerPoller``, and reads the server's state after each login. The
+/// ``LoginRateLimiter`` sets the pace. Only one thread may use a value.
 struct ServerLogin {
-    /// The time limit for a connection and for each answer, in milliseconds. If a connection hangs, there is time to try another one before the server
-    /// counts as silent.
+    /// The timeout for connecting and for each response, in milliseconds. If a connection hangs, there is time to try another one before
+    /// the server counts as unreachable.
     private static let timeout: UInt64 = 1000
-    /// It is shorter, so that a link that fails can be told from a server that is slow.
+    /// The timeout of the TCP link, in milliseconds. It is shorter than ``timeout``, so that a failed link and a slow server give different
+    /// errors.
     private static let linkTimeout: UInt64 = 800
 
-    /// Another URL or password may be tried at once.
+    /// A new URL or password may be tried at once, even during the pause after a refusal.
     var target: ServerTarget {
         didSet { if !target.hasLogin(of: oldValue) { rateLimiter = LoginRateLimiter() } }
     }
-    /// Ends the thread's wait.
+    /// Interrupts the thread if it is waiting for the server.
     let stopper = Stopper()
-    /// What the last login has found.
+    /// The account's roles at the last login.
     private(set) var roles = AccountRoles.absent
     private var rateLimiter = LoginRateLimiter()
-    /// The plugins that the last login has found, and the names of the variables.
+    /// The plugins and the variable names at the last login. While they stay the same, a login can skip its most expensive queries.
     private var plugins: [String]?
     private var variableNames: Set<String> = []
 
@@ -31,39 +33,42 @@ struct ServerLogin {
     /// Whether the pause after a refusal is over.
     var isDue: Bool { .now() >= rateLimiter.next }
 
-    /// Logs in, and asks for everything.
+    /// Logs in, and reads the complete state of the server.
     ///
     /// - Parameters:
-    ///   - isForPolls: whether the connection gives up ``AccountRoles/empty`` roles.
-    ///   - known: the last answer over a connection that is still open; nil if there is none.
-    ///   - onGreeting: called if the server sends its first packet.
-    /// - Returns: `hasTask` is ``ServerMonitor/Answer/hasTask``.
+    ///   - isForPolls: whether the connection is kept for polls. It then deactivates ``AccountRoles/empty`` roles.
+    ///   - known: the last response over a connection that is still open; nil if there is none.
+    ///   - onGreeting: called when the server has sent its first packet.
+    /// - Returns: `hasTask` is ``ServerMonitor/Response/hasTask``.
     mutating func connect(isForPolls: Bool, isUnattended: Bool, known: ObservedServer?, onGreeting: @escaping @Sendable () -> Void)
         throws(ClientError) -> (
             connection: MySQLConnection, facts: ObservedServer, hasTask: Bool
         )
     {
-        // The answer may not have the variables of the last login yet.
+        // `known` can be reused only if the polling thread has already merged the variables of the last login into it.
         let last = known.map { Set($0.variables.keys) } == variableNames ? plugins : nil
-        var (hasTask, found) = (false, last)
+        var hasTask = false
+        var found = last
         let (connection, facts) = try logIn(isForPolls: isForPolls, onGreeting: onGreeting) { connection throws(ClientError) in
-            // The server's own limits, such as max_execution_time, would end the next questions, and that would look like a refused login.
-            // Another kind of server refuses these settings, which `ObservedServer` reports.
+            // The standard session turns off the server's limits, such as max_execution_time. They could abort the next queries, which
+            // would look like a refused login. A server that is not MySQL refuses these settings, and `ObservedServer` reports that.
             do throws(ClientError) { try connection.use(.standard) } catch { guard case .server = error.code else { throw error } }
             hasTask = try TaskLock.isHeld(at: connection)
             if let known { found = try Self.plugins(at: connection, of: known) } else { found = nil }
             var facts = try ObservedServer(of: connection, isUnattended: isUnattended, known: found != nil && found == last ? known : nil)
             if isForPolls { try facts.readStartTime(over: connection) }
-            (facts.bypass, facts.readers) = (try BypassMark.read(at: connection), try DirectReader.all(at: connection))
+            facts.bypass = try BypassMark.read(at: connection)
+            facts.readers = try DirectReader.all(at: connection)
             return facts
         }
-        (plugins, variableNames) = (found, Set(facts.variables.keys))
+        plugins = found
+        variableNames = Set(facts.variables.keys)
         return (connection, facts, hasTask)
     }
 
-    /// Logs in, and asks only for what ``ObservedServer/init(loginOf:known:)`` does.
+    /// Logs in, and reads only what can differ between nodes; see ``ObservedServer/init(loginOf:known:)``.
     mutating func connectBriefly(known: ObservedServer) throws(ClientError) -> (connection: MySQLConnection, facts: ObservedServer) {
-        // They may change meanwhile.
+        // A brief login does not check the plugins, so the next complete login cannot rely on this list.
         plugins = nil
         return try logIn(isForPolls: false, onGreeting: {}) { connection throws(ClientError) in
             try ObservedServer(loginOf: connection, known: known)
@@ -72,7 +77,7 @@ struct ServerLogin {
 
     /// The names of the plugins that were loaded from files. Only they add variables while a server runs.
     ///
-    /// - Returns: nil if another server answers than the known one.
+    /// - Returns: nil if the server that responds is not the known one.
     private static func plugins(at connection: MySQLConnection, of known: ObservedServer) throws(ClientError) -> [String]? {
         let rows = try connection.query(
             "SELECT PLUGIN_NAME, @@GLOBAL.server_uuid FROM information_schema.PLUGINS "
@@ -83,16 +88,16 @@ struct ServerLogin {
 
     private static func roles(at connection: MySQLConnection, _ facts: ObservedServer) throws(ClientError) -> AccountRoles {
         guard facts.release >= ServerVersion(8, 0, 22), !facts.lacksRole, let grants = facts.grants,
-            case .rows(let answer) = try connection.answer(to: AccountRoles.question(about: grants))
+            case .rows(let result) = try connection.answer(to: AccountRoles.question(about: grants))
         else { return .absent }
-        if AccountRoles(in: grants, answer: answer) == .empty { return .empty }
-        // With partial_revokes, the facts leave out the wildcards of databases.
-        return AccountRoles(in: Grants(try connection.query("SHOW GRANTS")), answer: answer)
+        if AccountRoles(in: grants, answer: result) == .empty { return .empty }
+        // With partial_revokes, `facts.grants` leaves out the grants with wildcards in database names, so compare the unfiltered grants.
+        return AccountRoles(in: Grants(try connection.query("SHOW GRANTS")), answer: result)
     }
 
-    /// - Parameter ask: its questions can wait at the server as a login can, and get as much time.
+    /// - Parameter readState: runs the first queries. They can be blocked on the server like a login, so they get the login's timeout.
     private mutating func logIn(
-        isForPolls: Bool, onGreeting: @escaping @Sendable () -> Void, _ ask: (MySQLConnection) throws(ClientError) -> ObservedServer
+        isForPolls: Bool, onGreeting: @escaping @Sendable () -> Void, _ readState: (MySQLConnection) throws(ClientError) -> ObservedServer
     ) throws(ClientError) -> (connection: MySQLConnection, facts: ObservedServer) {
         let wasGreeted = Mutex(false)
         var options = MySQLConnection.Options()
@@ -108,10 +113,10 @@ struct ServerLogin {
         }
         do throws(ClientError) {
             let connection = try MySQLConnection(to: target.url, password: target.password, options: options)
-            let facts = try ask(connection)
+            let facts = try readState(connection)
             roles = try Self.roles(at: connection, facts)
             if isForPolls, roles == .empty { try connection.query(AccountRoles.giveUp) }
-            // If this node's machine fails, the server would keep the session for hours.
+            // If this node's host fails, the server would otherwise keep the session for hours.
             try connection.query("SET SESSION wait_timeout = 60")
             connection.answerTimeoutMilliseconds = Self.timeout
             rateLimiter = LoginRateLimiter()

@@ -12,40 +12,45 @@ struct ServerTarget: Sendable {
     var url: MySQLURL
     var password: SecretBytes
     var tools: ServerTools
-    /// The transactions that a replica must have before clients can read from it again.
+    /// The transactions that a rejoining server must apply before clients may read from it again.
     var required = GTIDSet()
     /// The `server_uuid` with which it is registered; empty if that is not known.
     var serverUUID = ""
-    /// Blocks until a majority has confirmed that the term and the epoch are still those in which the task was decided; false if they are not.
+    /// Blocks until a quorum has confirmed that the term and the epoch are still those in which the task was decided; false if they are
+    /// not.
     var isCurrent: @Sendable () -> Bool = { false }
     /// For a task that lets the server replicate; nil if the cluster has no login for its servers.
     var login: NodeLogin?
     /// See ``RegisteredServer/answeredAt``.
-    var answeredAt: UInt64?
-    /// The id in its ``BypassMark`` when the task was decided, or 0 if it had none; nil if that does not matter.
+    var answeredAt: UInt64?  // RENAME answeredAt=respondedAt
+    /// The id in the server's ``BypassMark`` when the task was decided, or 0 if it had none; nil if the task does not depend on the mark.
     var bypassID: UInt64?
-    /// Whether its receiver ran when the task was decided.
+    /// Whether the server's replication receiver was running when the task was decided.
     var isReceiving = false
-    /// For the ``Fence``.
+    /// The idle connections that the ``Fence`` uses if it cannot log in.
     var reserve: ConnectionReserve?
 }
 
-/// Asks every registered server for its state. Each server has its own thread, so that a server that hangs does not delay the others.
+/// Polls all registered MySQL servers, and keeps their last responses. Every node has one monitor. Failover decisions, the status and the
+/// load balancer checks read from it, on any thread.
+///
+/// Each server has its own ``ServerPoller`` with its own threads, so that a server that hangs does not delay the others.
 package final class ServerMonitor: Sendable {
-    package struct Answer: Sendable {
+    /// The result of one poll.
+    package struct Answer: Sendable {  // RENAME Answer=Response
         package var facts: ObservedServer
-        /// When the question was sent.
-        var askedAt: NIODeadline
+        /// When the query was sent.
+        var askedAt: NIODeadline  // RENAME askedAt=queriedAt
         package var progress = ServerProgress()
-        /// Whether a session held the ``TaskLock`` before these facts were read. A follower does not always ask for that.
+        /// Whether a session held the ``TaskLock`` before these facts were read. A follower's brief polls do not check this.
         var hasTask = false
     }
 
-    /// Gets a server's name, a new connection to it that is closed afterwards, and its answer over that connection. It may block.
+    /// Gets a server's name, a new connection that is closed afterwards, and the state that was read over that connection. It may block.
     typealias LoginAction = @Sendable (String, MySQLConnection, ObservedServer) -> Void
 
     private struct State {
-        var watchers: [String: ServerPoller] = [:]
+        var pollers: [String: ServerPoller] = [:]
         var isHurried = false
         var isStopped = false
         var onChange: @Sendable () -> Void = {}
@@ -63,56 +68,58 @@ package final class ServerMonitor: Sendable {
         self.log = log
     }
 
-    private var watchers: [String: ServerPoller] { state.withLock { $0.watchers } }
+    private var pollers: [String: ServerPoller] { state.withLock { $0.pollers } }
 
-    /// The last answer of each server that has answered within the last three seconds, by name.
-    package var answers: [String: Answer] { watchers.compactMapValues(\.answer) }
+    /// The last response of each server that has responded within the last three seconds, by name.
+    package var answers: [String: Answer] { pollers.compactMapValues(\.answer) }  // RENAME answers=responses
 
-    /// The last answer of each server that has ever answered this node, however old.
-    package var lastAnswers: [String: Answer] { watchers.compactMapValues(\.lastAnswer) }
+    /// The last response of each server that has ever responded to this node, however old.
+    package var lastAnswers: [String: Answer] { pollers.compactMapValues(\.lastAnswer) }  // RENAME lastAnswers=lastResponses
 
-    /// The ``ObservedServer/digest`` of each server that has answered just now, by name.
-    var digests: [String: UInt32] { watchers.compactMapValues(\.digest) }
+    /// The ``ObservedServer/digest`` of each server that has just responded, by name. The leader reports these to its followers.
+    var digests: [String: UInt32] { pollers.compactMapValues(\.digest) }
 
-    /// Takes the ``digests`` in a report of the leader; nil if it has none.
-    package func take(leaderDigests digests: [String: UInt32]?) {
-        for (name, watcher) in watchers { watcher.take(leaderDigest: digests?[name]) }
+    /// Records the ``digests`` from a report of the leader; nil if the report has none.
+    package func take(leaderDigests digests: [String: UInt32]?) {  // RENAME take=record
+        for (name, poller) in pollers { poller.take(leaderDigest: digests?[name]) }
     }
 
-    /// The entry of one server in ``lastAnswers``, and whether it is in ``answers``, too.
-    func lastAnswer(of name: String) -> (answer: Answer, isRecent: Bool)? {
-        guard let watcher = watchers[name] else { return nil }
-        return watcher.answer.map { ($0, true) } ?? watcher.lastAnswer.map { ($0, false) }
+    /// The last response of one server, and whether it is recent enough to be in ``responses``.
+    func lastAnswer(of name: String) -> (response: Answer, isRecent: Bool)? {  // RENAME lastAnswer=lastResponse
+        guard let poller = pollers[name] else { return nil }
+        return poller.answer.map { ($0, true) } ?? poller.lastAnswer.map { ($0, false) }
     }
 
-    /// The readers of each server when it last accepted writes.
-    var formerReaders: [String: [DirectReader]] { watchers.mapValues(\.formerReaders) }
+    /// The binlog clients that were connected directly to each server when it last accepted writes.
+    var formerReaders: [String: [DirectReader]] { pollers.mapValues(\.formerReaders) }
 
-    /// Why a new login fails, for each server that is alive.
-    package var loginFailures: [String: ClientError] { watchers.compactMapValues(\.failure) }
+    /// Why a new login fails, for each server that is reachable.
+    package var loginFailures: [String: ClientError] { pollers.compactMapValues(\.failure) }
 
     /// The servers at which Kingbus's user has some privilege only through a role.
-    package var withPrivilegedRoles: Set<String> { Set(watchers.filter { $1.roles == .privileged }.keys) }
+    package var withPrivilegedRoles: Set<String> { Set(pollers.filter { $1.roles == .privileged }.keys) }
 
-    /// Servers that have given no sign of life for three seconds, or whose link flaps. An error message from MySQL is a sign of life. An open port alone is not.
-    var silent: Set<String> { Set(watchers.filter { $0.value.isSilent }.keys) }
+    /// The servers without contact for three seconds, or whose link flaps. An error from MySQL counts as contact; an open port alone does
+    /// not.
+    var silent: Set<String> { Set(pollers.filter { $0.value.isSilent }.keys) }  // RENAME silent=unreachable
 
-    /// Servers whose machines have refused all connections for the time of ``setCrashTime(_:)``.
-    var refusing: Set<String> { Set(watchers.filter { $0.value.isRefusing }.keys) }
+    /// The servers whose hosts have refused all connections for the time set by ``setCrashTime(_:)``. They have probably crashed.
+    var refusing: Set<String> { Set(pollers.filter { $0.value.isRefusing }.keys) }
 
-    /// Whether the server's machine has refused the last connection.
-    func isPortClosed(at name: String) -> Bool { watchers[name]?.isPortClosed ?? false }
+    /// Whether the server's host refused the last connection.
+    func isPortClosed(at name: String) -> Bool { pollers[name]?.isPortClosed ?? false }
 
-    /// When a server has reported that it shuts down; nil if it has not, or has answered since.
-    func shutdownTime(of name: String) -> NIODeadline? { watchers[name]?.shutdownAt }
+    /// When a server reported that it is shutting down; nil if it did not, or has responded since.
+    func shutdownTime(of name: String) -> NIODeadline? { pollers[name]?.shutdownAt }
 
-    /// How long ago each server gave its last sign of life, in seconds.
-    var quietSeconds: [String: Double] { watchers.mapValues(\.quietSeconds) }
+    /// The time since the last contact with each server.
+    var quietSeconds: [String: Double] { pollers.mapValues(\.quietSeconds) }  // RENAME quietSeconds=secondsSinceContact
 
-    /// `action` is called on any thread if an answer differs from the last one, or a server refuses connections, becomes silent or is back.
+    /// `action` is called on any thread if a response differs from the last one, or if a server refuses connections, becomes unreachable or
+    /// returns.
     func onChange(_ action: @escaping @Sendable () -> Void) { state.withLock { $0.onChange = action } }
 
-    /// At the leader, `action` is called about every five seconds for each server that lets it in, on a thread of that server.
+    /// On the leader, `action` is called about every five seconds for each server that accepts a login, on that server's login thread.
     func onLogin(_ action: @escaping LoginAction) { state.withLock { $0.onLogin = action } }
 
     private func changed() {
@@ -120,58 +127,58 @@ package final class ServerMonitor: Sendable {
         action()
     }
 
+    /// Starts and stops pollers to match this list. A server keeps its poller if only its login has changed.
     func setServers(_ servers: [ServerTarget]) {
         let old = state.withLock { state -> [ServerPoller] in
             guard !state.isStopped else { return [] }
-            var watchers: [String: ServerPoller] = [:]
+            var pollers: [String: ServerPoller] = [:]
             for server in servers {
-                if let known = state.watchers[server.name], known.takeLogin(of: server) {
-                    watchers[server.name] = known
+                if let known = state.pollers[server.name], known.takeLogin(of: server) {
+                    pollers[server.name] = known
                 } else {
-                    watchers[server.name] = ServerPoller(
+                    pollers[server.name] = ServerPoller(
                         of: server, isHurried: state.isHurried, logger: logger, log: log, clock: clock,
                         onLogin: { [weak self] in self?.state.withLock { $0.onLogin }($0, $1, $2) },
                         onChange: { [weak self] in self?.changed() })
                 }
             }
-            let old = state.watchers.filter { watchers[$0.key] !== $0.value }.map(\.value)
-            state.watchers = watchers
+            let old = state.pollers.filter { pollers[$0.key] !== $0.value }.map(\.value)
+            state.pollers = pollers
             return old
         }
-        for watcher in old { watcher.stop() }
+        for poller in old { poller.stop() }
     }
 
     /// Names the server to which load balancers send writers; nil if there is none.
-    func setPrimary(_ primary: String?) { for (name, watcher) in watchers { watcher.setPrimary(name == primary) } }
+    func setPrimary(_ primary: String?) { for (name, poller) in pollers { poller.setPrimary(name == primary) } }
 
     /// - Parameter time: see ``FailoverPolicy/crashMilliseconds``.
-    func setCrashTime(_ time: TimeAmount?) { for watcher in watchers.values { watcher.setCrashTime(time) } }
+    func setCrashTime(_ time: TimeAmount?) { for poller in pollers.values { poller.setCrashTime(time) } }
 
-    /// Asks all servers more often while a change of the primary is under way.
-    func hurry(_ isHurried: Bool) {
-        let watchers = state.withLock { state -> [ServerPoller] in
+    /// Polls all servers ten times a second while this is on, as during a failover or switchover.
+    func hurry(_ isHurried: Bool) {  // RENAME hurry=setFastPolling
+        let pollers = state.withLock { state -> [ServerPoller] in
             guard state.isHurried != isHurried else { return [] }
             state.isHurried = isHurried
-            return Array(state.watchers.values)
+            return Array(state.pollers.values)
         }
-        for watcher in watchers { watcher.hurry(isHurried) }
+        for poller in pollers { poller.hurry(isHurried) }
     }
 
     /// Polls these servers five times a second, and the others as usual.
-    func pollClosely(_ names: Set<String>) { for (name, watcher) in watchers { watcher.pollClosely(names.contains(name)) } }
+    func pollClosely(_ names: Set<String>) { for (name, poller) in pollers { poller.pollClosely(names.contains(name)) } }
 
     /// Nil if the server is not registered.
-    func reserve(at name: String) -> ConnectionReserve? { watchers[name]?.reserve }
+    func reserve(at name: String) -> ConnectionReserve? { pollers[name]?.reserve }
 
-    /// Asks a server at once.
-    func ask(_ name: String) { watchers[name]?.ask() }
+    func ask(_ name: String) { pollers[name]?.ask() }  // RENAME ask=pollNow
 
-    /// Returns at once, and ends all questions.
+    /// Stops all polling, without waiting for the threads.
     func stop() {
-        let watchers = state.withLock { state -> [ServerPoller] in
+        let pollers = state.withLock { state -> [ServerPoller] in
             state.isStopped = true
-            return Array(state.watchers.values)
+            return Array(state.pollers.values)
         }
-        for watcher in watchers { watcher.stop() }
+        for poller in pollers { poller.stop() }
     }
 }

@@ -6,76 +6,81 @@ import NIOCore
 import NodeBase
 import NodeUpstream
 
-/// Asks one server for its state at regular intervals.
+/// Polls one registered MySQL server for the ``ServerMonitor``, about once a second, and tracks whether the server is reachable. It has two
+/// threads:
 ///
-/// One thread keeps a connection, and asks for what can change at any moment. Another one logs in from time to time, because every task needs a new
-/// login, and asks for everything. That can take long: while a CREATE USER or GRANT waits for its ACK, nobody can log in.
+/// - The polling thread keeps a connection open, and queries the state that can change at any moment, such as GTID sets and replication.
+/// - The login thread logs in every five seconds, and queries the complete state. Every ``ServerTask`` needs a new login, so the node must
+///   know if logins fail. A login can take long: while a CREATE USER or GRANT waits for its ACK, nobody can log in.
 ///
-/// At a follower, both ask less while the ``LeaderDigest`` shows that nothing else has changed.
-final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`; only the first thread uses the other variables.
+/// On a follower, both threads query less while the ``LeaderDigest`` shows that the rest of the state has not changed.
+final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`; only the polling thread uses the rest.
     private struct Shared {
         var target: ServerTarget
-        /// Whether the connection of the first thread was made with another URL or other privileges. It is kept until there is a new one.
+        /// Whether the polling connection was opened with another URL or other privileges. It stays in use until it has a replacement.
         var isOutdated = false
-        /// What the user had when that connection was made. A session without a role does not see a later GRANT.
+        /// The account's privileges when the polling connection was opened. A session without a role does not see a later GRANT.
         var account: (grants: Grants?, roles: AccountRoles) = (nil, .absent)
-        /// That new one, until the first thread takes it.
+        /// The connection that the login thread has opened to replace an outdated one, until the polling thread switches to it.
         var replacement: (connection: MySQLConnection, facts: ObservedServer)?
         var formerReaders: [DirectReader] = []
-        var answer: ServerMonitor.Answer?
-        var answeredAt = NIODeadline.uptimeNanoseconds(0)
-        /// The time of the last sign of life. At first, it is the time at which this watcher began, because the server has not been asked yet.
-        var seenAt = NIODeadline.now()
-        /// Whether the server has given any sign of life.
-        var isSeen = false
+        var response: ServerMonitor.Answer?
+        var respondedAt = NIODeadline.uptimeNanoseconds(0)
+        /// The time of the last contact. It begins as the start of this poller, so that a server is not unreachable before its first poll.
+        var seenAt = NIODeadline.now()  // RENAME seenAt=lastContactAt
+        /// Whether there has been any contact with the server.
+        var hasHadContact = false
         /// Whether a login is under way that the server has greeted, or the server has refused the last one.
         var isLoggingIn = false
-        /// When the connection of the first thread began; nil if there is none.
+        /// When the polling connection was opened; nil if there is none.
         var connectedAt: NIODeadline?
-        /// The answer over a new login, until the first thread takes it.
-        var newLogin: (facts: ObservedServer, askedAt: NIODeadline, scope: ObservedServer.Scope)?
+        /// The state that the login thread has read, until the polling thread merges it.
+        var newLogin: (facts: ObservedServer, queriedAt: NIODeadline, scope: ObservedServer.Scope)?
         var digest = LeaderDigest()
-        var isLoginAsked = false
-        /// Why a new login or its questions fail.
+        var isLoginRequested = false
+        /// Why a new login or its queries fail.
         var failure: ClientError?
         var outages = LinkOutages()
         var closedPort = ClosedPort()
-        /// When the server has reported that it shuts down; nil if it has answered since.
+        /// When the server reported that it is shutting down; nil if it has responded since.
         var shutdownAt: NIODeadline?
-        var isAsked = false
+        var isPollRequested = false
+        /// See ``ServerMonitor/setFastPolling(_:)``.
         var isHurried: Bool
         /// See ``FlowRule/closelyPolled``.
         var isCloselyPolled = false
         var isPrimary = false
-        /// Since when it is the primary and answers that it is read-only or in offline mode.
-        var refusesSince: NIODeadline?
+        /// Since when the server has been the primary, but read-only or in offline mode.
+        var refusesWritesSince: NIODeadline?
         var isStopped = false
 
-        /// Whether a primary may accept writes soon. All nodes must then see that at about the same time: a load balancer asks them in turn,
-        /// and would disconnect its clients again after an old answer.
-        var mayOpenSoon: Bool { refusesSince.map { NIODeadline.now() - $0 < ServerPoller.openingTime } ?? false }
+        /// Whether the primary may accept writes soon. All nodes must see that change at about the same time, so they poll faster. A load
+        /// balancer checks the nodes in turn, and would disconnect its clients again if one node reported the old state.
+        var mayBecomeWritableSoon: Bool { refusesWritesSince.map { NIODeadline.now() - $0 < ServerPoller.writableWaitTime } ?? false }
 
-        /// Notes a sign of life.
-        mutating func see() {
-            (seenAt, isSeen) = (.now(), true)
+        /// Records that the server has sent something: a greeting, a result or an error.
+        mutating func see() {  // RENAME see=recordContact
+            seenAt = .now()
+            hasHadContact = true
             outages.reached(at: seenAt)
             closedPort.end()
         }
     }
 
-    /// A server is silent after this long without a sign of life. Older answers do not count.
+    /// A server is unreachable after this long without contact. A response that is older does not count.
     private static let timeout = TimeAmount.seconds(3)
-    /// A login that waits is a sign of life for this long. A server that stands still in the middle of it looks the same.
+    /// The timeout while a login waits after the server's greeting. It is limited, because a server that stalls during a login looks the
+    /// same as one whose logins are only blocked.
     private static let loginTimeout = TimeAmount.seconds(70)
-    /// The usual pause between two questions, in milliseconds.
+    /// The usual pause between two polls, in milliseconds.
     private static var interval: UInt64 { Beat.pause }
     private static let hurriedInterval: UInt64 = 100
     private static let closeInterval: UInt64 = 200
-    /// A primary that refuses writes for longer than this probably waits for a person, so it is asked at the usual interval again.
-    private static let openingTime = TimeAmount.seconds(30)
-    /// The pause between two attempts to reach a server that gives no sign of life, in milliseconds.
+    /// A primary that refuses writes for longer than this probably waits for an operator, so it is polled at the usual interval again.
+    private static let writableWaitTime = TimeAmount.seconds(30)
+    /// The pause between two attempts to connect to a server that sends nothing, in milliseconds.
     private static let retryInterval: UInt64 = 200
-    /// The pause between two new logins, and between the second and third attempt if they fail, in milliseconds.
+    /// The pause between two logins of the login thread, in milliseconds. `retry` applies after the first and the second failure in a row.
     private static let loginIntervals: (usual: UInt64, retry: UInt64) = (5000, 1000)
 
     let reserve = ConnectionReserve()
@@ -95,12 +100,12 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     private var digested: (facts: ObservedServer, digest: UInt32)?
     private var progress = ServerProgress()
     private var replicaCount = SemiSyncReplicaCount()
-    private var lastState = (isSilent: false, isPortClosed: false, isRefusing: false)
-    /// Whether the last login has reached the server's machine, and has failed. While a CREATE USER waits, the server may not even greet.
+    private var lastState = (isUnreachable: false, isPortClosed: false, isRefusing: false)
+    /// Whether the last login reached the server's host, but failed. While a CREATE USER waits, the server may not even send its greeting.
     private var isLockedOut = false
-    /// What the server had committed when the first thread last asked for its events.
+    /// The server's `gtid_executed` when the polling thread last read the scheduled events.
     private var eventsReadAt = GTIDSet()
-    /// The last reason that was logged.
+    /// The reason of the last failed poll, so that it is logged only once.
     private var problem: String?
 
     /// - Parameter log: returns this node's log as it is now.
@@ -122,37 +127,40 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         WorkerThread { [self] in checkLogins(second) }.detach()
     }
 
-    /// Uses the URL and the password of `other` from now on, if it is the same server. The open connections and the last answer stay, because a new
-    /// login may not be possible.
+    /// Uses the URL and the password of `other` from now on, if it is the same server. The open connections and the last response are kept,
+    /// because a new login may not be possible.
     ///
-    /// - Returns: false if it has another address or `server_uuid`.
-    func takeLogin(of other: ServerTarget) -> Bool {
+    /// - Returns: false if `other` has another address or `server_uuid`.
+    func takeLogin(of other: ServerTarget) -> Bool {  // RENAME takeLogin=updateLogin
         monitor.locked {
             let old = shared.target
             guard (old.url.host, old.url.port, old.serverUUID) == (other.url.host, other.url.port, other.serverUUID) else { return false }
             guard !old.hasLogin(of: other) else { return true }
-            (shared.target, shared.isOutdated) = (other, shared.isOutdated || old.url != other.url)
-            (shared.failure, shared.isAsked) = (nil, true)
+            shared.target = other
+            shared.isOutdated = shared.isOutdated || old.url != other.url
+            shared.failure = nil
+            shared.isPollRequested = true
             monitor.changed()
             return true
         }
     }
 
-    /// Its readers when it last accepted writes.
+    /// The binlog clients that were connected directly to the server when it last accepted writes.
     var formerReaders: [DirectReader] { monitor.locked { shared.formerReaders } }
 
-    /// The last answer; nil if it is too old, the link flaps, or the server is gone.
-    var answer: ServerMonitor.Answer? {
+    /// The last response; nil if it is too old, the link flaps, or the host keeps refusing connections.
+    var answer: ServerMonitor.Answer? {  // RENAME answer=response
         monitor.locked {
-            let isRecent = NIODeadline.now() - shared.answeredAt < Self.timeout
-            return isRecent && shared.outages.flappingSince == nil && !shared.closedPort.isLasting ? shared.answer : nil
+            let isRecent = NIODeadline.now() - shared.respondedAt < Self.timeout
+            return isRecent && shared.outages.flappingSince == nil && !shared.closedPort.isLasting ? shared.response : nil
         }
     }
 
-    /// See ``LeaderDigest/toReport(answeredAt:at:)``.
-    var digest: UInt32? { monitor.locked { shared.digest.toReport(answeredAt: shared.answeredAt, at: .now()) } }
+    /// See ``LeaderDigest/toReport(respondedAt:at:)``.
+    var digest: UInt32? { monitor.locked { shared.digest.toReport(answeredAt: shared.respondedAt, at: .now()) } }
 
-    /// - Parameter digest: see ``LeaderDigest/take(_:at:)``.
+    /// Records the leader's digest, and polls at once if it shows a change that this node has not seen.
+    // RENAME take=record
     func take(leaderDigest digest: UInt32?) { if monitor.locked({ shared.digest.take(digest, at: .now()) }) { ask() } }
 
     var roles: AccountRoles { monitor.locked { shared.account.roles } }
@@ -166,35 +174,36 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
 
     func setCrashTime(_ time: TimeAmount?) { monitor.locked { shared.closedPort.crashTime = time } }
 
-    /// The last answer, however old.
-    var lastAnswer: ServerMonitor.Answer? { monitor.locked { shared.answer } }
+    /// The last response, however old.
+    var lastAnswer: ServerMonitor.Answer? { monitor.locked { shared.response } }  // RENAME lastAnswer=lastResponse
 
-    /// Why a new login fails at a server that is alive; nil if it works.
+    /// Why a new login fails although the server is reachable; nil if logins work.
     var failure: ClientError? { isSilent ? nil : monitor.locked { shared.failure } }
 
-    var isSilent: Bool {
+    /// Whether the last contact is too long ago, or the link flaps.
+    var isSilent: Bool {  // RENAME isSilent=isUnreachable
         monitor.locked {
             shared.outages.flappingSince != nil
                 || NIODeadline.now() - shared.seenAt >= (shared.isLoggingIn ? Self.loginTimeout : Self.timeout)
         }
     }
 
-    /// Seconds since the last sign of life, or a billion if there was none yet. Otherwise a node that has just started would look as if it had
-    /// reached the server recently. Signs over a link that flaps do not count.
-    var quietSeconds: Double {
+    /// Seconds since the last contact. Contacts over a flapping link do not count. Without any contact the result is a billion, so that a
+    /// node that has just started does not seem to have reached the server recently.
+    var quietSeconds: Double {  // RENAME quietSeconds=secondsSinceContact
         monitor.locked {
-            shared.isSeen ? Double((NIODeadline.now() - (shared.outages.flappingSince ?? shared.seenAt)).nanoseconds) / 1e9 : 1e9
+            shared.hasHadContact ? Double((NIODeadline.now() - (shared.outages.flappingSince ?? shared.seenAt)).nanoseconds) / 1e9 : 1e9
         }
     }
 
-    func ask() {
+    func ask() {  // RENAME ask=pollNow
         monitor.locked {
-            shared.isAsked = true
+            shared.isPollRequested = true
             monitor.changed()
         }
     }
 
-    func hurry(_ isHurried: Bool) {
+    func hurry(_ isHurried: Bool) {  // RENAME hurry=setFastPolling
         monitor.locked { shared.isHurried = isHurried }
         if isHurried { ask() }
     }
@@ -217,7 +226,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         for stopper in stoppers { stopper.stop() }
     }
 
-    // MARK: - The thread that keeps a connection
+    // MARK: - The polling thread
 
     private func run() {
         var pause: UInt64 = 0
@@ -231,19 +240,21 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         session = nil
     }
 
-    /// - Returns: false if the server is not to be asked any more.
+    /// Waits until the pause is over or a poll is requested.
+    ///
+    /// - Returns: false if the poller was stopped.
     private func waitForTurn(_ milliseconds: UInt64) -> Bool {
         monitor.locked {
             let deadline = MonotonicTime.inMilliseconds(milliseconds)
-            while !shared.isAsked, !shared.isStopped, monitor.wait(until: deadline) {}
-            shared.isAsked = false
+            while !shared.isPollRequested, !shared.isStopped, monitor.wait(until: deadline) {}
+            shared.isPollRequested = false
             return !shared.isStopped
         }
     }
 
-    /// Asks the server once.
+    /// Polls the server once.
     ///
-    /// - Returns: how long to wait after that, in milliseconds, and whether the answer differs from the last one.
+    /// - Returns: the pause until the next poll, in milliseconds, and whether the response differs from the last one.
     private func turn() -> (pause: UInt64, hasNews: Bool) {
         login.target = monitor.locked { shared.target }
         if let replacement = monitor.locked({ shared.replacement.take() }), session != nil {
@@ -254,12 +265,12 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         let begin = NIODeadline.now()
         do throws(ClientError) {
             let scope = scope(in: log())
-            let (facts, hasTask) = try question(scope)
-            let hasNews = take(facts, hasTask: hasTask, askedAt: begin, scope)
+            let (facts, hasTask) = try query(scope)
+            let hasNews = recordResponse(facts, hasTask: hasTask, queriedAt: begin, scope)
             if problem != nil { logger.notice("the MySQL server \(name) is responding again") }
             problem = nil
             guard session != nil else { return (Self.interval, hasNews) }
-            let (isUrgent, isClose) = monitor.locked { (shared.isHurried || shared.mayOpenSoon, shared.isCloselyPolled) }
+            let (isUrgent, isClose) = monitor.locked { (shared.isHurried || shared.mayBecomeWritableSoon, shared.isCloselyPolled) }
             return (isUrgent ? Self.hurriedInterval : isClose ? Self.closeInterval : Self.interval, hasNews)
         } catch {
             let wasConnected = session != nil
@@ -288,22 +299,27 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         }
     }
 
-    /// Both threads call this, after they have noted the time of their question. A leader uses no answer that was asked for before it led, so it
-    /// uses no brief poll. It logs in again at once if its last login was brief.
+    /// Decides how much to query. Only a follower whose facts match the leader's digest may be brief.
+    ///
+    /// Both threads call this after they have read the time of their query. A new leader ignores responses to queries from before its
+    /// election, so this order ensures that it never acts on a brief poll. If its last login was brief, it logs in again at once.
     private func scope(in log: LogMoment) -> ObservedServer.Scope {
         !log.isLeader && monitor.locked { shared.digest.isConfirmed(at: .now()) } ? .brief : .all
     }
 
-    private func question(_ scope: ObservedServer.Scope) throws(ClientError) -> (facts: ObservedServer, hasTask: Bool) {
+    /// Reads the server's state over the polling connection, or logs in if there is none.
+    private func query(_ scope: ObservedServer.Scope) throws(ClientError) -> (facts: ObservedServer, hasTask: Bool) {
         if case (let connection, var facts)? = session {
             let hasTask = scope == .all ? try TaskLock.isHeld(at: connection) : false
-            let newer = monitor.locked { shared.newLogin.take().flatMap { $0.askedAt > shared.connectedAt ?? .distantFuture ? $0 : nil } }
+            let newer = monitor.locked { shared.newLogin.take().flatMap { $0.queriedAt > shared.connectedAt ?? .distantFuture ? $0 : nil } }
             if let newer, newer.facts.serverUUID == facts.serverUUID {
                 if newer.scope == .all { facts.adopt(newer.facts) } else { facts.adopt(loginOf: newer.facts) }
                 eventsReadAt = GTIDSet()
             }
             facts.isUnattended = log().isUnattended
-            // Without a role, a GRANT can catch the question for the saved settings, which then blocks the next dump. The logins still ask it.
+            // In a session without a role, a GRANT that waits for its ACK can block the query for the persisted variables. That query then
+            // blocks new binlog dumps, so if no dump is running, the ACK never comes. A brief poll leaves the query out; the login thread
+            // still runs it.
             let mayDeadlock = facts.isUnattended && facts.waitsForACK && !facts.isReadOnly && roles == .empty
             try facts.poll(over: connection, mayDeadlock ? .brief : scope)
             if scope == .all, facts.isReadOnly || facts.isReplicating, !facts.hasBackupLock {
@@ -311,18 +327,19 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             }
             let countsSessions = !mayDeadlock && monitor.locked { shared.isPrimary && shared.isCloselyPolled }
             progress.sessions = countsSessions ? try SessionCounts.read(of: facts, over: connection) ?? progress.sessions : nil
-            // A person may have disabled an event just before a planned change.
+            // An operator may have disabled a scheduled event just before a switchover, and the new primary must not enable it.
             if monitor.locked({ shared.isHurried }), facts.waitsForACK, facts.executed != eventsReadAt {
                 try facts.readEvents(over: connection)
                 eventsReadAt = facts.executed
             }
-            // A leader has opened it. Without this, the next leader would open it again after a person has made it read-only.
+            // A writable server is past its read-only start. If the flag stayed set and an operator made the server read-only, the next
+            // leader would see a restart in that, and make the server writable again.
             if !facts.isReadOnly { facts.hasSavedSwitch = false }
             session = (connection, facts)
             return (facts, hasTask)
         }
-        // Without an answer, a former primary that lets nobody in would never be fenced.
-        if isLockedOut, !monitor.locked({ shared.isPrimary }), let answer = reserve.ask() { return answer }
+        // A former primary whose logins are blocked is polled over a reserved connection. Without a response it would never be fenced.
+        if isLockedOut, !monitor.locked({ shared.isPrimary }), let response = reserve.ask() { return response }
         let (connection, facts, hasTask) = try login.connect(isForPolls: true, isUnattended: log().isUnattended, known: nil) {
             [weak self] in
             guard let self else { return }
@@ -336,65 +353,77 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             shared.digest.loggedIn(.all, at: .now())
             shared.account = (facts.grants, login.roles)
         }
-        // The spare connection of a full server is for the work that frees the others: the dump, or the fence.
+        // At `max_connections`, this login has used the one connection that MySQL reserves for administrators. It is closed again, because
+        // the binlog dump or the fence needs that connection to release the blocked clients.
         if !facts.isFull { session = (connection, facts) }
-        monitor.locked { (shared.connectedAt, shared.failure, shared.isLoggingIn) = (facts.isFull ? nil : .now(), nil, false) }
+        monitor.locked {
+            shared.connectedAt = facts.isFull ? nil : .now()
+            shared.failure = nil
+            shared.isLoggingIn = false
+        }
         return (facts, hasTask)
     }
 
-    /// - Returns: whether the answer differs from the last one.
-    private func take(_ facts: ObservedServer, hasTask: Bool, askedAt: NIODeadline, _ scope: ObservedServer.Scope) -> Bool {
+    /// Publishes the result of a poll to the other threads.
+    ///
+    /// - Returns: whether the response differs from the last one.
+    private func recordResponse(_ facts: ObservedServer, hasTask: Bool, queriedAt: NIODeadline, _ scope: ObservedServer.Scope) -> Bool {
         if case let steady = facts.steady, steady != digested?.facts { digested = (steady, LeaderDigest.of(steady)) }
         var facts = facts
-        facts.semiSyncReplicas = replicaCount.value(after: facts.semiSyncReplicas, at: askedAt)
-        if monitor.locked({ shared.isPrimary }) { clock.record(primaryTime: facts.time, askedAt: askedAt) }
+        facts.semiSyncReplicas = replicaCount.value(after: facts.semiSyncReplicas, at: queriedAt)
+        if monitor.locked({ shared.isPrimary }) { clock.record(primaryTime: facts.time, askedAt: queriedAt) }
         var log = log()
         clock.correct(&facts, &log)
         progress.take(facts, log: log, at: .now())
         return monitor.locked {
-            var last = shared.answer
+            var last = shared.response
             last?.facts.time = facts.time
-            shared.answer = ServerMonitor.Answer(facts: facts, askedAt: askedAt, progress: progress, hasTask: hasTask)
-            (shared.answeredAt, shared.shutdownAt) = (.now(), nil)
-            // The fence ends the readers' connections while the server still accepts writes.
+            shared.response = ServerMonitor.Answer(facts: facts, askedAt: queriedAt, progress: progress, hasTask: hasTask)
+            shared.respondedAt = .now()
+            shared.shutdownAt = nil
+            // The fence kills the sessions of these readers while the server still accepts writes.
             if !facts.isReadOnly, !facts.isOffline { shared.formerReaders = facts.readers }
-            shared.refusesSince = shared.isPrimary && (facts.isReadOnly || facts.isOffline) ? shared.refusesSince ?? askedAt : nil
+            shared.refusesWritesSince =
+                shared.isPrimary && (facts.isReadOnly || facts.isOffline) ? shared.refusesWritesSince ?? queriedAt : nil
             shared.see()
             shared.digest.own = session == nil ? nil : digested?.digest
-            // After a start of the node, the reserve is empty. Commits may wait already, and the next CREATE USER would keep a bypass out.
+            // A node that has just started has no reserved connections, so it requests a login after its first response from a primary.
+            // Commits may be blocked already, and the next CREATE USER would then block the login of a bypass.
             if scope == .all && shared.digest.needsLogin() || last == nil && facts.waitsForACK {
-                shared.isLoginAsked = true
+                shared.isLoginRequested = true
                 monitor.changed()
             }
             return facts != last?.facts || hasTask != last?.hasTask
         }
     }
 
-    // MARK: - The thread that logs in
+    // MARK: - The login thread
 
-    /// - Returns: whether the login was asked for; nil if the server is not to be asked any more.
+    /// - Returns: whether the login was requested; nil if the poller was stopped.
     private func waitForLogin(_ milliseconds: UInt64) -> Bool? {
         monitor.locked {
             let deadline = MonotonicTime.inMilliseconds(milliseconds)
-            while !shared.isLoginAsked, !shared.isStopped, monitor.wait(until: deadline) {}
-            return shared.isStopped ? nil : exchange(&shared.isLoginAsked, with: false)
+            while !shared.isLoginRequested, !shared.isStopped, monitor.wait(until: deadline) {}
+            return shared.isStopped ? nil : exchange(&shared.isLoginRequested, with: false)
         }
     }
 
+    /// Logs in at regular intervals. Each new connection replaces an outdated polling connection, goes to the ``ConnectionReserve``, or is
+    /// passed to `onLogin` and closed.
     private func checkLogins(_ login: ServerLogin) {
         var login = login
         var failures = 0
-        while let wasAsked = waitForLogin((1...2).contains(failures) ? Self.loginIntervals.retry : Self.loginIntervals.usual) {
+        while let wasRequested = waitForLogin((1...2).contains(failures) ? Self.loginIntervals.retry : Self.loginIntervals.usual) {
             let isOutdated: Bool
             (login.target, isOutdated) = monitor.locked { (shared.target, shared.isOutdated) }
-            // Without a connection, the other thread logs in all the time.
-            guard case (let connectedAt?, let last?) = monitor.locked({ (shared.connectedAt, shared.answer) }), login.isDue else {
+            // While there is no polling connection, the polling thread itself keeps logging in.
+            guard case (let connectedAt?, let last?) = monitor.locked({ (shared.connectedAt, shared.response) }), login.isDue else {
                 continue
             }
-            let askedAt = NIODeadline.now()
+            let queriedAt = NIODeadline.now()
             let log = log()
             let scope = isOutdated ? .all : scope(in: log)
-            var answer: ObservedServer?
+            var observed: ObservedServer?
             var failure: ClientError?
             var unused: MySQLConnection?
             do throws(ClientError) {
@@ -402,14 +431,15 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
                 if scope == .brief {
                     (connection, facts) = try login.connectBriefly(known: last.facts)
                 } else {
-                    // An answer from before the open connection may be from before a restart.
-                    let known = monitor.locked { shared.answeredAt > connectedAt ? shared.answer?.facts : nil }
+                    // A response that is older than the polling connection may be from before a restart of the server.
+                    let known = monitor.locked { shared.respondedAt > connectedAt ? shared.response?.facts : nil }
                     (connection, facts, _) = try login.connect(isForPolls: isOutdated, isUnattended: log.isUnattended, known: known) {}
                 }
-                answer = facts
+                observed = facts
                 if isOutdated, facts.hasFreeConnection {
                     monitor.locked {
-                        (shared.replacement, shared.isOutdated) = ((connection, facts), shared.target.url != login.target.url)
+                        shared.replacement = (connection, facts)
+                        shared.isOutdated = shared.target.url != login.target.url
                         shared.account = (facts.grants, login.roles)
                     }
                 } else if !reserve.renew(with: connection, facts, login.roles) {
@@ -419,17 +449,19 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             failures = failure == nil ? 0 : failures + 1
             monitor.locked {
                 guard shared.connectedAt == connectedAt, shared.target.hasLogin(of: login.target) else { return }
-                if answer != nil { shared.digest.loggedIn(scope, at: askedAt) }
-                if let answer, !shared.isOutdated, shared.account != (answer.grants, login.roles) {
-                    (shared.isOutdated, shared.isLoginAsked) = (true, true)
+                if observed != nil { shared.digest.loggedIn(scope, at: queriedAt) }
+                if let observed, !shared.isOutdated, shared.account != (observed.grants, login.roles) {
+                    shared.isOutdated = true
+                    shared.isLoginRequested = true
                 }
-                shared.newLogin = answer.map { ($0, askedAt, scope) }
-                // A busy server is slow or full for a moment. If the fence ends a login in the middle, TLS fails.
-                let mayPass = failure.map { $0.isTransient || $0.code == .tls && $0.badCertificate == nil } ?? false
-                shared.failure = mayPass && failures < 3 ? shared.failure : failure
+                shared.newLogin = observed.map { ($0, queriedAt, scope) }
+                // Some failures are reported only at the third time in a row: a busy server can be slow or full for a moment, and a login
+                // that the fence kills midway fails with a TLS error.
+                let mayBeTemporary = failure.map { $0.isTransient || $0.code == .tls && $0.badCertificate == nil } ?? false
+                shared.failure = mayBeTemporary && failures < 3 ? shared.failure : failure
             }
-            if wasAsked { ask() }
-            if let unused, let answer, scope == .all { onLogin(name, unused, answer) }
+            if wasRequested { ask() }
+            if let unused, let observed, scope == .all { onLogin(name, unused, observed) }
         }
     }
 }

@@ -4,9 +4,10 @@ import MySQLClient
 import MySQLWire
 import NodeBase
 
-/// The statements around a server's syncs, and the repairs after a power cut.
+/// Statements for servers that run with non-durable settings (`sync_binlog` or `innodb_flush_log_at_trx_commit` other than 1), and so can
+/// lose rows in a power failure. They make the settings durable, detect a crash, and repair GTID sets and relay logs afterwards.
 extension ServerSession {
-    /// Sets and saves ``ObservedServer/relaxedSyncVariables``, and brings the earlier commits to the disk.
+    /// Sets and persists ``ObservedServer/relaxedSyncVariables`` to 1, and flushes the earlier commits to disk.
     func startSyncing(_ names: [String]) throws(ServerTaskError) {
         if !names.isEmpty { try run("SET " + names.map { "PERSIST \($0) = 1" }.joined(separator: ", ")) }
         // Without the privilege RELOAD, the next commit does the same.
@@ -15,18 +16,18 @@ extension ServerSession {
         }
     }
 
-    // MARK: - How a run has ended
+    // MARK: - Crash detection
 
     /// An encrypted binlog file has a header of this size, which its positions do not count.
     private static let encryptionHeaderBytes: UInt64 = 512
 
-    /// Whether this run or a later one has ended without a clean shutdown.
+    /// Whether the server's run `last`, or a later run, ended without a clean shutdown. A run lasts from a start of MySQL to its exit.
     ///
-    /// Each binlog file ends with the event of a rotation or of a shutdown, unless the server has crashed. The error log would show that, too,
-    /// but not in a container, or after its rotation.
+    /// Each finished binlog file ends with a Rotate or a Stop event, unless the server crashed. The error log would show a crash too, but
+    /// it is not available in a container, or after its rotation.
     func hasCrashed(since last: ServerRun) throws(ServerTaskError) -> Bool {
         do throws(ClientError) { return try !showsShutdown(since: last) } catch {
-            // It would refuse again, as after a start without a binlog.
+            // A permanent refusal, as after a start without a binlog, leaves no way to prove a clean shutdown.
             if case .server = error.code, !error.isTransient { return true }
             throw ServerTaskError(reason: error.reason)
         }
@@ -42,15 +43,17 @@ extension ServerSession {
         let files = all[(all.firstIndex { $0.name == last.binlogFile } ?? 0)...]
         var hasShutDown = false
         for (file, next) in zip(files, files.dropFirst()) {
-            // A rotation has a position of 8 bytes, and the next file's name.
+            // The body of a Rotate event is a position of 8 bytes and the name of the next file.
             if try ends(file, with: "Rotate", bodyBytes: 8 + next.name.utf8.count) { continue }
             guard try ends(file, with: "Stop", bodyBytes: 0) else { return false }
             hasShutDown = true
         }
-        // The file with the end of the run may be purged.
+        // If all files end with a rotation, the file with the end of the run may have been purged. That proves no clean shutdown.
         return hasShutDown
     }
 
+    /// Whether the last event of a file has this type and size, with or without a checksum.
+    ///
     /// - Parameter type: as SHOW BINLOG EVENTS prints it.
     private func ends(_ file: (name: String, size: UInt64), with type: String, bodyBytes: Int) throws(ClientError) -> Bool {
         for checksumBytes in [4, 0] {
@@ -77,26 +80,26 @@ extension ServerSession {
 
     // MARK: - Repairs
 
-    /// Gives the server these GTIDs without their transactions. It then neither asks for them nor uses them for others. MySQL refuses if the
-    /// server has one of them.
+    /// Adds GTIDs to the server's `gtid_purged`. The server then neither requests their transactions nor assigns these GTIDs to new ones.
+    /// MySQL refuses if the server already has one of them.
     func skip(_ gtids: GTIDSet) throws(ServerTaskError) { try run("SET GLOBAL gtid_purged = \(SQLText.quoted("+\(gtids)"))") }
 
-    /// Lets a suspect server go on without the transactions whose GTIDs it has lost from the middle of its set. If it commits in order, it has
-    /// run them, and they have changed nothing.
+    /// Lets a suspect server replicate again after a crash has left gaps in its `gtid_executed`, by skipping the missing GTIDs. If the
+    /// server commits in order, it has applied these transactions, and they changed nothing.
     ///
     /// - Parameter required: the transactions that every server must get.
-    func skipHoles(in required: GTIDSet) throws(ServerTaskError) {
+    func skipHoles(in required: GTIDSet) throws(ServerTaskError) {  // RENAME skipHoles=skipGaps
         let channel = try defaultChannel()
-        // The nodes refuse a replica with holes. Those of a connected one are the work of its parallel appliers.
+        // The nodes refuse a replica that has gaps. So if the replica is connected, its gaps come from parallel appliers, and will close.
         guard !channel.isConnected else { return }
-        if case let holes = required.holes(in: try gtidSet("gtid_executed")), !holes.isEmpty {
+        if case let gaps = required.holes(in: try gtidSet("gtid_executed")), !gaps.isEmpty {
             let order = try run("SELECT @@binlog_order_commits AND (@@replica_preserve_commit_order OR @@replica_parallel_workers < 2)")
             guard order.text(row: 0, column: 0) == "1" else {
                 throw ServerTaskError(
-                    reason: "it does not preserve commit order, so it may be missing the rows of \(holes.brief). "
-                        + "To continue without them, run on it: SET GLOBAL gtid_purged = '+\(holes)'")
+                    reason: "it does not preserve commit order, so it may be missing the rows of \(gaps.brief). "
+                        + "To continue without them, run on it: SET GLOBAL gtid_purged = '+\(gaps)'")
             }
-            try skip(holes)
+            try skip(gaps)
         }
         if !channel.isReceiving, channel.receiverErrorCode == Self.refusedBySource { try run("START REPLICA IO_THREAD") }
     }
@@ -104,7 +107,7 @@ extension ServerSession {
     /// ER_SERVER_SOURCE_FATAL_ERROR_READING_BINLOG: the source has sent error 1236.
     private static let refusedBySource = ErrorCode(rawValue: 13114)
 
-    /// Deletes the relay log, and starts replication. The server asks again for all that it has not applied.
+    /// Deletes the relay log, and starts replication. The server fetches again all transactions that it has not applied.
     func refetchRelayLog() throws(ServerTaskError) {
         let change = "CHANGE REPLICATION SOURCE TO"
         // A change while both threads are stopped deletes the relay log. Unlike RESET REPLICA, it needs no RELOAD, and keeps the delay.

@@ -3,15 +3,16 @@ import Logging
 import MySQLClient
 import MySQLWire
 
-/// Kills the sessions that keep a chosen server from becoming the primary.
+/// Kills the sessions, such as backups and reports, whose locks keep the server chosen in a failover from becoming the primary. It kills as
+/// few as possible; see "A blocked candidate" in docs/reference/failover-rules.md.
 extension ServerSession {
     /// The sessions that may block the server, from the fewest to all.
     private enum Suspects: CaseIterable {
-        /// Those that performance_schema shows.
+        /// The sessions that performance_schema shows as holders of the lock.
         case holders
-        /// Those that run a long statement or have a transaction.
+        /// The sessions that run a long statement or have an open transaction.
         case active
-        /// An idle session can hold LOCK TABLES or a global read lock, too.
+        /// All clients, because an idle session can hold LOCK TABLES or a global read lock, too.
         case clients
     }
 
@@ -22,14 +23,15 @@ extension ServerSession {
         """
     /// A statement that is younger than this, in seconds, cannot have caused the stall.
     private static let longSeconds: UInt64 = 2
-    /// How often the server is checked after a kill. InnoDB renews its list of transactions only after 100 ms without a query.
+    /// How often the server is checked after a kill, and the pause before each check. InnoDB refreshes `innodb_trx` only after 100 ms
+    /// without a query.
     private static let checks: (count: Int, milliseconds: UInt64) = (3, 150)
     /// ER_RPL_CANT_STOP_REPLICA_WHILE_LOCKED_BACKUP.
     private static let lockedForBackup = ErrorCode(rawValue: 3857)
 
-    /// Kills the sessions of a backup, and those for whose lock or flush the applier waits. If that has no effect, the holder is hidden, so it
-    /// kills more sessions. It kills none for an applier that is only busy.
-    func endLocks() throws(ServerTaskError) {
+    /// Kills the sessions of a backup, and then the sessions whose lock or flush blocks the applier. If the server stays blocked, the
+    /// holder is hidden, so the next group of ``Suspects`` is killed. No session is killed for an applier that is only busy.
+    func endLocks() throws(ServerTaskError) {  // RENAME endLocks=killLockHolders
         do throws(ClientError) {
             let executed = try connection.query("SELECT @@GLOBAL.gtid_executed").rows
             var killed = kill(try connection.sessionIDs(Self.backups).union(WaitingFlush.sessions(at: connection)))
@@ -43,8 +45,9 @@ extension ServerSession {
         } catch { throw ServerTaskError(reason: error.reason) }
     }
 
-    /// Like ``endReplication()``, but kills all clients if one of them holds a backup lock. Its session is idle and has no transaction.
-    func endBackupAndReplication() throws(ServerTaskError) {
+    /// Like ``stopReplication()``, but kills all clients if a backup lock makes MySQL refuse STOP REPLICA. The holder's session is idle and
+    /// has no transaction, so it looks like any other client.
+    func endBackupAndReplication() throws(ServerTaskError) {  // RENAME endBackupAndReplication=killBackupAndStopReplication
         do throws(ServerTaskError) { return try endReplication() } catch {
             guard error.refusal == Self.lockedForBackup else { throw error }
         }
@@ -55,9 +58,11 @@ extension ServerSession {
         try endReplication()
     }
 
-    /// The last of some checks if all of them show a lock or a flush; nil otherwise, or if the server has applied a transaction.
+    /// Checks several times whether the server is blocked by a lock or a flush.
     ///
-    /// - Parameter executed: the answer with `gtid_executed` from before the first kill.
+    /// - Parameter executed: the rows with `gtid_executed` from before the first kill.
+    /// - Returns: the sessions and lock holders at the last check; nil if any check found no block, or the server has applied a
+    ///   transaction.
     private func lastingBlock(after executed: [[[UInt8]?]], checks: Int) throws(ClientError) -> (SessionList, holders: Set<UInt32>)? {
         var block: (SessionList, holders: Set<UInt32>)?
         for _ in 0..<checks {

@@ -3,7 +3,8 @@ import LogFormat
 import MySQLClient
 import MySQLWire
 
-/// Changes of a replica's source.
+/// Statements that change a server's default replication channel: its source, its password and its TLS options. Tasks and operator requests
+/// use them to keep registered servers replicating from the Kingbus nodes.
 extension ServerSession {
     /// How long a replica may need to connect to a new source.
     private static let connectTime = Duration.seconds(4)
@@ -11,15 +12,15 @@ extension ServerSession {
 
     /// Sends statements at once, so that a refused one cannot leave replication stopped. They may contain a password.
     ///
-    /// - Throws: the first refusal. The later statements have run then, too.
+    /// - Throws: the first refusal. The later statements have run nevertheless.
     func runTogether(_ statements: [String]) throws(ServerTaskError) {
         guard !statements.isEmpty else { return }
         var batch = StatementBatch()
         for sql in statements { batch.append(Array(sql.utf8).span.bytes) }
         var failure: ServerTaskError?
         do throws(ClientError) {
-            try connection.run(batch) { index, answer in
-                guard failure == nil, case .refused(let packet) = answer else { return }
+            try connection.run(batch) { index, response in
+                guard failure == nil, case .refused(let packet) = response else { return }
                 let error = ClientError(.server(packet.code), at: connection.endpoint, packet.message)
                 failure = ServerTaskError(ToolError(error), refusal: packet.code)
                 failure?.reason = error.failure(of: statements[index])
@@ -34,13 +35,15 @@ extension ServerSession {
         try waitUntilConnected()
     }
 
+    /// Waits until the receiver is connected. It throws if the receiver stops, is refused, or does not connect in time.
+    ///
     /// - Parameter endsAtTLSError: whether to give up at the first node with which TLS fails.
     func waitUntilConnected(endsAtTLSError: Bool = false) throws(ServerTaskError) {
         let end = ContinuousClock.now + Self.connectTime
         var wasConnected = false
         while true {
             let channel = try defaultChannel()
-            // One look is not enough: the source may still refuse to send what the replica asks for.
+            // One check is not enough: after the login, the source may still refuse to send the transactions that the replica requests.
             if channel.isConnected, wasConnected { return }
             wasConnected = channel.isConnected
             guard wasConnected || .now < end && channel.isReceiving && !channel.isRefused && !(endsAtTLSError && channel.hasTLSError),
@@ -52,9 +55,10 @@ extension ServerSession {
         }
     }
 
-    /// Gives a server the nodes as its source if it has none. The first primary needs one only when it has been replaced.
+    /// Configures the nodes as the server's source if it has no source, or only the unused ``NodeLogin/staleSource``. The cluster's first
+    /// primary needs a source only after it has been replaced.
     ///
-    /// - Returns: false if it has one.
+    /// - Returns: false if the server already has a source.
     @discardableResult
     func createChannel(_ login: NodeLogin?) throws(ServerTaskError) -> Bool {
         let channel = try defaultChannel()
@@ -66,7 +70,8 @@ extension ServerSession {
         return true
     }
 
-    /// Gives a former primary what has changed while it did not replicate: the password, the nodes, and TLS.
+    /// Updates the channel of a former primary with what may have changed while it did not replicate: the password, the list of nodes, and
+    /// TLS.
     func updateUnconnectedChannel(_ login: NodeLogin?) throws(ServerTaskError) {
         let channel = try defaultChannel()
         guard let login, !channel.isReceiving || channel.isRefused, !channel.source.host.isEmpty else { return }
@@ -75,7 +80,8 @@ extension ServerSession {
         try changeReceiver(update.options + password, after: update.list, starts: channel.isReceiving)
     }
 
-    /// Gives a replica the present password, if it logs in as ``ClusterSettings/serverUser``. One that a person has stopped stays so.
+    /// Gives a replica the current password, if it logs in as ``ClusterSettings/serverUser``. A receiver that an operator has stopped stays
+    /// stopped.
     func renew(_ login: NodeLogin?) throws(ServerTaskError) {
         let channel = try defaultChannel()
         guard channel.user == ClusterSettings.serverUser else { return }
@@ -83,7 +89,7 @@ extension ServerSession {
         try changeReceiver([login.passwordOption], starts: channel.isReceiving || channel.isRefused)
     }
 
-    /// If the replica cannot connect afterwards, it gets its former TLS back.
+    /// Applies an update to the channel. If the replica cannot connect with new TLS options, the previous options are restored.
     func perform(_ update: ChannelUpdate) throws(ServerTaskError) {
         let channel = try defaultChannel()
         let isReceiving = channel.isReceiving || channel.isRefused
@@ -95,19 +101,20 @@ extension ServerSession {
         }
     }
 
-    /// Lets a replica without a CA check the nodes, if it can read theirs. Only a connection shows that.
+    /// Makes a replica that uses TLS without a CA verify the nodes' certificates. Only a connection shows whether the replica can read the
+    /// CA file, so the previous options are restored if it cannot connect.
     ///
-    /// - Parameter authority: see ``NodeLogin/authority``.
-    func tryToVerifyNodes(with authority: String?) throws(ServerTaskError) {
-        guard let authority, case let present = try defaultChannel().tls, present.isOn, !present.link.isVerified else { return }
-        let verifying = present.raised(to: LinkTLS(mode: .verifyIdentity, authority: authority))
+    /// - Parameter caFile: see ``NodeLogin/caFile``.
+    func tryToVerifyNodes(with caFile: String?) throws(ServerTaskError) {
+        guard let caFile, case let present = try defaultChannel().tls, present.isOn, !present.link.isVerified else { return }
+        let verifying = present.raised(to: LinkTLS(mode: .verifyIdentity, authority: caFile))
         try changeReceiver(verifying.options(replacing: present), starts: true)
         do throws(ServerTaskError) { try waitUntilConnected(endsAtTLSError: true) } catch {
             try changeReceiver(present.options(replacing: verifying), starts: true)
         }
     }
 
-    /// Changes options of the receiver, while the applier goes on.
+    /// Changes options of the receiver, while the applier keeps running.
     ///
     /// - Parameter options: without `SOURCE_`.
     private func changeReceiver(_ options: [String], after statements: [String] = [], starts: Bool) throws(ServerTaskError) {

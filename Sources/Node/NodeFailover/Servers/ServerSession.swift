@@ -4,15 +4,20 @@ import MySQLClient
 import MySQLWire
 import NodeBase
 
-/// A connection to a server for one ``ServerTask``. Every statement has a deadline. Statements that change the server need the ``TaskLock``.
+/// A connection to a MySQL server for one ``ServerTask`` or one operator request, with the statements that promote, repair and rejoin
+/// servers.
+///
+/// The leader uses it on a worker thread: every call blocks, and every statement has a timeout. A session that changes the server first
+/// acquires the ``TaskLock``, so that a former leader's delayed statements cannot interfere.
 struct ServerSession {
-    /// How long one task commits empty transactions, or waits for a replica. The server's next task continues.
+    /// How long one task injects empty transactions, waits for a replica to catch up, or waits for it to recover lost transactions. The
+    /// server's next task continues the work.
     private static let timeout = (empties: Duration.seconds(2), replicaSeconds: 0.3, lostSeconds: 3.0)
 
-    /// How long a task tries to get the spare connection of a full server, or the ``TaskLock``.
+    /// How long a task retries its login while the server is at `max_connections`, and how long it tries to get the ``TaskLock``.
     private static let maxWait = Duration.seconds(3)
     private static let pollMilliseconds: UInt64 = 50
-    private static let answerMilliseconds: UInt64 = 10_000
+    private static let statementMilliseconds: UInt64 = 10_000
 
     private let session: MySQLSession
     let target: ServerTarget
@@ -20,18 +25,19 @@ struct ServerSession {
     var connection: MySQLConnection { session.connection }
     var stopper: Stopper { target.tools.stopper }
 
-    /// - Parameter connection: it has a standard session at the target.
+    /// - Parameter connection: an open connection to the target, with the standard session settings.
     init(_ connection: MySQLConnection, to target: ServerTarget) {
         session = MySQLSession(connection, mapError: Self.error)
         self.target = target
-        connection.answerTimeoutMilliseconds = Self.answerMilliseconds
+        connection.answerTimeoutMilliseconds = Self.statementMilliseconds
         stopper.watch(connection)
     }
 
+    /// Logs in, and checks that the expected server responds.
     init(at target: ServerTarget) throws(ServerTaskError) {
         var options = MySQLConnection.Options()
         options.connectTimeoutMilliseconds = 3000
-        options.answerTimeoutMilliseconds = Self.answerMilliseconds
+        options.answerTimeoutMilliseconds = Self.statementMilliseconds
         options.programName = "kingbus-node"
         let stopper = target.tools.stopper
         options.stopper = stopper
@@ -45,7 +51,7 @@ struct ServerSession {
                 session = MySQLSession(connection, mapError: Self.error)
                 return
             } catch {
-                // A node that asks a full server about its state has the spare connection for a moment.
+                // A full server has one extra connection for administrators, and another node's poll may be using it for a moment.
                 guard error.code == .refused(.tooManyConnections), .now < end, stopper.pause(milliseconds: Self.pollMilliseconds) else {
                     throw ServerTaskError(reason: error.reason)
                 }
@@ -53,22 +59,23 @@ struct ServerSession {
         }
     }
 
-    /// Logs in, and calls ``takeLock()``.
+    /// Logs in, and acquires the ``TaskLock``.
     init(changing target: ServerTarget) throws(ServerTaskError) {
         try self.init(at: target)
         try takeLock()
     }
 
-    /// Takes the ``TaskLock``. A session that holds it is ended.
+    /// Acquires the ``TaskLock``, and kills any session that holds it.
     ///
-    /// - Throws: an error that ``ServerTaskError/isOutdated`` if ``ServerTarget/isCurrent`` is false, or a bypass has marked the server since
-    ///   the decision.
-    func takeLock() throws(ServerTaskError) {
+    /// - Throws: an error with ``ServerTaskError/isOutdated`` if ``ServerTarget/isCurrent`` is false, or if a bypass has marked the server
+    ///   since the task was decided.
+    func takeLock() throws(ServerTaskError) {  // RENAME takeLock=acquireLock
         let end = ContinuousClock.now + Self.maxWait
         var seconds = 0
         while true {
             let holder = try run(TaskLock.take(within: seconds)).text(row: 0, column: 0)
-            // The holder was there before this confirmation, so it does not belong to a later leader.
+            // Confirm the leadership after reading the holder. The holder is then older than the confirmation, so it cannot be the session
+            // of a later leader, and may be killed.
             try target.confirm()
             if holder == "0" { break }
             guard .now < end else { throw ServerTaskError(reason: "session \(holder ?? "") of an earlier Kingbus task is still running") }
@@ -94,10 +101,10 @@ struct ServerSession {
         return value
     }
 
-    /// The server notices a closed connection only later, and the next answer would still show a holder.
+    /// Closing the connection is not enough: the server notices that only later, and the next poll would still see a holder of the lock.
     func releaseLock() { _ = try? connection.query(TaskLock.release) }
 
-    /// The session's number at the server.
+    /// The session's id, as in SHOW PROCESSLIST.
     var id: UInt32 { connection.connectionID }
 
     @discardableResult
@@ -110,7 +117,7 @@ struct ServerSession {
         do { return try session.gtids("@@GLOBAL.\(variable)") } catch { throw ServerTaskError(error) }
     }
 
-    /// The reason begins with the statement, which is cut because GTID sets can be long.
+    /// Prefixes the error with its statement, truncated because GTID sets can be long.
     private static func error(_ error: ClientError, in statement: String?) -> ToolError {
         var error = error
         if let statement { error.reason = "\(TerminalText.escaped(statement, upTo: 80)): \(error.reason)" }
@@ -119,9 +126,9 @@ struct ServerSession {
 
     func kill(_ id: String) { _ = try? connection.query("KILL \(id)") }
 
-    /// A function that gives a variable of semi-synchronous replication the name that the server's plugin has for it.
+    /// Returns a function that translates the name of a semi-sync variable for the server's plugin, which may use the old `master` names.
     ///
-    /// It looks up no privileges, because it is needed while a CREATE USER waits for its ACK.
+    /// The query needs no privilege check, so it also works while a CREATE USER waits for its ACK.
     func semiSyncNames() throws(ServerTaskError) -> (String) -> String {
         do throws(ClientError) { try connection.query("SELECT @@GLOBAL.\(Requirement.semiSyncSwitch)") } catch {
             guard error.code == .server(.unknownSystemVariable) else { throw ServerTaskError(reason: error.reason) }
@@ -130,7 +137,7 @@ struct ServerSession {
         return { $0 }
     }
 
-    /// Whether semi-synchronous replication is switched on; nil if the server has no plugin for it, which the priority 0 allows.
+    /// Whether semi-sync is enabled; nil if the server has no semi-sync plugin, which is allowed with priority 0.
     func waitsForACK() throws(ServerTaskError) -> Bool? {
         let name = try semiSyncNames()(Requirement.semiSyncSwitch)
         do throws(ClientError) { return try connection.query("SELECT @@GLOBAL.\(name)").text(row: 0, column: 0) == "1" } catch {
@@ -141,21 +148,25 @@ struct ServerSession {
 
     // MARK: - The primary
 
-    func open() throws(ServerTaskError) {
+    /// Makes the primary writable, with commits that wait for the cluster's ACK.
+    func open() throws(ServerTaskError) {  // RENAME open=makeWritable
         let name = try semiSyncNames()
         try run("SET \(Self.waiting(name))")
         try secureStart()
-        // Only this needs CONNECTION_ADMIN. A primary must return from a restart also if that was revoked.
+        // Only offline_mode needs CONNECTION_ADMIN. It is set only if necessary, so that a restarted primary becomes writable even if that
+        // privilege was revoked.
         if try run("SELECT @@GLOBAL.offline_mode").text(row: 0, column: 0) != "0" { try run("SET GLOBAL offline_mode = OFF") }
-        // Use one statement. If the leader died between two, the server would look as if a person had made it read-only.
+        // Set both in one statement. If the leader died between two, the server would be read-only with semi-sync enabled. That looks like
+        // an operator's decision, so the next leader would not make it writable.
         try run("SET GLOBAL \(name(Requirement.semiSyncSwitch)) = ON, GLOBAL read_only = OFF")
     }
 
-    func openWithoutWaiting() throws(ServerTaskError) {
+    /// Makes a primary that has restarted during a bypass writable, with semi-sync disabled.
+    func openWithoutWaiting() throws(ServerTaskError) {  // RENAME openWithoutWaiting=makeWritableWithoutWaiting
         try run("SET GLOBAL \(try semiSyncNames()(Requirement.semiSyncSwitch)) = OFF, GLOBAL read_only = OFF")
     }
 
-    /// If this fails, MySQL may have set `read_only` already. A primary is opened again when the change is given up.
+    /// Sets `super_read_only`. After a failure, `read_only` may be on already; an aborted switchover makes the primary writable again.
     func makeReadOnly() throws(ServerTaskError) {
         try run("SET SESSION lock_wait_timeout = 3")
         do throws(ServerTaskError) { try run("SET GLOBAL super_read_only = ON") } catch {
@@ -163,66 +174,75 @@ struct ServerSession {
         }
     }
 
+    /// Restores the primary's semi-sync settings after somebody has weakened them, or after a bypass.
     func restoreWaiting() throws(ServerTaskError) {
         let name = try semiSyncNames()
-        // It may have restarted since its last answer. With the switch on, it would look as if a person had made it read-only, and stay closed.
+        // The server may have restarted since its last poll, and be read-only now. Semi-sync must then stay off: a read-only primary with
+        // semi-sync enabled looks like an operator's decision, and Kingbus would never make it writable.
         let isReadOnly = try run("SELECT @@GLOBAL.read_only").text(row: 0, column: 0) == "1"
         let source = isReadOnly ? try run(ObservedServer.savedSwitch(name(Requirement.semiSyncSwitch))) : nil
         let hasRestarted = source?.text(row: 0, column: 0) == "1"
         try run("SET \(Self.waiting(name))" + (hasRestarted ? "" : ", GLOBAL \(name(Requirement.semiSyncSwitch)) = ON"))
     }
 
+    /// Persists the primary's startup settings again, as after a RESET PERSIST.
     func restorePrimary() throws(ServerTaskError) {
-        // If the switch still came from the server's start, a primary that a person makes read-only would look as if it had restarted.
+        // Assigning the variable to itself marks it as set at runtime. Kingbus detects a restart by the absence of that mark, so without
+        // it, a primary that an operator makes read-only would seem to have restarted.
         let name = try semiSyncNames()(Requirement.semiSyncSwitch)
         try run("SET GLOBAL \(name) = @@GLOBAL.\(name)")
         try secureStart()
     }
 
-    /// The assignments with which a commit waits for the cluster however long that takes.
-    static func waiting(_ name: (String) -> String) -> String {
+    /// The assignments for SET that make a commit wait for the cluster's ACK without a timeout.
+    static func waiting(_ name: (String) -> String) -> String {  // RENAME waiting=semiSyncAssignments
         Requirement.semiSyncSettings.map { "GLOBAL \(name($0.name)) = \($0.value)" }.joined(separator: ", ")
     }
 
-    /// Makes the server start read-only and without replication. By then another server may be the primary, and this one may have lost its last
-    /// transactions.
-    func secureStart() throws(ServerTaskError) {
-        // The server also keeps the time of these statements, which shows since when it may have had clients; see ObservedServer.hasReportedWithoutACK.
+    /// Makes the server start read-only, without replication and without semi-sync. At its next start, another server may be the primary,
+    /// and this server may have lost its last transactions in a crash.
+    func secureStart() throws(ServerTaskError) {  // RENAME secureStart=persistSafeStartup
+        // MySQL records the time of these statements. `ObservedServer.hasReportedWithoutACK` uses it as the time since when the server may
+        // have had clients.
         for statement in Requirement.readOnlyStart { try run(statement) }
-        // Otherwise it would replicate later transactions before it gets back its lost ones.
+        // Otherwise the server would replicate later transactions before it has recovered its lost ones.
         try run("SET PERSIST_ONLY skip_replica_start = ON")
-        // As a replica it would wait for ACKs that nobody sends.
+        // As a replica, the server would wait for ACKs that nobody sends.
         try run("SET PERSIST_ONLY \(semiSyncNames()(Requirement.semiSyncSwitch)) = OFF")
     }
 
-    /// Saves the settings of the next primary now, because a server that cannot save them must not become the primary. After this, only variables in
-    /// memory have to change.
-    func endReplication() throws(ServerTaskError) {
+    /// Stops replication on the server that is chosen as the next primary. The startup settings are persisted now, because a server that
+    /// cannot persist them must not be promoted. After this, the promotion only changes variables in memory.
+    func endReplication() throws(ServerTaskError) {  // RENAME endReplication=stopReplication
         try run("STOP REPLICA")
         try secureStart()
-        try beginBinlogFile()
+        try rotateLargeBinlog()
     }
 
-    /// A shorter binlog file is scanned sooner than a new one is made.
+    /// Scanning a binlog file of up to this size is faster than rotating it.
     private static let maxScannedBytes: UInt64 = 4 << 20
 
-    /// Before MySQL serves the first dump, it scans the current binlog file, and no commit ends meanwhile. A new file makes no GTID.
-    private func beginBinlogFile() throws(ServerTaskError) {
-        // FLUSH would hang behind a commit that waits for an ACK, and so would SHOW behind a FLUSH.
+    /// Rotates a large binlog file. MySQL scans the current file before it serves the leader's first binlog dump, and commits wait during
+    /// the scan. The rotation creates no GTID.
+    private func rotateLargeBinlog() throws(ServerTaskError) {
+        // A commit that waits for an ACK would block FLUSH, and a blocked FLUSH would block SHOW.
         guard try run("SELECT @@GLOBAL.super_read_only").text(row: 0, column: 0) == "1", try waitsForACK() != true else { return }
         let status = try run(ReplicationWords(of: ServerVersion(parsing: connection.serverVersion)).showBinlogStatus)
         guard status.text(row: 0, column: "Position").flatMap({ UInt64($0) }) ?? 0 > Self.maxScannedBytes else { return }
-        // If this fails, as without the privilege RELOAD, the change only takes longer.
+        // If this fails, for example without the RELOAD privilege, the promotion only takes longer.
         _ = try? connection.query("FLUSH BINARY LOGS")
     }
 
-    /// Several tasks may do this at one primary, so it needs no ``TaskLock``, but only ``ServerTarget/confirm()`` after the login. Before a former
-    /// primary replicates, the ``Fence`` ends all its sessions.
+    /// Injects an empty transaction on the primary for each GTID. It returns early when `time` is over, and the caller repeats it.
+    ///
+    /// Several tasks may do this at once, so it needs no ``TaskLock``, only ``ServerTarget/confirm()`` after the login. If the primary is
+    /// replaced meanwhile, the ``Fence`` kills this session before the server replicates.
     func cover(_ gtids: GTIDSet, within time: Duration = timeout.empties) throws(ServerTaskError) {
         let end = ContinuousClock.now + time
         let failure = "failed to inject empty transactions"
         var batch = StatementBatch()
-        // Each commit waits for the cluster, which can be far away. So a batch has only as many as the last one has done in a quarter of a second.
+        // Each commit waits for the cluster, which can be far away. So the size of a batch follows the speed of the previous batch, and
+        // aims at a quarter of a second.
         var count = 0
         var maxCount = 1
         for entry in gtids.entries {
@@ -251,8 +271,8 @@ struct ServerSession {
     private func run(_ batch: inout StatementBatch, failure: String, allowing allowed: ErrorCode? = nil) throws(ServerTaskError) {
         var refusal: ErrorPacket?
         do throws(ClientError) {
-            try connection.run(batch) { _, answer in
-                if refusal == nil, case .refused(let packet) = answer, packet.code != allowed { refusal = packet }
+            try connection.run(batch) { _, response in
+                if refusal == nil, case .refused(let packet) = response, packet.code != allowed { refusal = packet }
             }
         } catch { throw ServerTaskError(reason: "\(failure): \(error.reason)") }
         batch.removeAll(keeping: 0)
@@ -263,10 +283,10 @@ struct ServerSession {
 
     // MARK: - A former primary
 
-    /// Ends all other connections, also those of administrators and replicas. Their clients get no further answer.
+    /// Kills all other client sessions, including those of administrators and replicas. Their clients get no further response.
     ///
     /// - Parameter spared: the ids of sessions that stay.
-    func endOthers(besides spared: [UInt32] = []) throws(ServerTaskError) {
+    func endOthers(besides spared: [UInt32] = []) throws(ServerTaskError) {  // RENAME endOthers=killOtherSessions
         var batch = StatementBatch()
         for other in SessionList(try run("SHOW PROCESSLIST"), ownID: id).clients where !spared.contains(other.id) {
             batch.append(Array("KILL \(other.id)".utf8).span.bytes)
@@ -276,10 +296,10 @@ struct ServerSession {
 
     // MARK: - A replica
 
-    /// Lets a server of Debian's package start with `read_only` instead of `super_read_only`. An update of the package changes an account at
-    /// its start, and waits forever if that is refused. ``restoreReplica()`` takes this back.
+    /// Lets a server from Debian's package start with `read_only` instead of `super_read_only`. A package upgrade changes an account when
+    /// the server starts, and waits forever if that is refused. ``restoreReplica()`` reverts this.
     ///
-    /// - Returns: false if it is not such a server.
+    /// - Returns: false if the server does not have the package's account.
     func allowPackageUpdate() throws(ServerTaskError) -> Bool {
         let account = try? connection.query("SELECT 1 FROM mysql.user WHERE User = '\(StatementHead.packageUser)'")
         guard account?.rows.isEmpty == false else { return false }
@@ -288,18 +308,20 @@ struct ServerSession {
         return true
     }
 
+    /// Makes a replica start with `super_read_only`, and disables semi-sync on it, because nobody acknowledges a replica's commits.
     func restoreReplica() throws(ServerTaskError) {
         let saved = try? connection.query(
             "SELECT 1 FROM performance_schema.persisted_variables WHERE VARIABLE_NAME = 'read_only' AND VARIABLE_VALUE = 'ON'")
         if saved?.rows.isEmpty == false { try makeReadOnly() }
         for statement in Requirement.readOnlyStart { try run(statement) }
         let name = try semiSyncNames()(Requirement.semiSyncSwitch)
-        // With the priority 0, a server may have neither plugin.
+        // A server with priority 0 may have no semi-sync plugin, so this query may fail.
         guard (try? connection.query("SELECT @@GLOBAL.\(name) AND @@GLOBAL.read_only"))?.text(row: 0, column: 0) == "1" else { return }
         try run("SET PERSIST \(name) = OFF")
     }
 
-    /// The statements are sent together. If this node stopped between them, the replica would look as if a person had stopped it.
+    /// Points the replica's receiver at a node, and starts replication. The statements are sent together: if this node stopped between
+    /// them, the replica would look as if an operator had stopped it.
     func receive(from address: HostPort, _ login: NodeLogin?) throws(ServerTaskError) {
         var source = "SOURCE_HOST = \(SQLText.quoted(address.host)), SOURCE_PORT = \(address.port)"
         if let login, try defaultChannel().user == ClusterSettings.serverUser { source += ", SOURCE_\(login.passwordOption)" }
@@ -311,29 +333,33 @@ struct ServerSession {
         try run(&batch, failure: "failed to change its replication source to \(address)")
     }
 
+    /// Starts replication on a rejoining server, and lets clients connect once it has applied `required`. It throws while the server is
+    /// still catching up, and the task is repeated.
+    ///
     /// - Parameters:
     ///   - lost: transactions that the server committed itself and no longer has.
-    ///   - authority: see ``tryToVerifyNodes(with:)``.
-    func replicate(until required: GTIDSet, recovering lost: GTIDSet, trying authority: String?) throws(ServerTaskError) {
+    ///   - caFile: see ``tryToVerifyNodes(with:)``.
+    func replicate(until required: GTIDSet, recovering lost: GTIDSet, trying caFile: String?) throws(ServerTaskError) {
         // Until it has caught up, clients would read old data from it.
         try run("SET GLOBAL offline_mode = ON")
         try removeUndoProgress()
         if !lost.isEmpty { try recoverLostTransactions(lost) }
         try run("RESET PERSIST IF EXISTS skip_replica_start")
-        // A needless start would wait for a person's STOP REPLICA, and come before the statement that corrects the password.
+        // Start only if necessary. If an operator is correcting the password, a needless START REPLICA would wait for the operator's STOP
+        // REPLICA, and then run before the statement with the new password.
         let channel = try defaultChannel()
         if !channel.isReceiving || !channel.isApplying { try startReplication() }
-        try tryToVerifyNodes(with: authority)
+        try tryToVerifyNodes(with: caFile)
         try wait(
             for: required, seconds: Self.timeout.replicaSeconds, "it is still catching up; clients can connect once it has caught up")
         try run("SET GLOBAL offline_mode = OFF")
     }
 
-    /// The server's place in its relay log is invalid.
+    /// The error of START REPLICA if the server's position in its relay log is invalid.
     private static let relayLogIsLost = ErrorCode(rawValue: 1872)
 
-    /// A former primary may have lost its relay log in a power cut, or if it has stopped during its RESET REPLICA. It had applied all that
-    /// was in it when it became the primary.
+    /// Starts replication, and discards a damaged relay log. A former primary may have lost its relay log in a power failure, or by
+    /// stopping during RESET REPLICA. Discarding it is safe, because the server had applied all of it before its promotion.
     private func startReplication() throws(ServerTaskError) {
         if try defaultChannel().hasTornRelayLog { return try refetchRelayLog() }
         let refusal: ErrorPacket?
@@ -343,8 +369,9 @@ struct ServerSession {
         try run("START REPLICA")
     }
 
-    /// MySQL ignores events with its own `server_id`, so the server has a temporary one until it has these transactions. If the node dies before it
-    /// restores the old one, the server keeps the temporary one until its next start. This does no harm.
+    /// Replicates the server's own transactions back from the cluster after it has lost them in a crash. MySQL ignores events with its own
+    /// `server_id`, so the server gets a temporary one. If the node dies before it restores the old id, the server keeps the temporary id
+    /// until its next start, which does no harm.
     private func recoverLostTransactions(_ lost: GTIDSet) throws(ServerTaskError) {
         let serverID = try run("SELECT @@GLOBAL.server_id").text(row: 0, column: 0) ?? ""
         try run("STOP REPLICA")
@@ -368,25 +395,25 @@ struct ServerSession {
         throw ServerTaskError(reason: error.isEmpty ? reason : "its replication failed: \(error)")
     }
 
-    /// A channel that does not run if there is none.
+    /// The default replication channel, or an empty, stopped one if the server has none.
     func defaultChannel() throws(ServerTaskError) -> ReplicationChannel {
         ReplicationChannel.all(in: try run("SHOW REPLICA STATUS")).first { $0.name.isEmpty } ?? ReplicationChannel()
     }
 }
 
 extension ServerTarget {
-    /// - Throws: an error that ``ServerTaskError/isOutdated`` if ``isCurrent`` is false.
+    /// - Throws: an error with ``ServerTaskError/isOutdated`` if ``isCurrent`` is false.
     func confirm() throws(ServerTaskError) {
         guard isCurrent() else { throw ServerTaskError(reason: "the leader or the primary has changed in the meantime", isOutdated: true) }
     }
 
-    /// A name, or its last known address, may lead to another server than the one that was asked about its state.
+    /// Checks the `server_uuid`. A host name, or its last known address, may now lead to another server than the one that was polled.
     func checkIdentity(of connection: MySQLConnection) throws(ClientError) {
         let found = try connection.query("SELECT @@GLOBAL.server_uuid").text(row: 0, column: 0) ?? ""
         try checkIdentity(found, at: connection.endpoint)
     }
 
-    /// - Parameter found: the `server_uuid` of the server that has answered.
+    /// - Parameter found: the `server_uuid` of the server that has responded.
     func checkIdentity(_ found: String, at endpoint: String) throws(ClientError) {
         guard serverUUID.isEmpty || found == serverUUID else {
             throw ClientError(.unreachable, at: endpoint, "a different server responds at this address (server_uuid \(found))")

@@ -2,12 +2,13 @@ import Common
 import LogFormat
 import MySQLWire
 
-/// Why a task was not carried out.
+/// Why a ``ServerTask`` or another use of a ``ServerSession`` failed. The leader decides from the flags whether to retry the task or to
+/// hold the server.
 struct ServerTaskError: Error, Hashable, Sendable {
     var reason: String
-    /// Whether trying again is useless before a person has done something.
-    var needsPerson = false
-    /// What is stored with the server if it needs a person.
+    /// Whether a retry is useless until an operator has acted.
+    var needsPerson = false  // RENAME needsPerson=needsOperator
+    /// The cause that is stored with the server if it is held for an operator.
     var holdCause = RegisteredServer.HoldCause.other
     /// Whether the leader or the epoch has changed since the task was decided. That is not a fault of the server.
     var isOutdated = false

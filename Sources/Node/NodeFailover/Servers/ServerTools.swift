@@ -1,14 +1,14 @@
 import Logging
 import MySQLClient
 
-/// The tools that tasks at servers need.
+/// What every ``ServerTask`` needs from the node that runs it: a directory, the logger, and a way to be stopped.
 struct ServerTools: Sendable {
-    /// The folder for copies of the transactions that were undone at a former primary: an absolute path.
-    var folder: String
-    /// The name of the node with this folder. Another node may lead when a person reads about it.
+    /// The absolute path of the directory in which a former primary's errant transactions are saved before their rollback.
+    var folder: String  // RENAME folder=directory
+    /// The name of this node. Messages name it with the path, because another node may be the leader when an operator reads them.
     var node = ""
     var logger: Logger
-    /// Ends a task early, because the node stops.
+    /// Interrupts a task when the node stops.
     var stopper = Stopper()
 
     /// Completes "they are saved …".

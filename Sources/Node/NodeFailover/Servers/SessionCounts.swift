@@ -1,7 +1,8 @@
 import MySQLClient
 import MySQLWire
 
-/// The sessions of a primary. A delayed commit keeps its connection and its row locks, so flow control watches both numbers.
+/// The connections and row lock waits on a primary. A commit that flow control delays keeps its connection and its row locks, so flow
+/// control monitors both numbers, and pauses throttling if sessions pile up.
 struct SessionCounts: Hashable, Sendable {
     /// `Threads_connected`.
     var connections: Int
@@ -22,7 +23,7 @@ struct SessionCounts: Hashable, Sendable {
 }
 
 extension SessionCounts {
-    /// The time limit ends the wait for the lock of the privileges, which a GRANT holds until it has its ACK.
+    /// The query has a time limit because it can wait for the privilege cache lock, which a GRANT holds until it gets its ACK.
     private static let query: String = """
         SELECT /*+ MAX_EXECUTION_TIME(300) */ VARIABLE_VALUE FROM performance_schema.global_status \
         WHERE VARIABLE_NAME IN ('Innodb_row_lock_current_waits', 'Threads_connected') ORDER BY VARIABLE_NAME

@@ -1,7 +1,8 @@
 import MySQLClient
 import MySQLWire
 
-/// The sessions of a server, from SHOW PROCESSLIST.
+/// The sessions of a server, from SHOW PROCESSLIST. It separates clients from replication and system threads, for the tasks that kill
+/// clients or search for what blocks an applier.
 struct SessionList {
     struct Session {
         var id: UInt32
@@ -27,7 +28,8 @@ struct SessionList {
     /// The names that MySQL shows for the event scheduler, and for clients that have not logged in yet.
     private static let otherUsers: Set<String> = ["event_scheduler", "unauthenticated user"]
 
-    /// - Parameter applierAccounts: the `PRIVILEGE_CHECKS_USER` of each channel, as `'user'@'host'`. The list shows an applier under that name.
+    /// - Parameter applierAccounts: the `PRIVILEGE_CHECKS_USER` of each channel, as `'user'@'host'`. The list shows an applier under that
+    ///   name.
     init(_ rows: ResultSet, ownID: UInt32, applierAccounts: [String] = []) {
         self.ownID = ownID
         all = rows.rows.indices.compactMap { row in
@@ -41,7 +43,7 @@ struct SessionList {
         }
     }
 
-    /// Asks a replica.
+    /// Queries a replica for its sessions, and for the accounts under which its appliers run.
     init(ofReplica connection: MySQLConnection) throws(ClientError) {
         let accounts = try connection.permitted("SELECT PRIVILEGE_CHECKS_USER FROM performance_schema.replication_applier_configuration")
         self.init(
@@ -49,7 +51,7 @@ struct SessionList {
             applierAccounts: accounts.map { rows in rows.rows.indices.compactMap { rows.text(row: $0, column: 0) } } ?? [])
     }
 
-    /// The sessions of other clients that are not killed yet, also those of administrators and replicas.
+    /// The sessions of other clients that are not killed yet, including those of administrators and replicas.
     var clients: [Session] { all.filter { $0.id != ownID && !$0.isReplication && !$0.isKilled && !Self.otherUsers.contains($0.user) } }
 }
 

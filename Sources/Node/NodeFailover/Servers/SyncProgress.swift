@@ -2,21 +2,27 @@ import Common
 import MySQLClient
 import NIOCore
 
-/// Finds out when the commits from a server's time without syncs are on its disk, too. It is a value without a clock.
+/// Detects when a server that ran with non-durable settings has all its earlier commits on disk. Only then does the leader clear the record
+/// that a crash could have lost rows there. The caller passes in the time.
 ///
-/// Switching the syncs on does not do that. The next commit does, because it syncs the whole binlog file and redo log.
+/// Setting `sync_binlog` and `innodb_flush_log_at_trx_commit` to 1 flushes nothing. The next commit does, because it syncs the whole binlog
+/// file and redo log.
 struct SyncProgress: Hashable, Sendable {
     /// An idle server needs this long: Linux writes its page cache back after 30 seconds.
     private static let writeBackTime = TimeAmount.seconds(60)
 
-    private(set) var coverEarlierCommits = false
-    /// The time of the first answer with syncs, and the transactions that had begun their commit by then.
+    private(set) var coverEarlierCommits = false  // RENAME coverEarlierCommits=areEarlierCommitsOnDisk
+    /// The time of the first poll with durable settings, and the transactions that had begun their commit by then.
     private var syncedSince: NIODeadline?
     private var earlier = GTIDSet()
 
-    mutating func take(_ facts: ObservedServer, at now: NIODeadline) {
+    mutating func take(_ facts: ObservedServer, at now: NIODeadline) {  // RENAME take=record
         guard !facts.isUnsynced else { return self = SyncProgress() }
-        guard let syncedSince else { return (syncedSince, earlier) = (now, facts.executed.union(facts.owned)) }
+        guard let syncedSince else {
+            syncedSince = now
+            earlier = facts.executed.union(facts.owned)
+            return
+        }
         coverEarlierCommits = coverEarlierCommits || now - syncedSince >= Self.writeBackTime || !facts.executed.isSubset(of: earlier)
     }
 }

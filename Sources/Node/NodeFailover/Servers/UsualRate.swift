@@ -1,7 +1,7 @@
 import NIOCore
 
-/// The commit rate that a replica has followed without a backlog: the highest mean of five seconds within the last five minutes. It is a value
-/// without a clock.
+/// The commit rate that a replica has followed without a backlog: the highest mean of five seconds within the last five minutes. Flow
+/// control uses it as the floor for throttling. The caller passes in the time.
 ///
 /// Time with a backlog is left out. So a batch job of an hour does not erase the rate, and an overload never becomes usual.
 struct UsualRate: Hashable, Sendable {
@@ -20,11 +20,12 @@ struct UsualRate: Hashable, Sendable {
 
     private static let window: TimeAmount = .seconds(5)
     private static let maxMinutes: Int = 5
-    /// A replica that keeps up always lacks the newest transactions: those of this time, and this many more.
+    /// Even a replica that keeps up lacks the newest transactions. It has no backlog if it lacks at most the writes of this time, plus this
+    /// many.
     private static let inFlight: (seconds: Double, transactions: Double) = (0.25, 3)
 
     private var lastPoll: Poll?
-    /// The fewest that cover the ``window``, the oldest first.
+    /// The fewest intervals that cover the ``window``, the oldest first.
     private var intervals: [Interval] = []
     /// The highest mean of each past minute, the oldest first.
     private var peaks: [Double] = []
@@ -34,7 +35,7 @@ struct UsualRate: Hashable, Sendable {
     /// It is 0 if the replica has never been seen to keep up with any writes.
     var commitsPerSecond: Double { peaks.reduce(currentPeak, max) }
 
-    /// The rate with room for chance. Requests that arrive at random vary by the square root of their number.
+    /// The usual rate plus a margin for random variation. The number of requests that arrive at random varies by its square root.
     var protectedCommitsPerSecond: Double { commitsPerSecond + 1.5 * commitsPerSecond.squareRoot() }
 
     /// Records a poll at which the replica lacks `missing` of the log's `transactions`.
@@ -42,14 +43,16 @@ struct UsualRate: Hashable, Sendable {
         guard let last = lastPoll, now > last.time, transactions >= last.transactions else {
             return lastPoll = Poll(transactions: transactions, missing: missing, hasBacklog: missing > 0, time: now)
         }
-        let (written, duration) = (transactions - last.transactions, now - last.time)
+        let written = transactions - last.transactions
+        let duration = now - last.time
         let hasBacklog = Double(missing) > Self.inFlight.transactions + Self.inFlight.seconds * Double(written) / duration.inSeconds
         lastPoll = Poll(transactions: transactions, missing: missing, hasBacklog: hasBacklog, time: now)
         guard !hasBacklog, !last.hasBacklog else { return }
         add(Interval(transactions: written + last.missing - min(missing, written + last.missing), duration: duration))
     }
 
-    /// Call this for a poll at which the server does not replicate. A primary follows any rate.
+    /// Call this for a poll at which the server does not replicate. A primary never has a backlog, so its polls would make any rate look
+    /// usual.
     mutating func interrupt() { lastPoll = nil }
 
     private mutating func add(_ interval: Interval) {
@@ -59,6 +62,8 @@ struct UsualRate: Hashable, Sendable {
         currentPeak = max(currentPeak, Double(intervals.reduce(0) { $0 + $1.transactions }) / max(duration, Self.window).inSeconds)
         currentTime += interval.duration
         guard currentTime >= .minutes(1) else { return }
-        (peaks, currentPeak, currentTime) = (peaks.suffix(Self.maxMinutes - 1) + [currentPeak], 0, .zero)
+        peaks = peaks.suffix(Self.maxMinutes - 1) + [currentPeak]
+        currentPeak = 0
+        currentTime = .zero
     }
 }

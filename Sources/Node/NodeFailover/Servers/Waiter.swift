@@ -1,18 +1,18 @@
 import Common
 
-/// Hands a value from one thread to another one that waits for it.
-final class Waiter<Answer: Sendable>: @unchecked Sendable {  // `monitor` protects `value`.
+/// Passes one value to a thread that blocks until the value arrives or a deadline is reached, such as the result of an async task.
+final class Waiter<Value: Sendable>: @unchecked Sendable {  // `monitor` protects `value`.
     private let monitor = Monitor()
-    private var value: Answer?
+    private var value: Value?
 
-    func answer(_ answer: Answer) {
+    func answer(_ result: Value) {  // RENAME answer=deliver
         monitor.locked {
-            value = answer
+            value = result
             monitor.changed()
         }
     }
 
-    func wait(until deadline: MonotonicTime) -> Answer? {
+    func wait(until deadline: MonotonicTime) -> Value? {
         monitor.locked {
             while value == nil, monitor.wait(until: deadline) {}
             return value

@@ -1,24 +1,25 @@
 import MySQLClient
 import MySQLWire
 
-/// A `FLUSH TABLES` on a replica that waits for a report, as mysqldump runs it before it takes its global read lock.
+/// Finds a `FLUSH TABLES` on a replica that waits for a long query, such as a report. mysqldump runs that flush before it takes its global
+/// read lock.
 ///
-/// It counts as a backup lock, even if it does not block the applier. After a promotion, writes to the report's tables would wait, and then
-/// all commits would wait for the backup.
+/// Failover treats the flush as a backup lock, even if it does not block the applier. After a promotion, writes to the report's tables
+/// would wait for the flush, and then all commits would wait for the backup.
 enum WaitingFlush {
-    /// The state of its session, and of all sessions that wait behind it.
+    /// The state of the flushing session, and of all sessions that the flush blocks.
     static let state: String = "Waiting for table flush"
 
     private static let flushes: String =
         "performance_schema.threads WHERE name LIKE '%/one_connection' AND processlist_state = '\(state)' AND processlist_info LIKE '%FLUSH%'"
 
-    /// Whether a server has one; false without performance_schema.
+    /// Whether a server has a waiting flush; false without performance_schema.
     static func exists(at connection: MySQLConnection) throws(ClientError) -> Bool {
         try !connection.sessionIDs("processlist_id FROM \(flushes)").isEmpty
     }
 
-    /// The sessions that flush, and the statements for which they wait, as far as performance_schema shows those. A kill of the flush alone
-    /// would leave their tables blocked.
+    /// The flushing sessions, and the sessions for which they wait, as far as performance_schema shows them. Killing only the flush would
+    /// leave the tables of those queries blocked.
     static func sessions(at connection: MySQLConnection) throws(ClientError) -> Set<UInt32> {
         let flushing = try SessionList(ofReplica: connection).clients.filter { $0.state == state && $0.text.uppercased().contains("FLUSH") }
         guard let seconds = flushing.map(\.seconds).max() else { return [] }

@@ -1,6 +1,7 @@
 import NIOCore
 
-/// How fast the log grows, from a series of polls. It is a value without a clock.
+/// How fast the cluster log grows, from a series of polls. ``CatchUp`` compares this with a replica's apply rate. The caller passes in the
+/// time.
 struct WriteRate: Hashable, Sendable {
     private struct Poll: Hashable {
         var transactions: UInt64
@@ -10,19 +11,19 @@ struct WriteRate: Hashable, Sendable {
 
     private static let window: TimeAmount = .seconds(1)
 
-    /// The fewest that cover the ``window``, the oldest first.
+    /// The fewest polls that cover the ``window``, the oldest first.
     private var polls: [Poll] = []
 
     /// The mean of the last second, in units of ``ACKPacer/work(transactions:bytes:)``; nil before the second poll.
     var workPerSecond: Double? { rates(since: polls.first)?.work }
 
-    /// The lower of two means: that of the last second, and that since the poll before. So a burst counts only for as long as it lasts.
+    /// The lower of two means: over the last second, and since the previous poll. So a burst counts only for as long as it lasts.
     var lasting: (commits: Double, work: Double) {
         guard let long = rates(since: polls.first), let short = rates(since: polls.dropLast().last) else { return (0, 0) }
         return (min(long.commits, short.commits), min(long.work, short.work))
     }
 
-    /// Records the end of the log. It is never before that of an earlier poll.
+    /// Records the end of the log, which must not be before the end at an earlier poll.
     mutating func record(transactions: UInt64, work: Double, at now: NIODeadline) {
         polls.append(Poll(transactions: transactions, work: work, time: now))
         while polls.count > 2, now - polls[1].time >= Self.window { polls.removeFirst() }
@@ -36,6 +37,6 @@ struct WriteRate: Hashable, Sendable {
 }
 
 extension TimeAmount {
-    /// The same time in seconds.
+    /// This duration in seconds.
     var inSeconds: Double { Double(nanoseconds) / 1e9 }
 }
