@@ -19,7 +19,6 @@ extension Upstream {
                 because: .retry(.upstreamDumpEnded, "the upstream is not sending its new transactions; its binlog may have been reset"))
         }
         if connection.hasServed { choice.served(connection.candidate, at: .now()) }
-        // The members may have been upgraded since the dump began.
         rememberFacts()
         rememberBlocks()
         publishStatus()

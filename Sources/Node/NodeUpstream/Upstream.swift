@@ -392,7 +392,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     private func beginsEpoch(_ facts: UpstreamPreparation.Facts, after state: LogState) -> Bool {
         guard state.epoch > 0 else { return true }
         if let isSource = isSource(facts.serverUUID, of: state) { return !isSource }
-        // While a member runs release 0.1.0 the log does not name the server. But each server writes its server_id into its files.
+        // A log that release 0.1.0 wrote does not name the server. But each server writes its server_id into its binlog files.
         guard let header = try? EventHeader(decoding: state.formatDescription.span.bytes) else { return false }
         return header.serverID != facts.serverID
     }
@@ -503,7 +503,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         rememberBlocks()
     }
 
-    /// Stores in the log which servers are barred. This is tried again and again, because a member may have been too old for it before.
+    /// Stores in the log which servers are barred. Callers repeat this until the log has the blocks: consensus may reject a proposal.
     func rememberBlocks() {
         guard !blocks.isEmpty else { return }
         remember { [blocks] upstream in upstream.blocks += blocks.filter { !upstream.bars($0.serverUUID) } }
@@ -524,12 +524,12 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         if stored.candidate ?? 0 != candidate { remember { if $0.version == version { $0.candidate = candidate } } }
     }
 
-    /// Changes what is stored in the log about servers, if all members can read the change.
+    /// Proposes a change of what the log stores about the upstream servers, unless the change has no effect.
     private func remember(_ change: @escaping @Sendable (inout UpstreamSettings) -> Void) {
         let current = consensus.latestState.settings
         var next = current
         change(&next.upstream)
-        guard current.featureLevel >= .two, next != current else { return }
+        guard next != current else { return }
         do { try consensus.changeSettings({ change(&$0.upstream) }, completion: { _ in }) } catch {
             logger.error("failed to store the state of the upstream servers: \(error)")
         }
@@ -545,8 +545,6 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
 
     /// Updates the status.
     func publishStatus() {
-        // Older members send no ACKs. If one of them became the leader, a primary that waits for ACKs without a limit would hang.
-        let acknowledges = committed.snapshot.state.settings.featureLevel >= .three
         let epoch = committed.snapshot.state.epoch
         shared.withLock { status in
             // Until the log has begun a later server's epoch, the nodes would take a position of that server for one of the first.
@@ -558,7 +556,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
                 status.warnings =
                     choice.warnings(whileServing: connection.candidate) + watch.stranded(besides: connection.candidate).map(isAhead)
                     + watch.awaiting(besides: connection.candidate).map(awaitsACK)
-                    + [acknowledges ? connection.semiSync.flatMap(brokenPromise) : nil, connection.nextFailure].compactMap(\.self)
+                    + [connection.semiSync.flatMap(brokenPromise), connection.nextFailure].compactMap(\.self)
                 return
             }
             status.isSemiSync = false
@@ -574,7 +572,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     func ours(_ state: LogState) -> UpstreamPreparation.Ours {
         let settings = state.settings
         // If the cluster decided at each connection, it would acknowledge exactly while the user's replica is cut off.
-        let mayDecide = state.epoch == 0 && settings.failover.primary == nil && settings.featureLevel >= .six
+        let mayDecide = state.epoch == 0 && settings.failover.primary == nil
         let stored = settings.upstream.acknowledging
         return UpstreamPreparation.Ours(
             executed: state.executed, isFirstContact: state.epoch == 0, startSet: options.startSet, serverID: state.serverID,
