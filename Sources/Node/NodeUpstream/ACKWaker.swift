@@ -35,6 +35,7 @@ final class ACKWaker {
     }
 
     fileprivate func begin(beside connection: DumpConnection, at target: Upstream.Target) {
+        upstream.loop.preconditionInEventLoop()
         var ours = upstream.ours(upstream.committed.snapshot.state)
         ours.serverUUID = SourceID(high: ours.serverUUID.high, low: ~ours.serverUUID.low)
         let handler = upstream.makeHandler(target, ours, for: .wake(from: connection.handler.lastTransaction)) { _ in
@@ -60,6 +61,7 @@ final class ACKWaker {
     }
 
     private func wake(until deadline: NIODeadline) {
+        upstream.loop.preconditionInEventLoop()
         guard let dump else { return }
         dump.handler.wake(dump.context)
         let state = upstream.committed.snapshot.state
@@ -69,6 +71,7 @@ final class ACKWaker {
     }
 
     private func end() {
+        upstream.loop.preconditionInEventLoop()
         guard !exchange(&isOver, with: true) else { return }
         timer.take()?.cancel()
         if let dump = dump.take() { dump.handler.leave(dump.context) }

@@ -82,6 +82,7 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     ///
     /// - Parameter interval: the time between two checks whether the connection exists and the server answers.
     init(for upstream: Upstream, every interval: TimeAmount, situation: @escaping @Sendable () -> Situation) {
+        upstream.loop.preconditionInEventLoop()
         self.upstream = upstream
         self.situation = situation
         upstream.shared.withLock { $0.standbyProblem = Self.notYet }
@@ -93,10 +94,11 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     deinit { task?.cancel() }
 
     /// Whether the node could pull from the primary now.
-    var isReady: Bool { ready?.handler.isReady ?? false }
+    private var isReady: Bool { ready?.handler.isReady ?? false }
 
     /// Returns the connection if it leads to `candidate` and the server still answers. It then belongs to the caller.
     func take(for candidate: Int) -> Ready? {
+        upstream.loop.preconditionInEventLoop()
         guard let ready, ready.candidate == candidate, ready.handler.isReady else { return nil }
         self.ready = nil
         return ready
@@ -104,6 +106,7 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
 
     /// Closes the connection, and forgets earlier failures.
     func end() {
+        upstream.loop.preconditionInEventLoop()
         if let ready { ready.handler.leave(ready.context) }
         (ready, isOutdated) = (nil, false)
         settingsChanged(isRenewed: false)
@@ -113,6 +116,7 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     ///
     /// - Parameter isRenewed: whether the URL has changed, so that a new connection must replace this one.
     func settingsChanged(isRenewed: Bool) {
+        upstream.loop.preconditionInEventLoop()
         // An attempt at a silent machine must not delay the connection to the next primary.
         (attempt, failures, failure, notBefore) = (nil, 0, nil, .uptimeNanoseconds(0))
         isOutdated = isOutdated || isRenewed
@@ -120,6 +124,7 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
 
     /// Connects if there is no connection to the server in use.
     private func keep() {
+        upstream.loop.preconditionInEventLoop()
         defer { publish() }
         let (situation, settings) = (situation(), upstream.settings)
         take(situation)
@@ -199,6 +204,7 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
 
     /// - Parameter hasTriedToLogIn: false if the server could not be reached. Then the node must be ready soon after it is back.
     private func failed(_ id: ObjectIdentifier, _ failure: UpstreamFailure?, hasTriedToLogIn: Bool = true) {
+        upstream.loop.preconditionInEventLoop()
         guard attempt.map(ObjectIdentifier.init) == id else { return }
         (attempt, self.failure) = (nil, failure?.message)
         if hasTriedToLogIn { failures += 1 }

@@ -28,6 +28,7 @@ extension Upstream {
     ///
     /// - Parameter postponements: how often the server had no free connection for it.
     func compareServerInUse(_ preparation: UpstreamPreparation, at target: Target, postponements: Int = 0) {
+        loop.preconditionInEventLoop()
         guard let handler = connection?.handler else { return }
         compare(preparation.comparable, preparation.facts, at: target) { [self] comparison in
             guard let connection, connection.handler === handler else { return }
@@ -50,6 +51,7 @@ extension Upstream {
     ///   - facts: what the server has answered.
     ///   - completion: called once, on `loop`.
     func compare(_ gtid: GTID?, _ facts: UpstreamPreparation.Facts, at target: Target, completion: @escaping (Comparison) -> Void) {
+        loop.preconditionInEventLoop()
         guard let gtid, let executed = facts.executed else { return completion(.noDifference) }
         // Read the log first, so that the server's connection is needed only for a moment.
         findHeld(upTo: gtid, of: executed.subtracting(facts.purged), from: facts.serverUUID) { [self] held in

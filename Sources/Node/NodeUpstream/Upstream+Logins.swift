@@ -16,8 +16,10 @@ extension Upstream {
 
     /// Lets ``stalledLogins`` know how the login of a connection goes.
     func watchLogin(of handler: UpstreamConnection) {
+        loop.preconditionInEventLoop()
         let (server, began) = (handler.endpoint, NIODeadline.now())
         handler.onLoginStall = { [self, unowned handler] failure, context in
+            loop.preconditionInEventLoop()
             for option in [TCP_KEEPIDLE, TCP_KEEPINTVL] {
                 // Without the option, the login only ends later.
                 try? context.channel.syncOptions?.setOption(.tcpOption(.init(rawValue: option)), value: Self.keepaliveSeconds)
@@ -26,15 +28,18 @@ extension Upstream {
             if let oldest { oldest.handler.leave(oldest.context) }
         }
         handler.onLoginEnd = { [self, unowned handler] failure, context in
+            loop.preconditionInEventLoop()
             stalledLogins[server]?.ended(OpenLogin(handler: handler, context: context), failure, after: .now() - began, at: .now())
         }
     }
 
     func endLoginPauses() {
+        loop.preconditionInEventLoop()
         for server in stalledLogins.keys { stalledLogins[server]?.endPause() }
     }
 
     func closeStalledLogins() {
+        loop.preconditionInEventLoop()
         let logins = stalledLogins.values.flatMap(\.open)
         stalledLogins = [:]
         for login in logins { login.handler.leave(login.context) }

@@ -19,12 +19,14 @@ extension Upstream {
 
     /// The next leader would send the held ACKs only after its dump has begun.
     func endPacingForTransfer() {
+        loop.preconditionInEventLoop()
         unpacedUntil = .now() + Self.transferTime
         endPacing()
     }
 
     /// Sends the held ACKs at once.
     func endPacing() {
+        loop.preconditionInEventLoop()
         connection?.pacer.limit = nil
         sendDueACK()
         shared.withLock { $0.lastDelay = nil }
@@ -32,6 +34,7 @@ extension Upstream {
 
     /// - Returns: false if the caller is to send the ACK now.
     func holdACK(_ end: UpstreamPosition, after dump: DumpAssembler.Progress) -> Bool {
+        loop.assertInEventLoop()
         let now = NIODeadline.now()
         guard connection?.pacer.hold(end, after: dump, at: now) == true, let mean = connection?.pacer.meanDelay else { return false }
         shared.withLock { $0.lastDelay = (mean, now) }
@@ -40,6 +43,7 @@ extension Upstream {
     }
 
     private func sendDueACK() {
+        loop.assertInEventLoop()
         guard let handler = connection?.handler, let context = connection?.context else { return }
         connection?.pacerTimer.take()?.cancel()
         if let end = connection?.pacer.takeDue(at: .now()) { handler.acknowledge(end, context) }

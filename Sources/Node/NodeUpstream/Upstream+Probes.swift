@@ -28,6 +28,7 @@ extension Upstream {
     var connectTimeout: TimeAmount { settings.urls.count > 1 ? .seconds(4) : .seconds(10) }
 
     func makeTarget(_ candidate: Int) throws -> Target {
+        loop.preconditionInEventLoop()
         // The settings may have changed since a check began.
         guard settings.urls.indices.contains(candidate) else { throw CodecError(.invalid, at: 0, "the upstream's URLs have changed") }
         let url = try MySQLURL(parsing: settings.urls[candidate])
@@ -36,6 +37,7 @@ extension Upstream {
     }
 
     func makeTarget(_ url: MySQLURL, _ password: SecretBytes) -> Target {
+        loop.preconditionInEventLoop()
         var target = Target(url: url, password: password)
         if url.compression == nil, compressingServers.contains(HostPort(host: url.host, port: url.port).description) {
             target.url.compression = .zstd
@@ -47,11 +49,13 @@ extension Upstream {
         _ target: Target, _ ours: UpstreamPreparation.Ours, for purpose: UpstreamPreparation.Purpose = .dump,
         makeStart: @escaping (UpstreamPreparation) -> DumpAssembler.Start
     ) -> UpstreamConnection {
+        loop.preconditionInEventLoop()
         let handler = UpstreamConnection(
             target: target.url, password: target.password, ours: ours, purpose: purpose, makeStart: makeStart)
         let server = handler.endpoint
         handler.onCertificate = { [self] certificate in presentedCertificates.withLock { $0[server] = certificate } }
         handler.onCompressionRequired = { [self] in
+            loop.preconditionInEventLoop()
             guard compressingServers.insert(server).inserted else { return }
             logger.notice("the upstream accepts only compressed connections", metadata: ["upstream": "\(server)"])
         }
@@ -62,6 +66,7 @@ extension Upstream {
     func open(
         _ handler: UpstreamConnection, to target: Target, completion: @escaping (Result<any Channel, UpstreamFailure>) -> Void
     ) {
+        loop.preconditionInEventLoop()
         if let failure = stalledLogins[handler.endpoint]?.obstacle(at: .now()) {
             // Callers do not expect the completion before this function returns.
             return loop.assumeIsolated().execute {
@@ -119,6 +124,7 @@ extension Upstream {
     func probe(
         at target: Target, isPardoned: Bool = false, completion: @escaping (UpstreamFailure?, UpstreamPreparation) -> Void
     ) {
+        loop.preconditionInEventLoop()
         var ours = ours(committed.snapshot.state)
         if isPardoned { ours.blocks = [] }
         let handler = makeHandler(target, ours, for: .probe) { _ in

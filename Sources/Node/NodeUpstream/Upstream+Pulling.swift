@@ -11,6 +11,7 @@ import Synchronization
 extension Upstream {
     /// Proposes batches: everything that is complete if nothing is in flight, otherwise only full batches, up to ``maxProposedBytes``.
     func pump() {
+        loop.assertInEventLoop()
         // A copy of the whole connection would cost more than the rest of this function, here and below.
         guard let term, connection?.isTrusted == true, let handler = connection?.handler, let context = connection?.context else { return }
         while !isPausedForSpace, let proposed = connection?.acknowledgement.proposedBytes, proposed < Self.maxProposedBytes {
@@ -24,6 +25,7 @@ extension Upstream {
 
     /// Proposes everything that is complete when the connection ends, even if much is in flight.
     func takeComplete(_ term: UInt64) {
+        loop.preconditionInEventLoop()
         guard let connection, connection.isTrusted, !isPausedForSpace else { return }
         while let batch = connection.handler.takeBatch(eager: true) { propose(batch, term) }
     }
@@ -36,6 +38,7 @@ extension Upstream {
         connection?.acknowledgement.propose(count)
         let began = NIODeadline.now()
         consensus.propose(batch, term: term, contact: contact) { [self] outcome in
+            loop.assertInEventLoop()
             guard case .committed = outcome else {
                 // Do not disconnect at once: consensus may still be handling the proposal.
                 return loop.execute { [self] in

@@ -22,6 +22,7 @@ extension Upstream {
 
     /// - Parameter completion: called once, on `loop`; with nil if the dump must begin with GTIDs alone.
     func findResumption(completion: @escaping (Resumption?) -> Void) {
+        loop.preconditionInEventLoop()
         guard mayResume, let serverUUID = sourceUUID else { return completion(nil) }
         let (catalog, state) = (consensus.log.catalog, committed.snapshot.state)
         NIOThreadPool.singleton.runIfActive(eventLoop: loop) { try catalog.lastTransaction(of: state) }

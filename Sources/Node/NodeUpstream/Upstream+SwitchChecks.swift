@@ -35,6 +35,7 @@ extension Upstream {
         _ urls: [String], by ask: (Int, @escaping (UpstreamFailure?, UpstreamPreparation.Facts) -> Void) -> Void,
         completion: @escaping ([Answer]) -> Void
     ) {
+        loop.preconditionInEventLoop()
         var answers = urls.map { url in
             Answer(url: url, failure: .retry(.upstreamSilent, "the upstream \(url) did not respond in time"), facts: .init())
         }
@@ -131,6 +132,7 @@ extension Upstream {
 
     /// The `server_uuid` of the server from which the log's last events come.
     var sourceUUID: String? {
+        loop.preconditionInEventLoop()
         let state = committed.snapshot.state
         if let source, source.epoch == state.epoch { return source.serverUUID }
         let stored = state.settings.upstream

@@ -9,6 +9,7 @@ import Synchronization
 extension Upstream {
     /// Checks one candidate, if one is due. This is called at regular intervals during a dump.
     func probeNextCandidate() {
+        loop.preconditionInEventLoop()
         guard let connection else { return }
         if connection.acknowledgement.proposedBytes == 0,
             connection.due?.areMissed(by: connection.handler.progress, log: committed.snapshot.state.executed) == true
@@ -216,6 +217,7 @@ extension Upstream {
 
     /// The failure to show if a candidate has transactions that do not arrive here.
     func isAhead(_ candidate: Int, _ gtids: GTIDSet) -> UpstreamFailure {
+        loop.preconditionInEventLoop()
         let url = settings.urls[candidate]
         return .blocked(
             .upstreamCandidateAhead, "\(url) has transactions that neither Kingbus nor its current upstream has: \(gtids)",
@@ -236,6 +238,7 @@ extension Upstream {
 
     /// The failure to show if commits at a candidate wait for an ACK. Kingbus does not go there by itself: it may be an old primary.
     func awaitsACK(_ candidate: Int) -> UpstreamFailure {
+        loop.preconditionInEventLoop()
         let url = settings.urls[candidate]
         return .blocked(
             .upstreamCandidateWaits, "commits on \(url) are waiting for a semi-sync ACK, but Kingbus reads from another server",

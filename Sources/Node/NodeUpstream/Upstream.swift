@@ -234,12 +234,14 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
 
     /// Whether the registered primary is closed, and the next one is not open yet.
     var isBetweenPrimaries: Bool {
+        loop.preconditionInEventLoop()
         let failover = committed.snapshot.state.settings.failover
         return failover.primary != nil && failover.openPrimary == nil
     }
 
     /// Ends a dump that was begun with another URL. Call this if there is a new standby for the next one, or none is needed.
     func renewDump() {
+        loop.preconditionInEventLoop()
         if connection?.isOutdated == true { disconnect(because: .retry(.upstreamSettings, "the upstream's settings changed")) }
     }
 
@@ -299,6 +301,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     // MARK: - Connecting
 
     private func reconsider() {
+        loop.preconditionInEventLoop()
         defer { publishStatus() }
         guard connection == nil, !isConnecting, retry == nil else { return }
         guard settings.isStarted, !settings.urls.isEmpty, let term else { return }
@@ -329,6 +332,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     }
 
     private func connect(term: UInt64, _ resumption: Resumption?) {
+        loop.preconditionInEventLoop()
         guard !settings.urls.isEmpty, case .connect(let candidate) = choice.next(at: .now()) else { return reconsider() }
         let target: Target
         do { target = try makeTarget(candidate) } catch {
@@ -383,6 +387,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
 
     /// Whether the events of the log's last epoch come from this server; nil if that is not known.
     func isSource(_ serverUUID: String, of state: LogState) -> Bool? {
+        loop.preconditionInEventLoop()
         if let source, source.epoch == state.epoch { return source.serverUUID == serverUUID }
         let stored = state.settings.upstream
         return stored.reportedFacts.isEmpty ? nil : stored.factsEpoch == state.epoch && stored.facts["server_uuid"] == serverUUID
@@ -408,6 +413,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         var target = target
         target.address = context.remoteAddress
         handler.onDumpRequest = { [self] preparation in
+            loop.preconditionInEventLoop()
             connection?.contact = contact.value
             connection?.semiSync = preparation.facts.semiSync
             connection?.isTrusted = hasSameHistory
@@ -420,12 +426,14 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     }
 
     func disconnect(because failure: UpstreamFailure) {
+        loop.preconditionInEventLoop()
         guard let connection else { return reconsider() }
         endPacing()
         connection.handler.end(failure, connection.context)
     }
 
     private func ended(_ failure: UpstreamFailure, _ term: UInt64) {
+        loop.preconditionInEventLoop()
         takeComplete(term)
         guard let connection else { return }
         self.connection = nil
@@ -475,6 +483,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
 
     /// Notes why a candidate cannot be used.
     func failed(_ candidate: Int, _ failure: UpstreamFailure, after progress: CandidateChoice.Progress = .none) {
+        loop.preconditionInEventLoop()
         guard choice.ended(candidate, failure, after: progress, at: .now()) else { return }
         let metadata: Logger.Metadata = ["code": "\(failure.code)", "hint": "\(failure.hint)"]
         let report: @Sendable (Bool) -> Void = { [logger, isBlocked = choice.isBlocked] isLeader in
@@ -492,6 +501,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
 
     /// Bars a server: Kingbus does not pull from it until a person allows it, even if it looks healthy again.
     func bar(_ serverUUID: String, _ failure: UpstreamFailure) {
+        loop.preconditionInEventLoop()
         guard !serverUUID.isEmpty, !settings.bars(serverUUID) else { return }
         if !blocks.contains(where: { $0.serverUUID == serverUUID }) {
             // A person has lifted the block since the connection began.
@@ -505,12 +515,14 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
 
     /// Stores in the log which servers are barred. Callers repeat this until the log has the blocks: consensus may reject a proposal.
     func rememberBlocks() {
+        loop.preconditionInEventLoop()
         guard !blocks.isEmpty else { return }
         remember { [blocks] upstream in upstream.blocks += blocks.filter { !upstream.bars($0.serverUUID) } }
     }
 
     /// Stores in the log which server the last events come from, its variables, and which candidate it is, if any of this has changed.
     func rememberFacts() {
+        loop.preconditionInEventLoop()
         guard let connection, connection.hasBegun else { return }
         let facts = connection.variables ?? connection.handler.facts.variables
         let (epoch, candidate) = (connection.contact.epoch, connection.candidate)
@@ -545,6 +557,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
 
     /// Updates the status.
     func publishStatus() {
+        loop.preconditionInEventLoop()
         let epoch = committed.snapshot.state.epoch
         shared.withLock { status in
             // Until the log has begun a later server's epoch, the nodes would take a position of that server for one of the first.
@@ -570,6 +583,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
 
     /// What a connection must know of the log and the cluster.
     func ours(_ state: LogState) -> UpstreamPreparation.Ours {
+        loop.preconditionInEventLoop()
         let settings = state.settings
         // If the cluster decided at each connection, it would acknowledge exactly while the user's replica is cut off.
         let mayDecide = state.epoch == 0 && settings.failover.primary == nil

@@ -38,6 +38,8 @@ final class UpstreamConnection: ChannelDuplexHandler {
     /// Reading stops while this many bytes are assembled and the owner has not taken them.
     static let maxAssembledBytes = 4 << 20
 
+    /// The event loop of the channel; nil until the handler is in a pipeline.
+    private var loop: (any EventLoop)?
     private let target: MySQLURL
     private var handshake: ClientHandshake
     private(set) var preparation: UpstreamPreparation
@@ -98,7 +100,10 @@ final class UpstreamConnection: ChannelDuplexHandler {
     // MARK: - Batches
 
     /// The next batch that may be proposed; see ``BatchBuilder/next(eager:)``.
-    func takeBatch(eager: Bool) -> Batch? { assembler?.takeBatch(eager: eager) }
+    func takeBatch(eager: Bool) -> Batch? {
+        loop?.assertInEventLoop()
+        return assembler?.takeBatch(eager: eager)
+    }
 
     var assembledBytes: Int { assembler?.builder.byteCount ?? 0 }
     var isIncomplete: Bool { assembler?.isIncomplete ?? false }
@@ -110,6 +115,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
 
     /// Continues to read if the owner has taken enough.
     func resumeIfPossible(_ context: ChannelHandlerContext) {
+        loop?.assertInEventLoop()
         guard isPaused, assembledBytes < Self.maxAssembledBytes else { return }
         isPaused = false
         if wantsRead {
@@ -118,7 +124,10 @@ final class UpstreamConnection: ChannelDuplexHandler {
         }
     }
 
-    func pause() { isPaused = true }
+    func pause() {
+        loop?.preconditionInEventLoop()
+        isPaused = true
+    }
 
     // MARK: - Channel
 
@@ -128,6 +137,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
     }
 
     func handlerAdded(context: ChannelHandlerContext) {
+        loop = context.eventLoop
         if context.channel.isActive { startWatchdog(context) }
     }
 
@@ -205,6 +215,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
 
     /// Ends the connection for `failure`; later calls do nothing.
     func end(_ failure: UpstreamFailure, _ context: ChannelHandlerContext) {
+        loop?.preconditionInEventLoop()
         guard phase != .ended else { return }
         if phase == .login { onLoginEnd?(failure, context) }
         // A position inside an event makes the server send anything.
@@ -233,6 +244,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
 
     /// The owner's closures refer to this handler: with them it would stay in memory, with its buffers and the password.
     func forgetOwner() {
+        loop?.preconditionInEventLoop()
         onDumpRequest = nil
         onCertificate = nil
         onBytes = nil
@@ -360,6 +372,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
 
     /// Keeps a connection that stands ready from being closed, and finds out whether the server is still there.
     func ping(_ context: ChannelHandlerContext) {
+        loop?.preconditionInEventLoop()
         guard phase == .standing, pingedAt == nil else { return }
         pingedAt = .now()
         send(ClientCommand.ping.encoded(), sequence: 0, context)
@@ -372,6 +385,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
 
     /// Prepares the dump on a connection that stands ready.
     func begin(_ ours: UpstreamPreparation.Ours, _ context: ChannelHandlerContext, makeStart: @escaping MakeStart) {
+        loop?.preconditionInEventLoop()
         precondition(phase == .standing, "a connection that does not stand ready cannot begin")
         preparation = UpstreamPreparation(ours, known: facts)
         self.makeStart = makeStart
@@ -382,10 +396,14 @@ final class UpstreamConnection: ChannelDuplexHandler {
     }
 
     /// Closes a connection that is not needed, without a report.
-    func leave(_ context: ChannelHandlerContext) { if phase != .ended { finish(context) {} } }
+    func leave(_ context: ChannelHandlerContext) {
+        loop?.preconditionInEventLoop()
+        if phase != .ended { finish(context) {} }
+    }
 
     /// Asks for the dump. The owner calls this only for an ``ACKWaker``, when the connection is ready.
     func beginDump(_ context: ChannelHandlerContext) {
+        loop?.preconditionInEventLoop()
         isSearching = true
         if case .wake = preparation.purpose {
             phase = .waking
@@ -427,6 +445,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
 
     /// Sends an ACK to a semi-synchronous source: all events up to `end` are stored. The sequence number of this packet is always 0.
     func acknowledge(_ end: UpstreamPosition, _ context: ChannelHandlerContext) {
+        loop?.assertInEventLoop()
         guard phase == .waking || phase == .dumping && facts.semiSync != nil else { return }
         var writer = PacketWriter(sequence: 0)
         writer.append(SemiSyncACK(file: end.file, position: end.offset).encoded())
