@@ -1,11 +1,12 @@
 import NIOCore
 import NodeBase
 
-/// Holds ACKs back, so that the primary commits at a given rate. It is a value without a clock.
+/// Computes the delays of semi-sync ACKs for flow control, so that the primary commits at a given rate and lagging replicas can catch up.
+/// ``Upstream`` passes each ACK through it. It is a value without a clock.
 ///
 ///     if !pacer.hold(end, after: progress, at: now) { send(end) }
 ///     // At `pacer.nextDue`:
-///     if let end = pacer.takeDue(at: now) { send(end) }
+///     if let end = pacer.removeDue(at: now) { send(end) }
 ///
 /// A fixed delay would give another rate for each number of clients, and a rule that searches for the right delay oscillates.
 package struct ACKPacer: Sendable {
@@ -13,17 +14,19 @@ package struct ACKPacer: Sendable {
     package struct Limit: Hashable, Sendable {
         /// In units of ``ACKPacer/work(transactions:bytes:)``; more than 0.
         package var workPerSecond: Double
-        /// This many transactions pass without a delay, whatever their size.
+        /// This many transactions per second pass without a delay, whatever their size.
         package var minCommitsPerSecond: Double
         /// The limit ends by itself, so that a replica or a thread that hangs cannot keep the writers slow.
         package var expiry: NIODeadline
 
         package init(workPerSecond: Double, minCommitsPerSecond: Double = 0, expiry: NIODeadline) {
-            (self.workPerSecond, self.minCommitsPerSecond, self.expiry) = (workPerSecond, minCommitsPerSecond, expiry)
+            self.workPerSecond = workPerSecond
+            self.minCommitsPerSecond = minCommitsPerSecond
+            self.expiry = expiry
         }
 
-        /// Writers that were below the limit may make up for this much time. Without it, each pause of a client would lower the rate, and
-        /// requests that arrive at random would wait below ``minCommitsPerSecond``.
+        /// How much unused time the writers can save up for a burst. Without this credit, each pause of a client would lower the rate, and
+        /// requests that arrive at random would be delayed even below ``minCommitsPerSecond``.
         fileprivate var credit: TimeAmount {
             max(.milliseconds(100), .nanoseconds(Int64(3e9 * minCommitsPerSecond.squareRoot() / max(workPerSecond, minCommitsPerSecond))))
         }
@@ -38,8 +41,9 @@ package struct ACKPacer: Sendable {
 
     /// No ACK is held for longer. This also bounds the number of held ones.
     package static let maxDelay: TimeAmount = .milliseconds(100)
-    /// The longest delay begins small, and doubles at this interval. The primary is polled more often than that, so the leader sees sessions
-    /// pile up while they are still few. At the full delay, a busy site would fill `max_connections` between two polls.
+    /// The cap on the delay begins at `first`, and doubles at each `interval` up to ``maxDelay``. The primary is polled more often than
+    /// that, so the leader sees sessions pile up while they are still few. At the full delay, a busy site would fill `max_connections`
+    /// between two polls.
     private static let ramp: (first: TimeAmount, interval: TimeAmount) = (.milliseconds(2), .milliseconds(250))
     /// After this long without a held ACK, the ``ramp`` begins again.
     private static let maxGap: TimeAmount = .seconds(5)
@@ -49,22 +53,31 @@ package struct ACKPacer: Sendable {
     /// What a replica must do to apply some transactions. The unit is one small transaction.
     package static func work(transactions: UInt64, bytes: UInt64) -> Double { Double(transactions) + Double(bytes) / bytesPerCommit }
 
-    /// Nil if no ACK is delayed. The held ones are due at once then.
-    var limit: Limit? { didSet { if limit == nil { (charged, meanDelay) = (nil, .zero) } } }
+    /// Nil without flow control. Then all held ACKs are due at once.
+    var limit: Limit? {
+        didSet {
+            guard limit == nil else { return }
+            charged = nil
+            meanDelay = .zero
+        }
+    }
     /// A moving average over the last ACKs.
     private(set) var meanDelay = TimeAmount.zero
     /// The oldest first.
     private var held = CircularBuffer<(end: UpstreamPosition, due: NIODeadline)>()
-    /// The dump's progress at the last ACK under this limit, and the time at which the limit allows that much.
+    /// The dump's counters at the last ACK under the limit. The next ACK is charged for the difference.
     private var charged: (transactions: UInt64, bytes: UInt64)?
+    /// The time at which the limit allows all the work that was charged.
     private var allowedAt = NIODeadline.distantPast
-    /// The first and the last held ACK since the last gap.
+    /// When the first and the last ACK were held since the ``ramp`` last began.
     private var holding: (since: NIODeadline, last: NIODeadline)?
 
-    /// When ``takeDue(at:)`` has the next ACK; nil if none is held.
+    /// When ``removeDue(at:)`` has the next ACK; nil if none is held.
     var nextDue: NIODeadline? { held.first?.due }
 
-    /// - Returns: false if the ACK is to be sent now. It then covers the held ones.
+    /// Charges the work since the last ACK against the limit, and holds the ACK for `end` if the writers are too fast.
+    ///
+    /// - Returns: false if the caller must send the ACK now. That ACK also covers all held ones.
     mutating func hold(_ end: UpstreamPosition, after dump: DumpAssembler.Progress, at now: NIODeadline) -> Bool {
         if let limit, now < limit.expiry {
             let last = charged ?? (dump.transactions, dump.bytes)
@@ -89,8 +102,8 @@ package struct ACKPacer: Sendable {
         min(maxDelay, .nanoseconds(ramp.first.nanoseconds << min(16, time.nanoseconds / ramp.interval.nanoseconds)))
     }
 
-    /// The newest held ACK that is due; nil if there is none.
-    mutating func takeDue(at now: NIODeadline) -> UpstreamPosition? {
+    /// Removes the held ACKs that are due, and returns the newest, which covers the others; nil if none is due.
+    mutating func takeDue(at now: NIODeadline) -> UpstreamPosition? {  // RENAME takeDue=removeDue
         var end: UpstreamPosition?
         while let due = nextDue, due <= now || limit == nil { end = held.removeFirst().end }
         return end

@@ -4,27 +4,29 @@ import NIOCore
 import NodeConsensus
 import Synchronization
 
-/// Keeps a planned change of the leader from costing a second.
+/// Prevents a planned leadership transfer from delaying the commits of a semi-sync primary by up to a second.
 ///
-/// MySQL's thread that reads ACKs notices a new dump only when its poll of one second ends. A packet on a dump that it knows ends the poll early. But
-/// the next leader's dump ends the present one, because both have the cluster's `server_uuid`. So the leader opens a second dump for the moment of
-/// the change. On that one it sends ACKs that cover nothing, until the next leader pulls.
+/// MySQL's thread that reads ACKs notices a new binlog dump only when its poll of one second ends. A packet on a dump that the thread
+/// already knows ends the poll early. But the next leader's dump ends the present one, because both have the cluster's `server_uuid`. So
+/// the old leader opens a second dump, with another UUID, just before the transfer. On the second dump it sends ACKs that cover nothing,
+/// until the next leader replicates.
 ///
-/// It has the cluster's `server_id`, so a primary that waits for several replicas counts both dumps as one.
+/// The second dump has the cluster's `server_id`, so a primary that waits for several replicas counts both dumps as one.
 final class ACKWaker {
-    /// After this time the leadership is transferred without it. While a `CREATE USER` waits, nobody can log in.
+    /// After this time the leadership is transferred without the second dump. While a `CREATE USER` waits, nobody can log in.
     private static let maxPreparation = TimeAmount.milliseconds(250)
     private static let wakeInterval = TimeAmount.milliseconds(3)
-    /// Without writes, nothing shows that the next leader pulls. The nodes report a second semi-synchronous replica after two seconds.
+    /// The longest time for which empty ACKs are sent. Without writes, nothing shows that the next leader replicates. The dump must end
+    /// well within two seconds, after which the nodes report a second semi-sync replica.
     private static let maxWaking = TimeAmount.milliseconds(500)
 
     private let upstream: Upstream
     private let term: UInt64
-    /// Nil after it was called.
+    /// Transfers the leadership; nil after it was called.
     private var transfer: (() -> Void)?
     private var dump: (handler: UpstreamConnection, context: ChannelHandlerContext)?
     private var timer: Scheduled<Void>?
-    /// The end of the log at the first look after the next leader's first entry.
+    /// The log's binlog position when this node first saw an entry of the next leader. When the position moves on, that leader replicates.
     private var positionAtChange: UInt64?
     private var isOver = false
 
@@ -39,7 +41,7 @@ final class ACKWaker {
         var ours = upstream.ours(upstream.committed.snapshot.state)
         ours.serverUUID = SourceID(high: ours.serverUUID.high, low: ~ours.serverUUID.low)
         let handler = upstream.makeHandler(target, ours, for: .wake(from: connection.handler.lastTransaction)) { _ in
-            // Only a connection whose purpose is a dump asks for this, whatever the server sends.
+            // Only a connection whose purpose is a dump calls this, whatever the server sends.
             preconditionFailure("a connection that wakes stores nothing")
         }
         handler.onReady = { [self, unowned handler] context in
@@ -47,10 +49,11 @@ final class ACKWaker {
             dump = (handler, context)
             handler.beginDump(context)
         }
+        // The first bytes show that the server has begun the second dump.
         handler.onBytes = { [self] in
             guard let transfer = transfer.take() else { return }
             timer?.cancel()
-            // Only after this does MySQL poll the second dump.
+            // End the current poll with an empty ACK on the first dump. Only the next poll includes the second dump.
             if let first = upstream.connection { first.handler.wake(first.context) }
             transfer()
             wake(until: .now() + Self.maxWaking)
@@ -60,6 +63,7 @@ final class ACKWaker {
         upstream.open(handler, to: target) { [self] in if case .failure = $0 { end() } }
     }
 
+    /// Sends an empty ACK every few milliseconds, until the next leader has stored an event or the deadline has passed.
     private func wake(until deadline: NIODeadline) {
         upstream.loop.preconditionInEventLoop()
         guard let dump else { return }

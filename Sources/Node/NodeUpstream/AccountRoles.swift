@@ -1,34 +1,37 @@
 import MySQLClient
 import MySQLWire
 
-/// What its active roles give to Kingbus's MySQL user. That decides which statements run while a CREATE USER or GRANT waits for its ACK.
+/// What the active roles of Kingbus's MySQL user add to its privileges. This decides which statements the user can run at a primary while a
+/// CREATE USER or GRANT waits there for its semi-sync ACK, and holds MySQL's lock on the accounts.
 ///
-/// - A session without a role waits whenever it looks up a privilege, as `SET GLOBAL` and `KILL` do. Most questions and a dump still work.
-/// - A session with a role uses a copy of its privileges, so all statements work. But any GRANT, REVOKE or DROP USER makes that copy invalid
-///   (`Acl_cache::checkout_acl_map`). If the waiting statement came right after one of these, no statement works.
+/// - A session without a role blocks whenever it looks up a privilege, as `SET GLOBAL` and `KILL` do. Most queries and a binlog dump still
+///   work.
+/// - A session with a role uses a copy of its privileges, so all statements work. But any GRANT, REVOKE or DROP USER makes that copy
+///   invalid (`Acl_cache::checkout_acl_map`). If the waiting statement came right after one of these, no statement works.
 ///
-/// So connections that only ask or dump give up their roles if they can.
+/// So connections that only poll or dump disable their roles if the roles add no privilege.
 package enum AccountRoles: Hashable, Sendable {
-    /// There is none.
+    /// The user has no active role.
     case absent
-    /// They add no privilege.
+    /// The roles add no privilege.
     case empty
-    /// The user has some privilege only through them.
+    /// The user has some privilege only through a role.
     case privileged
 
     /// Turns off the roles of a session.
-    package static let giveUp: String = "SET ROLE NONE"
+    package static let giveUp: String = "SET ROLE NONE"  // RENAME giveUp=disableStatement
 
-    /// Asks for the privileges of an account without those of its roles.
-    package static func question(about grants: Grants) -> String { "SHOW GRANTS FOR \(grants.account)" }
+    /// The query for the privileges of an account without those of its roles.
+    package static func question(about grants: Grants) -> String { "SHOW GRANTS FOR \(grants.account)" }  // RENAME question=ownGrantsQuery
 
     /// - Parameters:
-    ///   - grants: those of a session.
-    ///   - answer: to ``question(about:)``.
-    package init(in grants: Grants, answer: ResultSet) { self = Grants(answer) == grants ? .empty : .privileged }
+    ///   - grants: the privileges of a session, including those of its roles.
+    ///   - response: the result of ``ownGrantsQuery(about:)``.
+    // RENAME answer:=response:
+    package init(in grants: Grants, answer response: ResultSet) { self = Grants(response) == grants ? .empty : .privileged }
 }
 
 extension Grants {
-    /// - Parameter answer: to `SHOW GRANTS`.
-    package init(_ answer: ResultSet) { self.init(answer.rows.indices.compactMap { answer.text(row: $0, column: 0) }) }
+    /// - Parameter result: the rows of `SHOW GRANTS`.
+    package init(_ result: ResultSet) { self.init(result.rows.indices.compactMap { result.text(row: $0, column: 0) }) }
 }

@@ -3,11 +3,12 @@ import LogFormat
 import LogStore
 import NodeConsensus
 
-/// Collects the upstream's events into batches. A batch has whole transactions, or a chunk of a transaction that is too large for one batch.
+/// Collects the upstream's binlog events into batches, each of which the leader proposes as an entry of the cluster log. A batch has whole
+/// transactions, or a chunk of a transaction that is too large for one batch.
 ///
-/// The owner appends events in the order of the dump, and takes batches to propose them. If no proposal is in flight, it takes everything that is
-/// complete. Otherwise it takes only batches that have reached ``targetBytes``. This is a group commit: transactions that arrive during a disk write
-/// share the next one.
+/// The owner appends events in the order of the dump, and fetches batches with ``next(eager:)``. If no proposal is in flight, it fetches
+/// everything that is complete. Otherwise it fetches only batches that have reached ``targetBytes``. This is a group commit: transactions
+/// that arrive during a disk write share the next one.
 struct BatchBuilder {
     /// A batch of this many bytes is proposed even if others are in flight.
     static let targetBytes = 1 << 20
@@ -23,6 +24,7 @@ struct BatchBuilder {
         case ends
     }
 
+    /// The binlog file and the position at which `bytes` begin.
     private var file: [UInt8] = []
     private var position: UInt64 = 0
     private var bytes: [UInt8] = []
@@ -33,10 +35,10 @@ struct BatchBuilder {
     private var ready: [Batch] = []
     private var readyHead = 0
     private(set) var readyBytes = 0
-    /// Bytes of batches in spool files that were not taken yet.
+    /// Bytes of batches in spool files that were not fetched yet.
     private(set) var spooledBytes: UInt64 = 0
 
-    /// Bytes that were appended and not taken yet.
+    /// Bytes that were appended and not fetched yet.
     var byteCount: Int { readyBytes + bytes.count }
     var isInTransaction: Bool { openAt != nil || isInRun }
 
@@ -50,12 +52,12 @@ struct BatchBuilder {
         finish(role: role)
     }
 
-    /// Appends one event that is too large for memory. It becomes an entry of its own. It is never the first event of a transaction, because that is
-    /// a GTID event.
+    /// Appends one event that is too large for memory. It becomes an entry of its own. It is never the first event of a transaction,
+    /// because that is a GTID event.
     mutating func append(_ spool: Spool, role: Role, file: [UInt8], position: UInt64) {
         precondition(role == .continues || role == .ends)
         prepare(role: role, file: file, position: position)
-        cutChunk(isLast: false)
+        emitChunk(isLast: false)
         emit(Batch(chunk: role == .ends ? .end : .middle, file: file, position: position, payload: .spool(spool)))
         spooledBytes += spool.byteCount
         if role == .ends { isInRun = false }
@@ -64,14 +66,14 @@ struct BatchBuilder {
 
     /// Appends a FORMAT_DESCRIPTION with another format, which begins a new segment. It must not be inside a transaction.
     mutating func append(newFormat event: RawSpan, file: [UInt8], position: UInt64, beginsEpoch: Bool = false) {
-        cutWhole(upTo: bytes.count)
+        emitWhole(upTo: bytes.count)
         let copy = event.array
         emit(Batch(chunk: .whole, file: file, position: position, payload: .bytes(copy), newFormat: copy, beginsEpoch: beginsEpoch))
         self.file = file
         self.position = position + UInt64(copy.count)
     }
 
-    /// Removes everything that was not taken, also of an incomplete transaction.
+    /// Removes everything that was not fetched, also of an incomplete transaction.
     ///
     /// - Returns: whether earlier batches have chunks of an incomplete transaction, so that an abort must follow.
     mutating func reset() -> Bool {
@@ -87,7 +89,7 @@ struct BatchBuilder {
         if readyHead == ready.count {
             ready.removeAll(keepingCapacity: true)
             readyHead = 0
-            if eager { cutWhole(upTo: openAt ?? (isInRun ? 0 : bytes.count)) }
+            if eager { emitWhole(upTo: openAt ?? (isInRun ? 0 : bytes.count)) }
         }
         guard readyHead < ready.count else { return nil }
         let batch = ready[readyHead]
@@ -98,37 +100,39 @@ struct BatchBuilder {
         return batch
     }
 
+    /// Ends the current batch if the next event does not directly follow it in the binlog. A batch is one contiguous range of one file.
     private mutating func prepare(role: Role, file: [UInt8], position: UInt64) {
         if file != self.file || position != self.position + UInt64(bytes.count) {
             precondition(!isInTransaction || role == .begins, "a transaction's events stand one behind the other")
-            cutWhole(upTo: bytes.count)
+            emitWhole(upTo: bytes.count)
             self.file = file
             self.position = position
         }
         if role == .begins { openAt = bytes.count }
     }
 
+    /// Emits a batch after an event if the target size is reached, or if the event ends a transaction that is sent in chunks.
     private mutating func finish(role: Role) {
         if role == .ends {
             openAt = nil
             if isInRun {
-                cutChunk(isLast: true)
+                emitChunk(isLast: true)
                 return
             }
         }
         guard bytes.count >= targetBytes else { return }
         if isInRun {
-            cutChunk(isLast: false)
+            emitChunk(isLast: false)
         } else if let start = openAt {
-            if start > 0 { cutWhole(upTo: start) }
-            if bytes.count >= targetBytes { cutChunk(isLast: false) }
+            if start > 0 { emitWhole(upTo: start) }
+            if bytes.count >= targetBytes { emitChunk(isLast: false) }
         } else {
-            cutWhole(upTo: bytes.count)
+            emitWhole(upTo: bytes.count)
         }
     }
 
     /// Moves the first `count` bytes, which hold whole transactions, into a batch.
-    private mutating func cutWhole(upTo count: Int) {
+    private mutating func emitWhole(upTo count: Int) {
         guard count > 0 else { return }
         precondition(!isInRun)
         if count == bytes.count {
@@ -143,8 +147,8 @@ struct BatchBuilder {
     }
 
     /// Moves all bytes, which belong to one transaction, into a chunk.
-    private mutating func cutChunk(isLast: Bool) {
-        if !isInRun, let start = openAt, start > 0 { cutWhole(upTo: start) }
+    private mutating func emitChunk(isLast: Bool) {
+        if !isInRun, let start = openAt, start > 0 { emitWhole(upTo: start) }
         guard !bytes.isEmpty else { return }
         let chunk: Chunk = isInRun ? (isLast ? .end : .middle) : .begin
         emit(Batch(chunk: chunk, file: file, position: position, payload: .bytes(bytes)))

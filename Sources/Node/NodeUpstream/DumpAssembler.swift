@@ -5,12 +5,13 @@ import MySQLWire
 import NodeBase
 import NodeConsensus
 
-/// Turns the bytes of a dump connection into batches for the log: packets into events, events into transactions.
+/// Turns the bytes of a dump connection into batches for the log: packets into events, events into transactions. The leader's
+/// ``UpstreamConnection`` feeds it the binlog stream of a MySQL server. An invalid stream throws an ``UpstreamFailure``.
 ///
-/// It stores all events of the upstream's files, except PREVIOUS_GTIDS, STOP, and transactions that the log already has. Artificial events and
-/// heartbeats only change the position.
+/// It stores all events of the upstream's files, except PREVIOUS_GTIDS, STOP, and transactions that the log already has. Artificial events
+/// and heartbeats only change the position.
 struct DumpAssembler {
-    /// A larger event is written to an unlinked file while it arrives, and takes no memory.
+    /// A larger event is written to an unlinked file while it arrives, and needs no memory.
     static let maxEventBytesInMemory = 32 << 20
 
     /// An error packet is no larger than this.
@@ -25,7 +26,7 @@ struct DumpAssembler {
     /// What the assembler must know of the log when the dump begins.
     struct Start {
         /// The GTID set of the dump request. Transactions in it are not stored again.
-        var held: GTIDSet
+        var held: GTIDSet  // RENAME held=requestSet
         /// Where the log's last event ends; nil on the first contact.
         var stored: UpstreamPosition?
         /// The format that the log's last segment has; nil on the first contact.
@@ -51,12 +52,12 @@ struct DumpAssembler {
     private var format: FormatDescriptionEvent?
     /// Whether the dump has sent a FORMAT_DESCRIPTION.
     private var hasFormat = false
-    /// The last FORMAT_DESCRIPTION, if its position is before the end of the log. It must be stored before the first new event of its file, if the
-    /// log's last segment has another format or events of other files.
+    /// The last FORMAT_DESCRIPTION, if its position is before the end of the log, so that it was not stored. It is stored later, before the
+    /// first new event of its file, if the log's last segment has another format or comes from other binlog files.
     private var olderFormat: (event: [UInt8], description: FormatDescriptionEvent, position: UpstreamPosition)?
     /// Whether the dump has passed the log's last event, so that ROTATE and FORMAT_DESCRIPTION events must be stored.
     private var isPastStored: Bool
-    /// ``Start/first``, until its GTID event has come.
+    /// ``Start/first``, until its GTID event has arrived and so has proved that the dump began at the right position.
     private var unproved: HeldTransaction?
     /// Whether the log already has the current transaction.
     private var isSkipping = false
@@ -92,7 +93,7 @@ struct DumpAssembler {
     /// The heartbeats that have moved the position, because the upstream had left out transactions.
     private var gaps: UInt64 = 0
 
-    /// The end of the last event for which the upstream has asked for an ACK.
+    /// The end of the last event for which the upstream has requested an ACK.
     private(set) var awaitedEnd: UpstreamPosition?
     /// Whether each event comes with a ``SemiSyncEventPrefix``.
     private let isSemiSync: Bool
@@ -102,7 +103,7 @@ struct DumpAssembler {
 
     /// - Parameters:
     ///   - checksSequence: see ``PacketScanner/checksSequence``.
-    ///   - isSemiSync: whether the connection has asked to be a semi-synchronous replica.
+    ///   - isSemiSync: whether the connection has registered as a semi-synchronous replica.
     ///   - batchBytes: see ``BatchBuilder/targetBytes``.
     init(_ start: Start, checksSequence: Bool = true, isSemiSync: Bool = false, batchBytes: Int = BatchBuilder.targetBytes) {
         self.start = start
@@ -117,7 +118,7 @@ struct DumpAssembler {
 
     /// Whether the upstream has begun to send, and at the right place. Before that, ``position`` must not be acknowledged.
     var hasBegun: Bool { !position.file.isEmpty && unproved == nil }
-    /// Whether the upstream has proved that it serves: an event was stored, or a heartbeat came.
+    /// Whether the dump is known to work: an event was stored, or a heartbeat came.
     var hasServed: Bool { events > 0 || heartbeats > 0 }
 
     /// Bytes that events which are too large for memory still need on the disk.
@@ -139,7 +140,7 @@ struct DumpAssembler {
         var position = UpstreamPosition(file: [], offset: 0)
         /// See ``DumpAssembler/awaitedEnd``.
         var awaitedEnd: UpstreamPosition?
-        /// Bytes that were received and not taken yet.
+        /// Bytes that were received, and that the owner has not fetched as batches yet.
         var assembledBytes = 0
     }
 
@@ -153,7 +154,7 @@ struct DumpAssembler {
     /// Whether a part of a transaction or of an event has arrived, and its rest has not.
     var isIncomplete: Bool { builder.isInTransaction || large != nil }
 
-    mutating func takeBatch(eager: Bool) -> Batch? { builder.next(eager: eager) }
+    mutating func takeBatch(eager: Bool) -> Batch? { builder.next(eager: eager) }  // RENAME takeBatch=nextBatch
 
     /// Processes bytes from the socket.
     mutating func receive(_ received: RawSpan) throws(UpstreamFailure) {
@@ -175,6 +176,7 @@ struct DumpAssembler {
         }
     }
 
+    /// Handles a part of a packet's payload. `begins` and `ends` are true for the first and the last part.
     private mutating func consume(_ fragment: RawSpan, begins: Bool, ends: Bool) throws {
         if begins {
             hasStatusByte = false
@@ -186,7 +188,7 @@ struct DumpAssembler {
             guard status == 0 else { throw Self.endOfDump(fragment) }
             isAwaited = try isSemiSync && Self.isAwaited(fragment)
             try handle(fragment.extracting(prefixByteCount..<fragment.byteCount))
-            return noteEnd()
+            return recordAwaitedEnd()
         }
         guard unproved == nil || partial.count <= Self.maxErrorBytes else { throw UpstreamFailure.misplaced }
         if large != nil {
@@ -217,17 +219,17 @@ struct DumpAssembler {
             try handle(event.span.bytes)
             partial = event
         }
-        noteEnd()
+        recordAwaitedEnd()
     }
 
-    /// Whether the upstream asks for an ACK of the event in a semi-synchronous packet.
+    /// Whether the upstream requests an ACK for the event in a semi-synchronous packet.
     private static func isAwaited(_ packet: RawSpan) throws -> Bool {
         var reader = ByteReader(packet.extracting(1..<packet.byteCount))
         return try SemiSyncEventPrefix(reading: &reader).needsACK
     }
 
-    /// Notes the end of an event if the upstream has asked for an ACK of it.
-    private mutating func noteEnd() {
+    /// Records the end of the last event if the upstream has requested an ACK for it.
+    private mutating func recordAwaitedEnd() {
         guard isAwaited else { return }
         isAwaited = false
         awaitedEnd = position
@@ -247,13 +249,13 @@ struct DumpAssembler {
         return end
     }
 
-    /// MySQL's replicas stop for good at this error, whatever its text.
+    /// ER_SOURCE_FATAL_ERROR_READING_BINLOG. MySQL's replicas do not retry after this error, whatever its text.
     private static let fatalError: UInt16 = 1236
 
     private static func refusal(_ error: ErrorPacket) -> UpstreamFailure {
         let message = "the upstream ended the binlog dump: \(error.code.rawValue) \(error.message)"
         guard error.code.rawValue == fatalError else { return .retry(.upstreamDumpError, message) }
-        // As sql/rpl_source.cc and sql/rpl_binlog_sender.cc write them.
+        // These texts come from MySQL's sql/rpl_source.cc and sql/rpl_binlog_sender.cc.
         if error.message.contains("same server_uuid") {
             return .refused(
                 .upstreamSameServerUUID, message,
@@ -298,21 +300,22 @@ struct DumpAssembler {
         if let target { position = target }
     }
 
-    /// Checks the beginning of a dump that was asked for with a position: an artificial ROTATE, a copy of the file's FORMAT_DESCRIPTION, and the GTID
-    /// event that the log has from there. Returns whether the event needs nothing more.
+    /// Checks the beginning of a dump that was requested with a position. It must be an artificial ROTATE, a copy of the file's
+    /// FORMAT_DESCRIPTION, and the GTID event that the log has from that position. Returns whether the event is fully handled.
     private mutating func handleBeforeProof(_ header: EventHeader, _ event: RawSpan) throws -> Bool {
         guard let expected = unproved else { return false }
         switch header.type {
         case .rotate where position.file.isEmpty:
             let target = try Self.target(RotateEvent(decoding: event, checksum: checksum))
-            // A server that ignores the position begins as it does without one.
+            // A server that ignores the position begins at the start of a file, as for GTIDs alone. Then no proof is needed.
             if target.offset == BinlogDumpGTIDCommand.firstEventPosition { unproved = nil }
             guard unproved == nil || target == expected.place else { throw UpstreamFailure.misplaced }
             return false
         case .formatDescription where !hasFormat:
             let description = try FormatDescriptionEvent(decoding: event)
             guard format?.hasSameFormat(as: description) == true else { throw UpstreamFailure.misplaced }
-            (checksum, hasFormat) = (description.checksum ?? .none, true)
+            checksum = description.checksum ?? .none
+            hasFormat = true
             return true
         case .gtid, .gtidTagged:
             let found = try GTIDEvent(decoding: event, checksum: checksum)
@@ -339,13 +342,13 @@ struct DumpAssembler {
         }
     }
 
-    /// Handles an event that is never stored: one that the upstream made only for this connection, or one that the log does not need. Returns whether
-    /// it was such an event.
+    /// Handles an event that is never stored: one that the upstream made only for this connection, or one that the log does not need.
+    /// Returns whether it was such an event.
     private mutating func handleOutsideLog(_ header: EventHeader, _ event: RawSpan) throws -> Bool {
         switch header.type {
         case .rotate where header.timestamp == 0 || header.flags.contains(.artificial):
             let target = try Self.target(RotateEvent(decoding: event, checksum: checksum))
-            guard !boundary.isOpen || target == position else { throw Self.cutOff }
+            guard !boundary.isOpen || target == position else { throw Self.truncatedFile }
             position = target
             return true
         case .heartbeat, .heartbeatV2:
@@ -357,7 +360,7 @@ struct DumpAssembler {
             }
             return true
         case .previousGTIDs, .stop:
-            guard !boundary.isOpen else { throw Self.cutOff }
+            guard !boundary.isOpen else { throw Self.truncatedFile }
             try trackPosition(header)
             position.offset += UInt64(header.eventLength)
             return true
@@ -366,7 +369,7 @@ struct DumpAssembler {
         }
     }
 
-    private static let cutOff = UpstreamFailure.retry(
+    private static let truncatedFile = UpstreamFailure.retry(
         .upstreamCutOff, "the binlog file on the upstream ends inside a transaction: the server was restarted while writing it")
 
     private static func target(_ rotate: borrowing RotateEvent) throws -> UpstreamPosition {
@@ -381,6 +384,7 @@ struct DumpAssembler {
         return position
     }
 
+    /// Moves ``position`` to the start of an event. The upstream may leave out whole transactions, but no events inside one.
     private mutating func trackPosition(_ header: EventHeader) throws {
         guard !position.file.isEmpty else { throw CodecError(.invalid, at: 0, "the binlog dump does not start with a ROTATE event") }
         guard header.endPosition != 0 else { return }
@@ -392,8 +396,9 @@ struct DumpAssembler {
         }
     }
 
+    /// Stores a ROTATE or FORMAT_DESCRIPTION event, unless it comes before the end of the log. A new format begins a new segment.
     private mutating func handleFileEvent(_ header: EventHeader, _ event: RawSpan) throws {
-        guard !boundary.isOpen else { throw Self.cutOff }
+        guard !boundary.isOpen else { throw Self.truncatedFile }
         if let stored = start.stored, !isPastStored { isPastStored = position.isAtOrAfter(stored) }
         if header.type == .formatDescription {
             guard event.byteCount <= Self.maxFormatBytes else {
@@ -439,12 +444,13 @@ struct DumpAssembler {
             newFormat: older.event.span.bytes, file: older.position.file, position: older.position.offset, beginsEpoch: beginsEpoch)
     }
 
-    /// Whether the first event that this dump stores is in other files than the log's last event. This happens if the upstream was reset or restored
-    /// from a copy, and then got its lost transactions back.
+    /// Whether the first event that this dump stores is in other files than the log's last event. This happens if the upstream was reset or
+    /// restored from a copy, and then got its lost transactions back.
     private func isInOtherFiles(_ format: [UInt8]) throws -> Bool {
         guard let stored = start.stored, events == 0 else { return false }
         guard position.file == stored.file else { return !position.isAtOrAfter(stored) }
-        // A transaction that was aborted comes again at its old position, in the same file.
+        // The file has the same name, so compare its creation time. The offset proves nothing: an aborted transaction comes again at its
+        // old position in the same file.
         guard position.offset != stored.offset, let fileTime = start.fileTime else { return false }
         return try EventHeader(decoding: format.span.bytes).timestamp != fileTime
     }
@@ -495,8 +501,8 @@ struct DumpAssembler {
         )
     }
 
-    /// The beginning of the message of MySQL's ER_CANT_REPLICATE_ANONYMOUS_WITH_AUTO_POSITION. During a dump, the message comes with the error number
-    /// 1236.
+    /// The beginning of the message of MySQL's ER_CANT_REPLICATE_ANONYMOUS_WITH_AUTO_POSITION. During a dump, the message comes with the
+    /// error number 1236.
     private static let anonymousTransactionMessage = "Cannot replicate anonymous transaction"
 
     // MARK: - Events too large for memory

@@ -1,10 +1,11 @@
 import Common
 import MySQLClient
 
-/// How the transactions of a server differ from the log's, if that server is to take the place of the one in use.
+/// How the GTIDs of a MySQL server differ from those of the cluster log. `kingbus-ctl upstream switch` uses this to decide whether the
+/// server can replace the one from which the leader replicates.
 ///
 ///     let difference = HistoryDifference(log: state.executed, server: facts, source: factsInUse)
-///     if !difference.extra.isEmpty { … }  // all replicas would get them
+///     if !difference.extra.isEmpty { … }  // errant transactions, which all replicas would get
 package struct HistoryDifference: Hashable, Sendable {
     /// Transactions of the log that the server lacks.
     package var missing: GTIDSet
@@ -18,7 +19,7 @@ package struct HistoryDifference: Hashable, Sendable {
     /// - Parameters:
     ///   - log: every transaction of the log.
     ///   - acceptedLoss: transactions of the log that a server may lack. This does not cover transactions that the server committed itself.
-    ///   - server: what the new server has answered.
+    ///   - server: what the new server has reported about itself.
     ///   - source: what is known about the server from which the log's last events come.
     package init(log: GTIDSet, acceptedLoss: GTIDSet = GTIDSet(), server: UpstreamPreparation.Facts, source: UpstreamPreparation.Facts) {
         let executed = server.executed ?? GTIDSet()
@@ -27,8 +28,8 @@ package struct HistoryDifference: Hashable, Sendable {
         missing = lacking.subtracting(acceptedLoss).union(forgotten)
         purged = server.purged.subtracting(log)
         extra = executed.subtracting(log).subtracting((source.executed ?? GTIDSet()).union(source.owned))
-        // Transactions that were committed at the source, or at a server that it replicates from, are not extra: the new server may only have got
-        // them first.
+        // Transactions that were committed at the source, or at a server that it replicates from, are not extra: the new server may only
+        // have got them first.
         for serverUUID in [source.serverUUID] + (source.sources ?? [:]).keys { extra.subtract(extra.committed(at: serverUUID)) }
     }
 }

@@ -2,13 +2,16 @@ import Common
 import LogFormat
 import LogStore
 
-/// Reads the end of a segment without the entries before it. Entries have no link to earlier ones, so their headers are found by their bytes.
+/// Reads the last entries of a segment file of the cluster log, without reading the whole file. The leader uses this to find a recent
+/// transaction before a binlog dump, while commits at the primary may be waiting.
+///
+/// Entries have no link to earlier ones, so the search finds an entry's header by its magic number and verifies it by reading on.
 extension Segment {
     private static let firstWindowBytes: UInt64 = 64 << 10
     /// With this factor, all shorter attempts together read a seventh of the last one.
     private static let growth: UInt64 = 8
 
-    /// Calls `search` with readers that begin further and further before the end, at last with one for the whole segment.
+    /// Calls `search` with readers that begin further and further before the end, and finally with a reader for the whole segment.
     ///
     /// - Parameters:
     ///   - last: the index of an entry of this segment whose bytes are final. Later ones are not read.
@@ -27,7 +30,7 @@ extension Segment {
         _ = try search(&reader, last)
     }
 
-    /// An early entry in a range of bytes; nil if none is found, or the file was shortened meanwhile.
+    /// An entry near the start of a range of bytes; nil if none is found, or if the file was truncated meanwhile.
     private func entry(from start: UInt64, before end: UInt64, leadingTo last: UInt64) -> (offset: UInt64, index: UInt64)? {
         var bytes = [UInt8](repeating: 0, count: Int(Self.firstWindowBytes) + StoredHeader.maxByteCount)
         for base in stride(from: start, to: end, by: Int(Self.firstWindowBytes)) {
@@ -41,15 +44,17 @@ extension Segment {
                     let stored = try? StoredHeader(
                         decoding: span.extracting(offset..<count), serverID: serverID, checksum: checksum)
                 else { continue }
-                // Only a row with a copy of a segment has further headers. A larger window is cheaper than following each of them.
+                // Try only the first match. A false match comes from a table row that contains a copy of a segment, and such a row has many
+                // more. A larger window is cheaper than following each of them.
                 return successor(of: (base + UInt64(offset), stored.header.index), leadingTo: last)
             }
         }
         return nil
     }
 
-    /// The entry after what looks like one. A row can contain such bytes, so they count only if an unbroken series of entries leads from there
-    /// to `last`. Even then they may stand for the entry that contains them, so they are passed over.
+    /// The entry after a supposed header; nil if the header is false. A table row can contain bytes that look like a header, so the header
+    /// counts only if an unbroken series of entries leads from there to `last`. Even then the bytes may be row data inside the entry whose
+    /// index they claim, so the result is the next entry.
     private func successor(of first: (offset: UInt64, index: UInt64), leadingTo last: UInt64) -> (offset: UInt64, index: UInt64)? {
         guard first.index >= firstIndex, first.index < last else { return nil }
         var reader = SegmentReader(segment: self, at: first.offset, index: first.index)

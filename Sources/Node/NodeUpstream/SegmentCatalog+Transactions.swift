@@ -4,19 +4,23 @@ import LogStore
 import NodeBase
 import NodeConsensus
 
-/// Finds transactions near the end of a segment. Commits at a semi-synchronous primary wait meanwhile, so a search reads the segment's end first,
-/// and more only if that is not enough. It blocks: do not call it on an event loop.
+/// Finds recent transactions in the cluster log before the leader begins a binlog dump: one to compare with the server's history, and one
+/// at which the dump can resume.
+///
+/// Commits at a semi-sync primary wait meanwhile, so a search reads a segment's end first, and more only if that is not enough. These
+/// functions block: do not call them on an event loop.
 extension SegmentCatalog {
     /// The most segments that are read to find a transaction.
     private static let maxSearchedSegments = 3
 
-    /// A transaction of this size is sent again in a moment. For a larger one, the server must save a scan of eight times as much.
+    /// A resumed dump sends the log's last transaction again. Up to this size, that takes only a moment. For a larger transaction, resuming
+    /// pays only if it saves the server a scan of eight times as many bytes.
     private static let maxResentBytes: UInt64 = 4 << 20
 
-    /// The last of some transactions that can show whether a server has the log's history.
+    /// The last transaction among `gtids` that can show whether a server has the log's history.
     ///
-    /// An empty transaction from another server shows nothing. People commit one at the primary to cover a GTID that only a replica has, and that
-    /// replica keeps its own transaction under the GTID.
+    /// An empty transaction from another server shows nothing. Operators inject one at the primary to cover an errant GTID that only a
+    /// replica has, and that replica keeps its own transaction under the GTID.
     ///
     /// - Parameters:
     ///   - gtids: transactions with the same UUID and tag.
@@ -26,31 +30,33 @@ extension SegmentCatalog {
     /// - Throws: ``LogError`` or ``CodecError`` if a segment cannot be read.
     func lastComparable(of gtids: GTIDSet, serverEpoch: UInt64?, through limit: UInt64) throws -> HeldTransaction? {
         let segments = segments().filter { $0.firstIndex <= limit }
-        var left = gtids
+        var remaining = gtids
         for _ in 0..<Self.maxSearchedSegments {
-            guard let entry = left.entries.last, let last = entry.ranges.last.flatMap({ GTID(tsid: entry.tsid, number: $0.upperBound) }),
+            guard let entry = remaining.entries.last,
+                let last = entry.ranges.last.flatMap({ GTID(tsid: entry.tsid, number: $0.upperBound) }),
                 let number = segments.lastIndex(where: { !$0.executedBefore.contains(last) })
             else { return nil }
             var best: HeldTransaction?
             try segments[number].searchEnd(through: segments.lastEntry(of: number, limit: limit)) { reader, limit in
                 var hasLast = false
-                try reader.visitTransactions(through: limit, serverEpoch: serverEpoch) { held, isEmpty in
-                    guard left.contains(held.gtid) else { return true }
-                    hasLast = hasLast || held.gtid == last
-                    if held.isFromServer || !isEmpty, held.gtid.number >= best?.gtid.number ?? 0 { best = held }
+                try reader.forEachTransaction(through: limit, serverEpoch: serverEpoch) { logged, isEmpty in
+                    guard remaining.contains(logged.gtid) else { return true }
+                    hasLast = hasLast || logged.gtid == last
+                    if logged.isFromServer || !isEmpty, logged.gtid.number >= best?.gtid.number ?? 0 { best = logged }
                     return best?.gtid != last
                 }
                 return hasLast && best != nil
             }
             if let best { return best }
-            left = left.intersection(segments[number].startState.executed)
+            remaining = remaining.intersection(segments[number].startState.executed)
         }
         return nil
     }
 
     /// The last complete transaction of the log, with which a dump can begin.
     ///
-    /// - Returns: nil if it is not in the upstream's file in which the log ends, or if sending it again would take longer than a scan of that file.
+    /// - Returns: nil if it is not in the upstream's file in which the log ends, or if sending it again would take longer than a scan of
+    ///   that file.
     /// - Throws: ``LogError`` or ``CodecError`` if a segment cannot be read.
     func lastTransaction(of state: LogState) throws -> HeldTransaction? {
         let segments = segments().filter { $0.firstIndex <= state.visibleIndex }
@@ -58,8 +64,8 @@ extension SegmentCatalog {
         for number in segments.indices.suffix(Self.maxSearchedSegments).reversed() where last == nil {
             guard segments[number].epoch == state.epoch else { return nil }
             try segments[number].searchEnd(through: segments.lastEntry(of: number, limit: state.visibleIndex)) { reader, limit in
-                try reader.visitTransactions(through: limit, serverEpoch: state.epoch) { held, _ in
-                    if state.executed.contains(held.gtid) { last = held }
+                try reader.forEachTransaction(through: limit, serverEpoch: state.epoch) { logged, _ in
+                    if state.executed.contains(logged.gtid) { last = logged }
                     return true
                 }
                 return last != nil
@@ -79,9 +85,9 @@ extension SegmentReader {
     /// The statements of an empty transaction, as MySQL writes them.
     private static let emptyStatements = [Array("BEGIN".utf8), Array("COMMIT".utf8)]
 
-    /// Calls `visit` with each transaction up to the entry `limit`, until it returns false.
-    fileprivate mutating func visitTransactions(
-        through limit: UInt64, serverEpoch: UInt64?, _ visit: (HeldTransaction, _ isEmpty: Bool) -> Bool
+    /// Calls `body` with each transaction up to the entry `limit`, until it returns false.
+    fileprivate mutating func forEachTransaction(
+        through limit: UInt64, serverEpoch: UInt64?, _ body: (HeldTransaction, _ isEmpty: Bool) -> Bool
     ) throws {
         let checksum = segment.checksum
         while let entry = try nextEntry(through: limit) {
@@ -89,7 +95,7 @@ extension SegmentReader {
             // An aborted transaction may have come again with other contents.
             if entry.chunk == .begin, entry.index == segment.abortedRunIndex { continue }
             // A transaction that may still be empty, and how many of its statements were read.
-            var open: (held: HeldTransaction, statements: Int)?
+            var open: (logged: HeldTransaction, statements: Int)?
             while payloadRemaining > 0 {
                 let count = try fillPayload(atLeast: EventHeader.byteCount)
                 let header = try EventHeader(decoding: payload(count))
@@ -100,27 +106,28 @@ extension SegmentReader {
                 let isGTID = header.type == .gtid || header.type == .gtidTagged
                 let isRead = (isGTID || open != nil && header.type == .query) && length <= Self.bufferBytes
                 if isRead { _ = try fillPayload(atLeast: length) }
-                if let (held, statements) = open {
+                if let (logged, statements) = open {
                     var fits = false
                     if isRead, header.type == .query {
                         let event = try QueryEvent(decoding: payload(length), checksum: checksum)
                         fits = event.query.array == Self.emptyStatements[statements]
                     }
                     let isDecided = !fits || statements + 1 == Self.emptyStatements.count
-                    open = isDecided ? nil : (held, statements + 1)
-                    if isDecided, !visit(held, fits) { return }
+                    open = isDecided ? nil : (logged, statements + 1)
+                    if isDecided, !body(logged, fits) { return }
                 }
                 if isRead, isGTID {
                     let event = try GTIDEvent(decoding: payload(length), checksum: checksum)
                     let place = UpstreamPosition(file: entry.file, offset: entry.position &+ (entry.payloadLength - payloadRemaining))
-                    let (times, isFromServer) = (CommitTimes(event, header), entry.epoch == serverEpoch)
+                    let times = CommitTimes(event, header)
+                    let isFromServer = entry.epoch == serverEpoch
                     open = event.gtid.map { (HeldTransaction(gtid: $0, times: times, isFromServer: isFromServer, place: place), 0) }
                 }
                 // The first chunk of a large transaction has only one GTID event.
                 if entry.chunk == .begin { break }
                 consumePayload(length)
             }
-            if let open, !visit(open.held, false) { return }
+            if let open, !body(open.logged, false) { return }
         }
     }
 }

@@ -2,46 +2,52 @@ import Common
 import LogFormat
 import NIOCore
 
-/// Decides when a leader that cannot pull transfers leadership.
+/// Decides when a leader that cannot replicate from the primary transfers leadership to another node. The node calls it periodically.
 ///
-/// Clients of a semi-synchronous primary wait until a leader pulls. Without this, they would wait for as long as the leader does not reach
-/// the primary, or its disk is full.
+/// Clients of a semi-sync primary wait until a leader stores and acknowledges their commits. Without a transfer, they would wait for as
+/// long as the leader cannot reach the primary, or its disk is full.
 package struct StalledLeaderTimer: Sendable {
-    /// How long a leader may fail to pull. Most failures end sooner.
+    /// How long a leader may fail to replicate. Most failures end sooner.
     private static let timeout = TimeAmount.seconds(5)
-    /// The pause after a transfer. It may have failed, and the log accepts nothing during a transfer. It also keeps nodes that cannot pull
-    /// from passing leadership back and forth. So it ends early only if the transfer has helped: the log has got a whole transaction since.
+    /// The pause after a transfer. The transfer may have failed, and the log accepts nothing during each attempt. The pause also keeps
+    /// nodes that cannot replicate from passing leadership back and forth. So it ends early only if the transfer has helped: another node
+    /// has led, and the log has got a whole transaction since.
     private static let pause = TimeAmount.seconds(30)
 
-    /// When this node last pulled or did not have to, or the end of the pause.
-    private var lastPull: NIODeadline
+    /// When this node last replicated or did not have to. After a transfer, it is the end of the pause, and so in the future.
+    private var healthyAt: NIODeadline
     /// Whether this node has stopped leading since its last transfer.
     private var hasFollowed = false
     private var executedAtTransfer = GTIDSet()
 
-    package init(at now: NIODeadline) { lastPull = now }
+    package init(at now: NIODeadline) { healthyAt = now }
 
     /// The members that should lead instead of this node; empty if it should not transfer leadership now.
     ///
     /// - Parameters:
-    ///   - isSilent: whether the primary has given this node no sign of life for some seconds. The dump may not have noticed that yet.
+    ///   - isUnreachable: whether this node has had no contact with the primary for some seconds. The dump may not have noticed that yet.
     ///   - lacksCandidate: whether a primary is needed, and this node reaches no server that can become it.
     ///   - executed: the committed transactions of the log.
-    ///   - pullers: returns the members that could pull. It is called only if this node has failed for too long.
+    ///   - alternatives: returns the members that could replicate. It is called only if this node has failed for too long.
     package mutating func successors(
-        isLeader: Bool, isSilent: Bool, lacksCandidate: Bool = false, _ status: Upstream.Status, executed: GTIDSet, at now: NIODeadline,
-        pullers: () -> [Member]
+        isLeader: Bool, isSilent isUnreachable: Bool,  // RENAME isSilent:=isUnreachable:
+        lacksCandidate: Bool = false, _ status: Upstream.Status, executed: GTIDSet, at now: NIODeadline,
+        pullers alternatives: () -> [Member]  // RENAME pullers:=alternatives:
     ) -> [Member] {
         if !isLeader { hasFollowed = true }
-        if lastPull > now, hasFollowed, executed != executedAtTransfer { lastPull = now }
-        let isCutOff = lacksCandidate || isSilent && status.state != .stopped
-        guard isLeader, isCutOff || status.state == .connecting || status.fullDisks.contains(.own) else {
-            lastPull = max(lastPull, now)
+        if healthyAt > now, hasFollowed, executed != executedAtTransfer { healthyAt = now }
+        let isIsolated = lacksCandidate || isUnreachable && status.state != .stopped
+        guard isLeader, isIsolated || status.state == .connecting || status.fullDisks.contains(.own) else {
+            healthyAt = max(healthyAt, now)
             return []
         }
-        guard now - lastPull > (isCutOff ? .zero : Self.timeout) else { return [] }
-        let pullers = pullers()
-        if !pullers.isEmpty { (lastPull, hasFollowed, executedAtTransfer) = (now + Self.pause, false, executed) }
-        return pullers
+        guard now - healthyAt > (isIsolated ? .zero : Self.timeout) else { return [] }
+        let members = alternatives()
+        if !members.isEmpty {
+            healthyAt = now + Self.pause
+            hasFollowed = false
+            executedAtTransfer = executed
+        }
+        return members
     }
 }

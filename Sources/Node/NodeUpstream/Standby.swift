@@ -4,44 +4,49 @@ import NIOCore
 import NodeConsensus
 import Synchronization
 
-/// A connection to a semi-synchronous primary that is logged in and can begin to dump at any time.
+/// Keeps the node's standby connection: an idle connection to a semi-sync primary that is logged in, and can begin a binlog dump at any
+/// time.
 ///
-/// Every node has one. While a `CREATE USER` or `GRANT` waits for its ACK at the primary, nobody can log in there, and clients that wait for their
-/// commits can have taken all connections. A new leader that had to log in first could then never acknowledge. Other servers let a leader in, so
-/// that they need no such connection.
+/// Every node has one, for the case that it becomes the leader. While a `CREATE USER` or `GRANT` waits for its ACK at the primary, nobody
+/// can log in there. Clients that wait for their commits can also occupy all connections. A new leader that had to log in first could then
+/// never send the ACK. A server without semi-sync has neither problem, so it gets no standby connection.
 ///
-/// The leader's dump comes first: a full server has only one spare connection, and the dump's ACKs free the others.
+/// The leader's dump has priority: a full server has only one spare connection, and the dump's ACKs free the others.
 package final class Standby: @unchecked Sendable {  // It is used on the upstream's loop only.
     /// Pauses after failures. Servers lock accounts after some wrong passwords in a row.
     private static let firstPause = TimeAmount.seconds(5)
     private static let maxPause = TimeAmount.hours(1)
-    /// The same for a registered primary. Its monitor tries that often anyway, and the status is not healthy without a standby.
+    /// The longest pause at a registered primary. The primary's monitor logs in that often anyway, and the status is not healthy without a
+    /// standby connection.
     private static let maxRegisteredPause = TimeAmount.seconds(20)
-    /// A node that has used or lost its connection needs a moment for the next one. It is reported after this time.
+    /// A node that has used or lost its connection needs a moment for the next one. The lack is reported only after this time.
     private static let graceTime = TimeAmount.seconds(5)
-    /// The pause between two connections that are made only for SHOW REPLICAS. A node's monitor asks for that every five seconds.
+    /// The pause between two connections that are made only to appear in SHOW REPLICAS again. A node's monitor runs that query every five
+    /// seconds.
     private static let listingPause = TimeAmount.seconds(12)
 
-    /// For how many checks a connection is kept while the leader finds the server full. A leader that cannot pull transfers leadership to a node with such a
-    /// connection. If that has not happened by then, this connection may be what the leader lacks.
+    /// For how many checks the connection is kept while the leader finds no free connection at the server. Such a leader transfers
+    /// leadership to a node that has a standby connection. If that has not happened by then, this node closes its connection, so that the
+    /// leader can use the slot.
     private static let maxChecksWhileFull = 12
 
-    /// What a node knows about the cluster's dump.
+    /// What a node knows about the leader's dump.
     package struct Situation: Sendable {
         package enum Leader: Sendable {
-            case pulls
-            /// It is about to connect to the server.
+            case pulls  // RENAME pulls=replicates
+            /// The leader is about to connect to the server.
             case connects
-            /// The server has no free connection for it.
+            /// The server has no free connection for the leader.
             case findsServerFull
             /// There is no leader, or it fails for a reason that another node may not have.
             case fails
         }
 
-        /// Whether commits at the primary wait for an ACK of the cluster; nil if that is not known, because no leader pulls at the moment.
+        /// Whether commits at the primary wait for an ACK of the cluster; nil if that is not known, because no leader replicates at the
+        /// moment.
         var isAwaited: Bool?
         var leader: Leader
-        /// Whether this node pulls, and SHOW REPLICAS at the primary does not name it.
+        /// Whether this node replicates, but SHOW REPLICAS at the primary does not name it.
         var isUnlisted: Bool
 
         package init(isAwaited: Bool? = nil, leader: Leader, isUnlisted: Bool = false) {
@@ -54,7 +59,7 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     private unowned let upstream: Upstream
     private let situation: @Sendable () -> Situation
     private var leader = Situation.Leader.connects
-    /// The checks at which the leader has found the server full since it last pulled.
+    /// The checks at which the leader has found the server full since it last replicated.
     private var checksWhileFull = 0
     private var isWanted = false
     private var task: RepeatedTask?
@@ -64,8 +69,8 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     /// Whether ``ready`` is to be replaced as soon as there is a new connection.
     private var isOutdated = false
     private var madeAt = NIODeadline.uptimeNanoseconds(0)
-    /// When the node last had a connection or needed none; nil if it has needed one since its start.
-    private var soundAt: NIODeadline?
+    /// When the node last had a connection or needed none; nil if it has needed one in vain since its start.
+    private var healthyAt: NIODeadline?
     /// Why the last attempt has failed.
     private var failure: String?
     private var failures = 0
@@ -74,30 +79,30 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     struct Ready {
         var handler: UpstreamConnection
         var context: ChannelHandlerContext
-        /// Its place among the candidates.
+        /// The server's index in the upstream's list of candidates.
         var candidate: Int
     }
 
     /// Begins at once. Call this on the upstream's event loop.
     ///
-    /// - Parameter interval: the time between two checks whether the connection exists and the server answers.
+    /// - Parameter interval: the time between two checks whether the connection exists and the server responds.
     init(for upstream: Upstream, every interval: TimeAmount, situation: @escaping @Sendable () -> Situation) {
         upstream.loop.preconditionInEventLoop()
         self.upstream = upstream
         self.situation = situation
         upstream.shared.withLock { $0.standbyProblem = Self.notYet }
-        task = upstream.loop.scheduleRepeatedTask(initialDelay: .zero, delay: interval) { [weak self] _ in self?.keep() }
+        task = upstream.loop.scheduleRepeatedTask(initialDelay: .zero, delay: interval) { [weak self] _ in self?.reconcile() }
     }
 
     private static let notYet = "the node has not logged in yet"
 
     deinit { task?.cancel() }
 
-    /// Whether the node could pull from the primary now.
+    /// Whether the node could replicate from the primary now.
     private var isReady: Bool { ready?.handler.isReady ?? false }
 
-    /// Returns the connection if it leads to `candidate` and the server still answers. It then belongs to the caller.
-    func take(for candidate: Int) -> Ready? {
+    /// Returns the connection if it leads to `candidate` and the server still responds. It then belongs to the caller.
+    func take(for candidate: Int) -> Ready? {  // RENAME take=acquire
         upstream.loop.preconditionInEventLoop()
         guard let ready, ready.candidate == candidate, ready.handler.isReady else { return nil }
         self.ready = nil
@@ -108,7 +113,8 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     func end() {
         upstream.loop.preconditionInEventLoop()
         if let ready { ready.handler.leave(ready.context) }
-        (ready, isOutdated) = (nil, false)
+        ready = nil
+        isOutdated = false
         settingsChanged(isRenewed: false)
     }
 
@@ -117,21 +123,26 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     /// - Parameter isRenewed: whether the URL has changed, so that a new connection must replace this one.
     func settingsChanged(isRenewed: Bool) {
         upstream.loop.preconditionInEventLoop()
-        // An attempt at a silent machine must not delay the connection to the next primary.
-        (attempt, failures, failure, notBefore) = (nil, 0, nil, .uptimeNanoseconds(0))
+        // Abandon the running attempt: one at an unreachable host must not delay the connection to the next primary.
+        attempt = nil
+        failures = 0
+        failure = nil
+        notBefore = .uptimeNanoseconds(0)
         isOutdated = isOutdated || isRenewed
     }
 
-    /// Connects if there is no connection to the server in use.
-    private func keep() {
+    /// The periodic check: opens, pings, renews or closes the connection, as the situation requires.
+    private func reconcile() {
         upstream.loop.preconditionInEventLoop()
         defer { publish() }
-        let (situation, settings) = (situation(), upstream.settings)
-        take(situation)
-        if situation.isAwaited == false || settings.urls.isEmpty || upstream.isBetweenPrimaries || soundAt != nil && !isWanted {
-            soundAt = .now()
+        let situation = situation()
+        let settings = upstream.settings
+        apply(situation)
+        // No connection is needed, so its lack is not a problem. After the node's start, an unknown need does not count as no need.
+        if situation.isAwaited == false || settings.urls.isEmpty || upstream.isBetweenPrimaries || healthyAt != nil && !isWanted {
+            healthyAt = .now()
         }
-        // A stopped upstream keeps it, because commits wait until it is started again.
+        // `upstream stop` does not close the connection, because commits wait until the upstream is started again.
         guard isWanted, !upstream.isBetweenPrimaries, !settings.urls.isEmpty else {
             end()
             return upstream.renewDump()
@@ -141,6 +152,7 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
         if ready != nil, ready?.candidate != candidate { end() }
         if let ready {
             ready.handler.ping(ready.context)
+            // Replace a working connection only if its URL is outdated, or if the leader must register again to appear in SHOW REPLICAS.
             guard isOutdated || situation.isUnlisted && .now() - madeAt > Self.listingPause else { return }
         }
         guard mayConnect, attempt == nil, .now() >= notBefore, let target = try? upstream.makeTarget(candidate) else { return }
@@ -148,29 +160,38 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     }
 
     private func publish() {
-        if ready != nil { soundAt = .now() }
-        let problem = soundAt.map { .now() - $0 < Self.graceTime } == true ? nil : failure ?? Self.notYet
-        upstream.shared.withLock { ($0.hasStandby, $0.standbyProblem) = (isReady, problem) }
+        if ready != nil { healthyAt = .now() }
+        let problem = healthyAt.map { .now() - $0 < Self.graceTime } == true ? nil : failure ?? Self.notYet
+        upstream.shared.withLock {
+            $0.hasStandby = isReady
+            $0.standbyProblem = problem
+        }
     }
 
-    private func take(_ situation: Situation) {
+    private func apply(_ situation: Situation) {
         isWanted = situation.isAwaited ?? isWanted
         // The leader has just logged in, so the cause of this node's failures is probably gone, too.
-        if situation.leader == .pulls, leader != .pulls { (failures, notBefore, checksWhileFull) = (0, .uptimeNanoseconds(0), 0) }
+        if situation.leader == .pulls, leader != .pulls {
+            failures = 0
+            notBefore = .uptimeNanoseconds(0)
+            checksWhileFull = 0
+        }
         if situation.leader == .findsServerFull { checksWhileFull += 1 }
         leader = situation.leader
     }
 
-    /// A leader that fails makes its own attempts. Another node connects then, so that it can take over.
+    /// Whether a new login cannot get in the way of the leader's. A leader that fails makes its own attempts, and needs no second
+    /// connection. A follower, whose own upstream is `stopped`, connects then, so that it can become the leader instead.
     private var mayConnect: Bool { leader == .pulls || leader == .fails && upstream.status.state == .stopped }
 
     private func connect(to candidate: Int, at target: Upstream.Target) {
         let upstream = upstream
         var ours = upstream.ours(upstream.committed.snapshot.state)
-        // All nodes have one server_id, and so one row in SHOW REPLICAS. A follower would take it from the leader, and remove it when it stops.
+        // All nodes have one server_id, and so one row in SHOW REPLICAS. Only the leader registers: a follower would overwrite the row, and
+        // remove it when it stops.
         ours.registersStandby = upstream.status.state == .running
         let handler = upstream.makeHandler(target, ours, for: .standby) { _ in
-            // No answer of a server can cause this call: a connection with this purpose never begins a dump by itself.
+            // No response of a server can cause this call: a connection with this purpose never begins a dump by itself.
             preconditionFailure("a standby is told what to dump when it begins")
         }
         attempt = handler
@@ -178,10 +199,11 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
         handler.onReady = { [weak self, unowned handler] context in
             var target = target
             target.address = context.remoteAddress
+            // Compare the histories now. When the dump begins, the server may accept no login for a comparison.
             upstream.compare(handler.preparation.comparable, handler.facts, at: target) { [weak self] comparison in
                 guard let self, comparison.failure == nil, attempt === handler, handler.isReady else {
                     handler.leave(context)
-                    self?.failed(id, comparison.failure)
+                    self?.recordFailure(id, comparison.failure)
                     return
                 }
                 end()
@@ -196,17 +218,19 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
                 upstream.renewDump()
             }
         }
-        handler.onEnd = { [weak self] in self?.failed(id, $0) }
+        handler.onEnd = { [weak self] in self?.recordFailure(id, $0) }
         upstream.open(handler, to: target) { [weak self] in
-            if case .failure(let failure) = $0 { self?.failed(id, failure, hasTriedToLogIn: false) }
+            if case .failure(let failure) = $0 { self?.recordFailure(id, failure, hasTriedToLogIn: false) }
         }
     }
 
-    /// - Parameter hasTriedToLogIn: false if the server could not be reached. Then the node must be ready soon after it is back.
-    private func failed(_ id: ObjectIdentifier, _ failure: UpstreamFailure?, hasTriedToLogIn: Bool = true) {
+    /// - Parameter hasTriedToLogIn: false if the server could not be reached. Then the pause does not grow, so that the node is ready soon
+    ///   after the server is back.
+    private func recordFailure(_ id: ObjectIdentifier, _ failure: UpstreamFailure?, hasTriedToLogIn: Bool = true) {
         upstream.loop.preconditionInEventLoop()
         guard attempt.map(ObjectIdentifier.init) == id else { return }
-        (attempt, self.failure) = (nil, failure?.message)
+        attempt = nil
+        self.failure = failure?.message
         if hasTriedToLogIn { failures += 1 }
         let isRegistered = upstream.committed.snapshot.state.settings.failover.primary != nil
         let maxPause = isRegistered ? Self.maxRegisteredPause : Self.maxPause
@@ -217,7 +241,8 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
 extension Standby.Situation.Leader {
     /// - Parameters:
     ///   - state: the upstream's state, as the leader reports it.
-    ///   - alerts: the codes of the leader's alerts. They are not made while it pulls, because this runs on the loop of the commits.
+    ///   - alerts: the codes of the leader's alerts. They are not computed while the leader replicates, because this runs on the event loop
+    ///     that handles commits.
     package init(_ state: UpstreamState, alerts: @autoclosure () -> [String]) {
         let failures = state == .running ? [] : alerts().filter { $0.hasPrefix(UpstreamFailure.alertPrefix) }
         self =

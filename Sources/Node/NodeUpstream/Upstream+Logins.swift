@@ -1,7 +1,10 @@
 import Glibc
 import NIOCore
 
-/// Keeps logins that get no answer from harming a server: see ``StalledLogins``.
+/// Handles logins to which a MySQL server does not respond in time. Such a connection stays open, and further logins at that server pause.
+///
+/// Closing it and trying again would harm the server: MySQL counts each aborted login toward `max_connect_errors`, and then blocks the
+/// host. ``StalledLogins`` has the rules; this extension applies them to each connection that the upstream opens.
 extension Upstream {
     /// A connection that has not logged in yet.
     struct OpenLogin: Equatable {
@@ -11,17 +14,18 @@ extension Upstream {
         static func == (left: OpenLogin, right: OpenLogin) -> Bool { left.handler === right.handler }
     }
 
-    /// The kernel asks a silent server's machine after this many seconds whether the connection still exists, and then as often.
+    /// The idle time and the interval of TCP keepalive for a stalled login. Keepalive ends the connection if the server's host is gone.
     private static let keepaliveSeconds = 5
 
-    /// Lets ``stalledLogins`` know how the login of a connection goes.
-    func watchLogin(of handler: UpstreamConnection) {
+    /// Reports to ``stalledLogins`` when the login of a connection stalls or ends.
+    func watchLogin(of handler: UpstreamConnection) {  // RENAME watchLogin=monitorLogin
         loop.preconditionInEventLoop()
-        let (server, began) = (handler.endpoint, NIODeadline.now())
+        let server = handler.endpoint
+        let began = NIODeadline.now()
         handler.onLoginStall = { [self, unowned handler] failure, context in
             loop.preconditionInEventLoop()
             for option in [TCP_KEEPIDLE, TCP_KEEPINTVL] {
-                // Without the option, the login only ends later.
+                // An error is harmless: without the option, a dead connection is only detected later.
                 try? context.channel.syncOptions?.setOption(.tcpOption(.init(rawValue: option)), value: Self.keepaliveSeconds)
             }
             let oldest = stalledLogins[server, default: .init()].stalled(OpenLogin(handler: handler, context: context), failure, at: .now())
@@ -33,6 +37,7 @@ extension Upstream {
         }
     }
 
+    /// Allows the next login at each server at once, because the cause of the stall may be gone.
     func endLoginPauses() {
         loop.preconditionInEventLoop()
         for server in stalledLogins.keys { stalledLogins[server]?.endPause() }

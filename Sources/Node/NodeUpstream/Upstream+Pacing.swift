@@ -2,9 +2,12 @@ import NIOCore
 import NodeBase
 import Synchronization
 
-/// Sends the ACKs that flow control delays. The limit belongs to the connection, so a new leader or primary begins without one.
+/// Carries out flow control: the leader delays semi-sync ACKs to slow down the primary's writers, so that lagging replicas can catch up.
+///
+/// `FlowControl` sets the limit, ``ACKPacer`` computes the delays, and this extension sends each held ACK when it is due. The limit belongs
+/// to the dump's connection, so a new leader or primary begins without one.
 extension Upstream {
-    /// A transfer of the leadership has ended or failed after this time.
+    /// The time after which a leadership transfer has either succeeded or failed.
     private static let transferTime = TimeAmount.seconds(3)
 
     /// Sets the rate at which commits are acknowledged. Any thread may call this.
@@ -17,14 +20,15 @@ extension Upstream {
         }
     }
 
-    /// The next leader would send the held ACKs only after its dump has begun.
+    /// Sends the held ACKs, and suspends flow control during a leadership transfer. Otherwise the commits would wait until the dump of the
+    /// next leader has begun.
     func endPacingForTransfer() {
         loop.preconditionInEventLoop()
         unpacedUntil = .now() + Self.transferTime
         endPacing()
     }
 
-    /// Sends the held ACKs at once.
+    /// Removes the limit, and sends the held ACKs at once.
     func endPacing() {
         loop.preconditionInEventLoop()
         connection?.pacer.limit = nil
@@ -32,7 +36,9 @@ extension Upstream {
         shared.withLock { $0.lastDelay = nil }
     }
 
-    /// - Returns: false if the caller is to send the ACK now.
+    /// Delays an ACK if the limit requires that.
+    ///
+    /// - Returns: false if the caller must send the ACK now.
     func holdACK(_ end: UpstreamPosition, after dump: DumpAssembler.Progress) -> Bool {
         loop.assertInEventLoop()
         let now = NIODeadline.now()

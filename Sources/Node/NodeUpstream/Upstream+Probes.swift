@@ -10,32 +10,37 @@ import NodeBase
 import NodeConsensus
 import Synchronization
 
-/// Separate connections that check a server. They do not disturb the dump.
+/// Opens the upstream's connections to MySQL servers, and runs probes. A probe is a short separate connection that logs in and makes the
+/// same checks as before a binlog dump, but requests no dump. So it does not disturb the dump that is running.
 extension Upstream {
+    /// A server to connect to, with its credentials.
     struct Target {
         var url: MySQLURL
         var password: SecretBytes
-        /// Where an open connection has found the server; nil to look its name up.
+        /// The address at which an open connection has reached the server; nil to resolve the host name.
         var address: SocketAddress?
-        /// How long to wait for the lookup, even if the name has known addresses; nil to use these at once if the lookup is late.
+        /// How long to wait for the lookup of the host name, even if addresses are cached. If nil, a slow lookup falls back to the cached
+        /// addresses at once.
         var lookupWait: TimeAmount?
     }
 
     /// The last verified certificate of each candidate, by `host:port`. Only the leader's are current. Any thread may call this.
     package var certificates: [String: PeerCertificate] { presentedCertificates.withLock { $0 } }
 
-    /// A server that does not answer must not delay the next candidate for long.
+    /// Shorter if there are several candidates, because an unreachable server must not delay the next candidate for long.
     var connectTimeout: TimeAmount { settings.urls.count > 1 ? .seconds(4) : .seconds(10) }
 
+    /// The target for an index into the upstream's list of URLs.
     func makeTarget(_ candidate: Int) throws -> Target {
         loop.preconditionInEventLoop()
-        // The settings may have changed since a check began.
+        // The settings may have changed since a probe began.
         guard settings.urls.indices.contains(candidate) else { throw CodecError(.invalid, at: 0, "the upstream's URLs have changed") }
         let url = try MySQLURL(parsing: settings.urls[candidate])
         guard !settings.sealedPassword.isEmpty else { return makeTarget(url, SecretBytes([])) }
         return makeTarget(url, SecretBytes(try sealer.open(settings.sealedPassword, label: Sealer.serverPasswordLabel)))
     }
 
+    /// The target for a URL. It uses compression if the server is known to require that.
     func makeTarget(_ url: MySQLURL, _ password: SecretBytes) -> Target {
         loop.preconditionInEventLoop()
         var target = Target(url: url, password: password)
@@ -62,7 +67,7 @@ extension Upstream {
         return handler
     }
 
-    /// Connects, unless an earlier login at the server still waits for its answer. `completion` is called once, on `loop`.
+    /// Connects, unless logins at the server are paused after a stalled one. `completion` is called once, on `loop`.
     func open(
         _ handler: UpstreamConnection, to target: Target, completion: @escaping (Result<any Channel, UpstreamFailure>) -> Void
     ) {
@@ -97,13 +102,14 @@ extension Upstream {
         }
     }
 
-    // MARK: - Can Kingbus pull from it?
+    // MARK: - Probes
 
-    /// Checks whether Kingbus could pull from a candidate.
+    /// Checks whether Kingbus could replicate from a candidate.
     ///
     /// - Parameters:
     ///   - lookupWait: see ``Target/lookupWait``.
-    ///   - completion: called once, on `loop`, with the reason if Kingbus cannot pull from it, and with its answers.
+    ///   - completion: called once, on `loop`, with the reason if Kingbus cannot replicate from the server, and with what the server has
+    ///     reported.
     func probe(
         at candidate: Int, lookupWait: TimeAmount? = nil, completion: @escaping (UpstreamFailure?, UpstreamPreparation.Facts) -> Void
     ) {
@@ -116,20 +122,23 @@ extension Upstream {
         }
     }
 
-    /// Checks whether Kingbus could pull from a server. The server must have every transaction that is committed here at the time of the call.
+    /// Checks whether Kingbus could replicate from a server. The server must have every transaction that is committed here at the time of
+    /// the call.
     ///
     /// - Parameters:
-    ///   - isPardoned: whether to ignore blocks of the server.
-    ///   - completion: called once, on `loop`, with the reason if Kingbus cannot pull from it, and with its answers.
+    ///   - ignoringBlocks: whether to ignore that the server is barred.
+    ///   - completion: called once, on `loop`, with the reason if Kingbus cannot replicate from the server, and with what the server has
+    ///     reported.
     func probe(
-        at target: Target, isPardoned: Bool = false, completion: @escaping (UpstreamFailure?, UpstreamPreparation) -> Void
+        // RENAME isPardoned:=ignoringBlocks:
+        at target: Target, isPardoned ignoringBlocks: Bool = false, completion: @escaping (UpstreamFailure?, UpstreamPreparation) -> Void
     ) {
         loop.preconditionInEventLoop()
         var ours = ours(committed.snapshot.state)
-        if isPardoned { ours.blocks = [] }
+        if ignoringBlocks { ours.blocks = [] }
         let handler = makeHandler(target, ours, for: .probe) { _ in
-            // Only a connection whose purpose is a dump asks for this, whatever the server sends.
-            preconditionFailure("a connection that looks does not dump")
+            // Only a connection whose purpose is a dump calls this, whatever the server sends.
+            preconditionFailure("a connection that probes does not dump")
         }
         handler.onEnd = { [self, unowned handler] failure in
             guard failure.code == UpstreamFailure.compressionCode, target.url.compression == nil else {
@@ -137,7 +146,7 @@ extension Upstream {
             }
             var compressing = target
             compressing.url.compression = .zstd
-            probe(at: compressing, isPardoned: isPardoned, completion: completion)
+            probe(at: compressing, isPardoned: ignoringBlocks, completion: completion)
         }
         handler.onProbe = { [unowned handler] in completion(nil, handler.preparation) }
         open(handler, to: target) { if case .failure(let failure) = $0 { completion(failure, handler.preparation) } }

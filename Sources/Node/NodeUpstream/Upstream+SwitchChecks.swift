@@ -8,88 +8,92 @@ import MySQLWire
 import NIOCore
 import NodeConsensus
 
-/// Questions to servers before a change that a person has requested.
+/// Checks of MySQL servers before an operator's command changes the upstream: `kingbus-ctl upstream set`, `upstream switch` and `upstream
+/// skip`. The admin API calls the `async` functions, and refuses the command if they return a reason. All checks have short timeouts,
+/// because the operator is waiting.
 extension Upstream {
-    /// The answers of a server, and why Kingbus cannot pull from it.
-    package struct Answer {
+    /// What a server has reported about itself, and the reason if Kingbus cannot replicate from it.
+    package struct Answer {  // RENAME Answer=ProbeResult
         var url: String
         package var failure: UpstreamFailure?
         package var facts: UpstreamPreparation.Facts
     }
 
-    /// A server that has not answered after this long counts as unreachable: a person is waiting.
-    private static let answerTimeout = TimeAmount.seconds(4)
-    /// How long a person waits for the comparison of a transaction, for which much of the log may have to be read.
+    /// A server that has not responded after this long counts as unreachable.
+    private static let responseTimeout = TimeAmount.seconds(4)
+    /// The timeout of a history comparison, which may have to read much of the log.
     private static let comparisonTimeout = TimeAmount.seconds(1)
-    /// A person may just have changed the address of a name, so the checks wait for its lookup. The rest of ``answerTimeout`` is for the server.
+    /// How long a check waits for a new lookup of a host name, whose address the operator may just have changed. The rest of
+    /// ``responseTimeout`` is left for the server.
     private static let lookupWait = TimeAmount.seconds(2)
     /// The most transactions that are compared at a server. Each one needs a connection, and a part of the log must be read.
     private static let maxComparisons = 8
 
-    /// Asks several servers at the same time.
+    /// Probes several servers at the same time.
     ///
     /// - Parameters:
-    ///   - ask: asks the server at a place in `urls`.
-    ///   - completion: called once, on `loop`, with an answer for each.
-    private func askAll(
-        _ urls: [String], by ask: (Int, @escaping (UpstreamFailure?, UpstreamPreparation.Facts) -> Void) -> Void,
+    ///   - start: starts the probe for an index of `urls`.
+    ///   - completion: called once, on `loop`, with a result for each URL.
+    private func probeAll(
+        _ urls: [String], by start: (Int, @escaping (UpstreamFailure?, UpstreamPreparation.Facts) -> Void) -> Void,
         completion: @escaping ([Answer]) -> Void
     ) {
         loop.preconditionInEventLoop()
-        var answers = urls.map { url in
+        var results = urls.map { url in
             Answer(url: url, failure: .retry(.upstreamSilent, "the upstream \(url) did not respond in time"), facts: .init())
         }
-        var waiting = Set(answers.indices)
+        var waiting = Set(results.indices)
         guard !waiting.isEmpty else { return completion([]) }
-        let timeout = loop.assumeIsolated().scheduleTask(in: Self.answerTimeout) {
+        let timeout = loop.assumeIsolated().scheduleTask(in: Self.responseTimeout) {
             waiting = []
-            completion(answers)
+            completion(results)
         }
-        for index in answers.indices {
-            ask(index) { failure, facts in
+        for index in results.indices {
+            start(index) { failure, facts in
                 guard waiting.remove(index) != nil else { return }
-                answers[index].failure = failure
-                answers[index].facts = facts
+                results[index].failure = failure
+                results[index].facts = facts
                 guard waiting.isEmpty else { return }
                 timeout.cancel()
-                completion(answers)
+                completion(results)
             }
         }
     }
 
     // MARK: - Another upstream
 
-    /// Why other servers should not take the place of the one from which Kingbus pulls.
+    /// Why `upstream set` should not replace the server in use with the servers at `urls`.
     ///
-    /// - Returns: a reason for each server. There is none if Kingbus can pull from one of them, or if one is about to get the transactions that it
-    ///   lacks. There is also none if Kingbus does not pull now, because then there is nothing to lose.
+    /// - Returns: a reason for each server. The list is empty if Kingbus can replicate from one of the servers, or if one is about to get
+    ///   the transactions that it lacks. The list is also empty if no dump is running, because then there is nothing to lose.
     package func reasonsNotToSwitch(to urls: [MySQLURL], password: SecretBytes) async -> [UpstreamFailure] {
         await withCheckedContinuation { continuation in
             loop.execute { [self] in
                 guard connection?.hasBegun == true else { return continuation.resume(returning: []) }
                 let targets = urls.map { makeTarget($0, password) }
-                askAll(urls.map(\.withoutPassword), by: { tryOut(targets[$0], completion: $1) }) { answers in
-                    let reasons = answers.compactMap(\.failure)
-                    let isUsable = reasons.count < answers.count || reasons.contains(where: \.isCatchingUp)
+                probeAll(urls.map(\.withoutPassword), by: { probeAndCompare(targets[$0], completion: $1) }) { results in
+                    let reasons = results.compactMap(\.failure)
+                    let isUsable = reasons.count < results.count || reasons.contains(where: \.isCatchingUp)
                     continuation.resume(returning: isUsable ? [] : reasons)
                 }
             }
         }
     }
 
-    /// Checks everything that could prevent a dump from a server. A block of the server does not count, because a person has named the server.
-    private func tryOut(_ target: Target, completion: @escaping (UpstreamFailure?, UpstreamPreparation.Facts) -> Void) {
+    /// Checks everything that could prevent a dump from a server. A barred server is checked like any other, because an operator has named
+    /// it.
+    private func probeAndCompare(_ target: Target, completion: @escaping (UpstreamFailure?, UpstreamPreparation.Facts) -> Void) {
         var target = target
         target.lookupWait = Self.lookupWait
         probe(at: target, isPardoned: true) { [self] failure, preparation in
             if let failure { return completion(failure, preparation.facts) }
             var isWaiting = true
-            // The dump compares it again before anything is stored.
+            // Accept the server if the comparison takes too long. The dump compares the histories again before anything is stored.
             let timeout = loop.assumeIsolated().scheduleTask(in: Self.comparisonTimeout) {
                 isWaiting = false
                 completion(nil, preparation.facts)
             }
-            // By now it is known whether the server takes only compressed connections.
+            // Make the target again: the probe has found out whether the server accepts only compressed connections.
             compare(preparation.comparable, preparation.facts, at: makeTarget(target.url, target.password)) { comparison in
                 guard isWaiting else { return }
                 timeout.cancel()
@@ -101,19 +105,19 @@ extension Upstream {
 
     // MARK: - A switch to one server
 
-    /// Checks whether Kingbus can pull from a server. A block of the server does not count, because a person has named the server.
-    package func ask(_ url: MySQLURL, password: SecretBytes) async -> Answer {
+    /// Checks whether Kingbus can replicate from a server. A barred server is checked like any other, because an operator has named it.
+    package func ask(_ url: MySQLURL, password: SecretBytes) async -> Answer {  // RENAME ask=probeServer
         await withCheckedContinuation { continuation in
             loop.execute { [self] in
                 let target = makeTarget(url, password)
-                askAll([url.withoutPassword], by: { _, answer in probe(at: target, isPardoned: true) { answer($0, $1.facts) } }) {
+                probeAll([url.withoutPassword], by: { _, report in probe(at: target, isPardoned: true) { report($0, $1.facts) } }) {
                     continuation.resume(returning: $0[0])
                 }
             }
         }
     }
 
-    /// The facts about the server in use. If Kingbus does not pull now, only the `server_uuid` of the log's last source is known.
+    /// The facts about the server in use. If no dump is running, only the `server_uuid` of the log's last source is known.
     package func sourceFacts() async -> UpstreamPreparation.Facts {
         await withCheckedContinuation { continuation in
             loop.execute { [self] in
@@ -123,7 +127,7 @@ extension Upstream {
                     return continuation.resume(returning: facts)
                 }
                 let known = connection.handler.facts
-                askAll([connection.handler.endpoint], by: { probe(at: connection.candidate, completion: $1) }) {
+                probeAll([connection.handler.endpoint], by: { probe(at: connection.candidate, completion: $1) }) {
                     continuation.resume(returning: $0[0].facts.executed == nil ? known : $0[0].facts)
                 }
             }
@@ -142,18 +146,19 @@ extension Upstream {
     /// Compares the last transactions that a server and the log have in common.
     ///
     /// - Returns: a failure if the server has another transaction under one of these GTIDs.
+    // RENAME findOtherTransaction=findDifferentTransaction
     package func findOtherTransaction(at url: MySQLURL, password: SecretBytes, _ facts: UpstreamPreparation.Facts) async -> UpstreamFailure?
     {
         await withCheckedContinuation { continuation in
             loop.execute { [self] in
                 let target = makeTarget(url, password)
                 let gtids = lastCommon(with: facts)
-                askAll(
+                probeAll(
                     gtids.map(\.description),
-                    by: { place, answer in compare(gtids[place], facts, at: target) { answer($0.failure, facts) } }
+                    by: { index, report in compare(gtids[index], facts, at: target) { report($0.failure, facts) } }
                 ) {
-                    [logger] answers in
-                    let failures = answers.compactMap(\.failure)
+                    [logger] results in
+                    let failures = results.compactMap(\.failure)
                     if let other = failures.first(where: { $0.kind == .barred }) { return continuation.resume(returning: other) }
                     for failure in failures { logger.warning("could not compare a transaction of the new upstream: \(failure.message)") }
                     continuation.resume(returning: nil)
@@ -162,7 +167,8 @@ extension Upstream {
         }
     }
 
-    /// The last transaction of each server, by its UUID, that both the log and the new server can send.
+    /// For each source UUID, the last transaction that both the log and the new server can send. The UUIDs of the new server and of the
+    /// log's last source come first, because the number of comparisons is limited.
     private func lastCommon(with facts: UpstreamPreparation.Facts) -> [GTID] {
         let snapshot = committed.snapshot
         guard snapshot.state.epoch > 0, let executed = facts.executed else { return [] }
@@ -170,10 +176,8 @@ extension Upstream {
         let absent = consensus.log.catalog.absentSet(snapshot.state)
         let common = snapshot.state.executed.intersection(executed).subtracting(facts.purged).subtracting(absent)
         let preferred = [facts.serverUUID, sourceUUID]
-        let (first, others) = (
-            common.entries.filter { preferred.contains($0.source.description) },
-            common.entries.filter { !preferred.contains($0.source.description) }
-        )
+        let first = common.entries.filter { preferred.contains($0.source.description) }
+        let others = common.entries.filter { !preferred.contains($0.source.description) }
         return (first + others).prefix(Self.maxComparisons).compactMap { entry in
             entry.ranges.last.flatMap { GTID(tsid: entry.tsid, number: $0.upperBound) }
         }
@@ -181,34 +185,37 @@ extension Upstream {
 
     // MARK: - Gaps that no server can fill
 
-    /// Why transactions should not be skipped; nil if there is no such reason.
+    /// Why `upstream skip` should not accept a gap of `gtids` in the log; nil if there is no such reason.
     package func reasonNotToSkip(_ gtids: GTIDSet, isForced: Bool) async -> UpstreamFailure? {
         await withCheckedContinuation { continuation in
             loop.execute { [self] in
-                askAll(settings.urls, by: { probe(at: $0, completion: $1) }) { answers in
-                    continuation.resume(returning: Self.reasonNotToSkip(gtids, isForced: isForced, answers: answers))
+                probeAll(settings.urls, by: { probe(at: $0, completion: $1) }) { results in
+                    continuation.resume(returning: Self.reasonNotToSkip(gtids, isForced: isForced, answers: results))
                 }
             }
         }
     }
 
-    static func reasonNotToSkip(_ gtids: GTIDSet, isForced: Bool, answers: [Answer]) -> UpstreamFailure? {
-        let executed = answers.reduce(into: GTIDSet()) { $0.formUnion($1.facts.executed?.union($1.facts.owned) ?? GTIDSet()) }
+    /// Refuses GTIDs that a candidate has yet to assign, because its future transactions would be skipped. Unless the skip is forced, one
+    /// of the candidates must also have purged all of `gtids`.
+    // RENAME answers:=results:
+    static func reasonNotToSkip(_ gtids: GTIDSet, isForced: Bool, answers results: [Answer]) -> UpstreamFailure? {
+        let executed = results.reduce(into: GTIDSet()) { $0.formUnion($1.facts.executed?.union($1.facts.owned) ?? GTIDSet()) }
         let unknown = gtids.subtracting(executed)
-        for answer in answers where answer.facts.executed != nil {
-            let unwritten = unknown.committed(at: answer.facts.serverUUID)
+        for result in results where result.facts.executed != nil {
+            let unwritten = unknown.committed(at: result.facts.serverUUID)
             guard unwritten.isEmpty else {
                 return UpstreamFailure(
                     kind: .blocked, code: APIErrorCode.notWritten.rawValue,
-                    message: "the upstream \(answer.url) has not executed \(unwritten) yet",
+                    message: "the upstream \(result.url) has not executed \(unwritten) yet",
                     hint: "Its next transactions will get these GTIDs, and Kingbus would skip them. Specify only existing transactions.")
             }
         }
-        if isForced || answers.contains(where: { gtids.isSubset(of: $0.facts.purged) }) { return nil }
-        let reasons = answers.map { answer in
-            let notPurged = "the upstream \(answer.url) has not purged \(gtids.subtracting(answer.facts.purged))"
-            // If there is no version, the server has not answered at all.
-            return answer.facts.version.isEmpty ? answer.failure?.message ?? notPurged : notPurged
+        if isForced || results.contains(where: { gtids.isSubset(of: $0.facts.purged) }) { return nil }
+        let reasons = results.map { result in
+            let notPurged = "the upstream \(result.url) has not purged \(gtids.subtracting(result.facts.purged))"
+            // If there is no version, the server has not responded at all.
+            return result.facts.version.isEmpty ? result.failure?.message ?? notPurged : notPurged
         }
         return UpstreamFailure(
             kind: .blocked, code: APIErrorCode.notPurged.rawValue,

@@ -9,15 +9,17 @@ import NodeBase
 import NodeConsensus
 import Synchronization
 
-/// Pulls from the cluster's upstream while this node leads. It connects to the first candidate that can be used, passes batches to consensus, and
-/// connects again after a failure. ``CandidateChoice`` decides where and when.
+/// Replicates from the cluster's upstream, the MySQL server whose binlog the cluster stores, while this node is the leader.
 ///
-/// A dump request names only committed transactions, because some servers treat each GTID in it as acknowledged. So a new dump waits until everything
-/// that this leader has proposed is committed or given up.
+/// The settings list one or more servers, the *candidates*. ``CandidateChoice`` decides to which candidate the leader connects, and when.
+/// An ``UpstreamConnection`` reads that server's binlog stream, the *dump*. This class proposes the events to consensus in batches, and
+/// connects again after a failure. A semi-sync primary gets an ACK as soon as its transactions are committed in the cluster log.
 ///
-/// It runs on the event loop of consensus and calls consensus directly, because a commit at a semi-synchronous primary waits for it. Such a primary
-/// gets an ACK as soon as its transactions are committed here.
-package final class Upstream: @unchecked Sendable {  // Mutable state is touched on `loop` only; what others ask is behind `shared`.
+/// A dump request names only committed transactions, because some servers treat each GTID in it as acknowledged. So a new dump waits until
+/// everything that this leader has proposed is committed or given up.
+///
+/// The class runs on the event loop of consensus and calls consensus directly, because each commit at a semi-sync primary waits for both.
+package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mutable state. Other threads read `shared`.
     package enum State: String, Sendable {
         case running, connecting, stopped, blocked
     }
@@ -25,21 +27,21 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     /// What the cluster's status shows.
     package struct Status: Sendable {
         package var state = State.stopped
-        /// The server from which Kingbus pulls; nil if there is none.
+        /// The server from which the leader replicates; nil if there is none.
         package var server: HostPort?
-        /// Why Kingbus cannot pull, for each candidate that was tried; empty while it pulls.
+        /// Why the leader cannot replicate, for each candidate that was tried; empty while it replicates.
         package var failures: [UpstreamFailure] = []
-        /// Problems that a person should correct, although Kingbus pulls.
+        /// Problems that an operator should correct, although the leader replicates.
         package var warnings: [UpstreamFailure] = []
         var version = ""
         var lastTimestamp: UInt32 = 0
         /// When the newest event arrived.
         package var lastArrival: NIODeadline = .uptimeNanoseconds(0)
-        /// Whether this leader's last dump was ended from the server's side, and no other one has begun.
-        package var isCut: Bool = false
-        /// Whether this leader has taken all that the server has sent: the dump is idle, or the server has ended it in good order.
+        /// Whether the server or the network has ended this leader's last dump, and no other dump has begun.
+        package var isCut: Bool = false  // RENAME isCut=isDumpBroken
+        /// Whether this leader has handled all that the server has sent: the dump is idle, or the server has ended it without an error.
         package var isDrained: Bool = false
-        /// Whether an ``ACKWaker`` is under way.
+        /// Whether an ``ACKWaker`` is running for a leadership transfer.
         package var isWaking: Bool = false
         package var events: UInt64 = 0
         package var bytes: UInt64 = 0
@@ -47,17 +49,17 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         package var connections: UInt64 = 0
         /// Bytes received and not committed yet.
         package var pendingBytes = 0
-        /// Whether each commit that the server reports to a client is committed here, too.
+        /// Whether the server confirms a commit to its client only after the cluster has stored the transaction.
         package var isSemiSync = false
-        /// Whether this node has a connection with which it could pull at once if it led.
+        /// Whether this node has a ``Standby`` connection, with which it could replicate at once if it became the leader.
         package var hasStandby = false
-        /// Why it lacks one, as a clause; nil if it has one, or has only just used or lost it.
+        /// Why the node has no standby connection, as a clause. Nil if it has one, or used or lost one only a moment ago.
         package var standbyProblem: String?
         /// Bytes that events which are being received still need on the disk.
         package var neededBytes: UInt64 = 0
-        /// What the server in use had when it was last asked, about once a minute.
+        /// The `gtid_executed` of the server in use at the last probe, which is up to about a minute old.
         package var serverExecuted = GTIDSet()
-        /// The disks that are nearly full. Kingbus does not pull if there are any.
+        /// The disks that are nearly full. The dump is paused while there are any.
         package var fullDisks: Set<Disks> = []
         /// The ``ACKPacer/meanDelay`` at the last ACK that was held; nil without flow control.
         var lastDelay: (mean: TimeAmount, at: NIODeadline)?
@@ -68,7 +70,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         /// After a second without an event the server has sent all that it has.
         private static let silence = TimeAmount.seconds(1)
 
-        /// How old the newest event is while there are more to come, in seconds; 0 if there are none.
+        /// The replication lag in seconds: the age of the newest event, or 0 if the server has no more events to send.
         ///
         /// - Parameter time: the time of day, in seconds since 1970.
         package func lagSeconds(at now: NIODeadline, time: UInt64) -> Double {
@@ -80,33 +82,36 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     package struct Options: Sendable {
         var spoolDirectory: String
         var heartbeat: TimeAmount
+        /// See ``UpstreamPreparation/Ours/startSet``.
         var startSet: GTIDSet?
         /// The address at which clients connect to this node.
         var address: HostPort?
-        /// The time between checks of earlier candidates while Kingbus pulls from a later one.
+        /// The time between probes of earlier candidates while the leader replicates from a later one.
         var probeInterval: TimeAmount
-        /// The time between checks of each candidate, also of the one in use, for problems that a dump does not show.
-        var watchInterval: TimeAmount
+        /// The time between probes of each candidate, including the one in use, for problems that a dump does not show.
+        var watchInterval: TimeAmount  // RENAME watchInterval=monitorInterval
         /// The time between checks of the ``Standby``.
         var standbyInterval: TimeAmount
 
         package init(
             spoolDirectory: String, heartbeat: TimeAmount = .seconds(5), startSet: GTIDSet? = nil, address: HostPort? = nil,
-            probeInterval: TimeAmount = .seconds(5), watchInterval: TimeAmount = .seconds(60), standbyInterval: TimeAmount = .seconds(1)
+            probeInterval: TimeAmount = .seconds(5),
+            watchInterval monitorInterval: TimeAmount = .seconds(60),  // RENAME watchInterval:=monitorInterval:
+            standbyInterval: TimeAmount = .seconds(1)
         ) {
             self.spoolDirectory = spoolDirectory
             self.heartbeat = heartbeat
             self.startSet = startSet
             self.address = address
             self.probeInterval = probeInterval
-            self.watchInterval = watchInterval
+            self.watchInterval = monitorInterval
             self.standbyInterval = standbyInterval
         }
     }
 
     /// Nothing more is proposed while this many bytes are proposed and not committed yet.
     static let maxProposedBytes = 16 << 20
-    /// The delay before a leader that no quorum has confirmed asks again.
+    /// The delay before the next attempt if no quorum has confirmed that this node is the leader.
     private static let confirmDelay = TimeAmount.milliseconds(250)
 
     package typealias Confirm = @Sendable (UInt64, @escaping @Sendable (Bool) -> Void) -> Void
@@ -124,40 +129,44 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     package let commitTimes = DurationCounts()
 
     private(set) var settings = UpstreamSettings()
+    /// The term in which consensus allows a dump. It is nil on a follower, and from the end of a connection until consensus allows the next
+    /// one.
     private(set) var term: UInt64?
-    /// The term in which this node leads; nil if it does not lead. Unlike ``term``, it stays set while consensus completes the work of a connection
-    /// that has ended.
+    /// The term in which this node leads; nil if it does not lead. Unlike ``term``, it stays set while consensus completes the work of a
+    /// connection that has ended.
     private var lastTerm: UInt64?
     var choice = CandidateChoice(count: 0)
-    var watch = ProbeSchedule()
+    var watch = ProbeSchedule()  // RENAME watch=probeSchedule
     var connection: DumpConnection?
-    /// A connection that is ready for the next dump.
+    /// Keeps a connection ready for the next dump.
     var standby: Standby?
     private var isConnecting = false
     /// Identifies the connection that is being made; nil if there is none, or if it was given up.
     private var attempt: ObjectIdentifier?
     private var retry: Scheduled<Void>?
     private(set) var isPausedForSpace = false
-    /// Blocks of servers that are not in the log yet.
+    /// Servers that this leader has barred, and that the log does not list as barred yet.
     private var blocks: [UpstreamBlock] = []
-    /// The server from which the events of an epoch come, as far as this process knows.
+    /// The server that has sent the events of an epoch of the log; nil until this process has committed a batch.
     var source: (serverUUID: String, epoch: UInt64)?
     /// Servers that refuse connections without compression, as `host:port`.
     var compressingServers: Set<String> = []
-    /// The logins that got no answer in time, by `host:port`.
+    /// The logins that got no response in time, by `host:port`.
     var stalledLogins: [String: StalledLogins<OpenLogin>] = [:]
-    /// The newest transaction that a connection has brought, and the server that sent it. The next connection's server is compared with it.
-    private(set) var lastTransaction: (held: HeldTransaction, serverUUID: String)?
-    /// False from a failure that ``UpstreamFailure/prohibitsResuming`` until the next dump serves.
+    /// The newest transaction of the last dump, and the server that sent it. With it, the next history comparison need not read the log.
+    private(set) var lastTransaction: (logged: HeldTransaction, serverUUID: String)?
+    /// Whether the next dump may use a ``Resumption``. False after a failure that ``UpstreamFailure/prohibitsResuming``, until a dump
+    /// delivers events or heartbeats again.
     var mayResume = true
     /// Until this time, flow control delays no ACK.
     var unpacedUntil = NIODeadline.distantPast
-    /// See ``onConnectionCut(_:)``.
-    private(set) var reportCut: @Sendable () -> Void = {}
+    /// See ``onConnectionBroken(_:)``.
+    private(set) var reportCut: @Sendable () -> Void = {}  // RENAME reportCut=reportBrokenConnection
     /// The `server_uuid` of each replica that is connected to a node of the cluster.
     private var followers: @Sendable () -> Set<String> = { [] }
 
-    /// - Parameter confirm: asks whether this node still leads in a term. It is called on `loop`, and may answer on any thread.
+    /// - Parameter confirm: checks whether this node still leads in a term. It is called on `loop`, and may call its completion on any
+    ///   thread.
     package init(consensus: Consensus, sealer: Sealer, options: Options, confirm: Confirm? = nil, logger: Logger) {
         confirmLeadership = confirm ?? { term, completion in consensus.confirmLeadership(term: term, completion: completion) }
         self.consensus = consensus
@@ -169,12 +178,12 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
 
     package var status: Status { shared.withLock { $0 } }
 
-    // MARK: - What begins and ends it
+    // MARK: - Starting and stopping
 
-    // Any thread may call these functions. They wait for the loop's next turn, because consensus calls some of them in the middle of its work,
-    // and a connection that ends calls consensus.
+    // Any thread may call the `package` functions of this section. They wait for the loop's next turn, because consensus calls some of them
+    // in the middle of its work, and a connection that ends calls consensus.
 
-    /// Keeps a connection ready from now on, also while this node does not lead.
+    /// Keeps a standby connection from now on, even while this node is a follower.
     ///
     /// - Parameter situation: called on `loop`, before each check of the connection.
     package func keepStandby(_ situation: @escaping @Sendable () -> Standby.Situation) {
@@ -183,10 +192,11 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
 
     package func setFollowers(_ followers: @escaping @Sendable () -> Set<String>) { loop.execute { self.followers = followers } }
 
-    /// - Parameter action: called on `loop` if the server has ended the dump or the standby.
+    /// - Parameter action: called on `loop` if the dump or the standby connection breaks.
+    // RENAME onConnectionCut=onConnectionBroken
     package func onConnectionCut(_ action: @escaping @Sendable () -> Void) { loop.execute { self.reportCut = action } }
 
-    /// Sets the term in which consensus allows this node to pull; nil if it may not pull any more.
+    /// Sets the term in which consensus allows this node to replicate; nil if the node must stop.
     package func ingestTermChanged(_ term: UInt64?) {
         loop.execute { [self] in
             self.term = term
@@ -195,29 +205,35 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
                 return disconnect(because: .ended("not_leader", "this node is not the leader"))
             }
             if term != lastTerm {
-                // Forget why an earlier leader could not pull. The cause may be gone; if not, this leader gets the same failure again.
+                // Forget the failures of earlier terms. Their cause may be gone; if not, the same failure occurs again.
                 lastTerm = term
-                // This transaction may not be committed. Another leader may have stored a different one under that GTID.
-                (lastTransaction, mayResume) = (nil, true)
+                // The last transaction may not be committed. Another leader may have stored a different one under its GTID.
+                lastTransaction = nil
+                mayResume = true
                 resetCandidates()
             }
-            reconsider()
+            connectIfDue()
         }
     }
 
+    /// Applies upstream settings that the log has committed. A change of the servers, of the password or of the started state normally
+    /// restarts the dump.
     package func settingsChanged(_ settings: UpstreamSettings) {
         loop.execute { [self] in
             let isSame = settings.isSameOrder(as: self.settings)
             let old = exchange(&self.settings, with: settings)
-            // Keep no copy of a block that is in the log. Otherwise it would still apply after a person has lifted it there.
+            // Keep no copy of a block that is in the log. Otherwise it would still apply after an operator has lifted it there.
             blocks.removeAll { settings.bars($0.serverUUID) }
             guard !isSame else { return }
-            // A connection that is given up now may not be made again: nobody can log in while a CREATE USER waits for its ACK.
+            // If the settings still name the same single server, keep the standby connection. A new login might never succeed: MySQL
+            // accepts none while a CREATE USER waits for its ACK.
             let isSameServer = settings.hasOnlyServer(of: old)
             if isSameServer, !isBetweenPrimaries { standby?.settingsChanged(isRenewed: settings.urls != old.urls) } else { standby?.end() }
             endLoginPauses()
             abandonAttempt()
             resetCandidates()
+            // For the same reason, keep the dump from the current semi-sync primary, unless consensus already rejects its events. If the
+            // URL has changed, `renewDump` ends the dump later, when a standby connection with the new URL can replace it.
             if isSameServer, settings.isStarted, settings.blocks == old.blocks, connection?.semiSync?.isEnabled == true,
                 committed.snapshot.state.settings.failover.openPrimary != nil, !consensus.isIngestBroken
             {
@@ -225,21 +241,22 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
                 return publishStatus()
             }
             disconnect(because: .retry(.upstreamSettings, "the upstream's settings changed"))
-            // Consensus accepts no more events until it learns that the dump from the old servers has ended. If there is no connection whose end
-            // reports that, report it here.
-            if connection == nil, consensus.isIngestBroken, let term { end(term) }
-            reconsider()
+            // Consensus accepts no more events until it learns that the dump from the old servers has ended. If there is no connection
+            // whose end reports that, report it here.
+            if connection == nil, consensus.isIngestBroken, let term { endIngest(term) }
+            connectIfDue()
         }
     }
 
-    /// Whether the registered primary is closed, and the next one is not open yet.
+    /// Whether a failover or switchover has stopped acknowledging the former primary, and has not promoted the next one yet.
     var isBetweenPrimaries: Bool {
         loop.preconditionInEventLoop()
         let failover = committed.snapshot.state.settings.failover
         return failover.primary != nil && failover.openPrimary == nil
     }
 
-    /// Ends a dump that was begun with another URL. Call this if there is a new standby for the next one, or none is needed.
+    /// Ends the dump if it was begun with an outdated URL. ``Standby`` calls this when it has a connection for the next dump, or when no
+    /// such connection is needed.
     func renewDump() {
         loop.preconditionInEventLoop()
         if connection?.isOutdated == true { disconnect(because: .retry(.upstreamSettings, "the upstream's settings changed")) }
@@ -251,15 +268,15 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
             endLoginPauses()
             abandonAttempt()
             resetCandidates()
-            reconsider()
+            connectIfDue()
         }
     }
 
-    /// Stops waiting for a connection that is being made. If the server's machine is silent, that takes ten seconds, and commits at the next primary
-    /// would wait as long.
+    /// Stops waiting for a connection that is being made. If the server's host is unreachable, the attempt lasts ten seconds, and commits
+    /// at the next primary would wait as long.
     private func abandonAttempt() { if attempt.take() != nil { isConnecting = false } }
 
-    /// The disks that are nearly full: this node's, or those of so many other members that no majority has space.
+    /// The disks that are nearly full: this node's, or those of so many other members that no quorum has space.
     package enum Disks { case own, others }
 
     /// Pauses the dump while any disks are nearly full.
@@ -283,7 +300,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
             standby = nil
             closeStalledLogins()
             disconnect(because: .ended("stopped", "the node is shutting down"))
-            reconsider()
+            connectIfDue()
         }
     }
 
@@ -295,25 +312,29 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         connection?.nextFailure = nil
         choice = CandidateChoice(count: settings.urls.count, last: settings.candidate)
         watch = ProbeSchedule()
-        shared.withLock { ($0.isCut, $0.isDrained) = (false, $0.isDrained && connection != nil) }
+        shared.withLock {
+            $0.isCut = false
+            $0.isDrained = $0.isDrained && connection != nil
+        }
     }
 
     // MARK: - Connecting
 
-    private func reconsider() {
+    /// Starts the next connection attempt, or schedules it, if this node should replicate and has no connection.
+    private func connectIfDue() {
         loop.preconditionInEventLoop()
         defer { publishStatus() }
         guard connection == nil, !isConnecting, retry == nil else { return }
         guard settings.isStarted, !settings.urls.isEmpty, let term else { return }
         switch choice.next(at: .now()) {
-        case .connect: confirm(term: term)
-        case .wait(let time): wait(time - .now())
+        case .connect: confirmAndConnect(term: term)
+        case .wait(let time): scheduleRetry(time - .now())
         }
     }
 
-    /// Connects if a quorum still follows this node. Without this check, a former leader that was suspended for a while would end the dump of the new
-    /// leader, because both have the same `server_uuid` for the upstream.
-    private func confirm(term: UInt64) {
+    /// Connects if a quorum still follows this node. Without this check, a former leader that was suspended for a while would end the dump
+    /// of the new leader, because all nodes log in with the same `server_uuid`, and MySQL keeps only the newest dump of a replica.
+    private func confirmAndConnect(term: UInt64) {
         isConnecting = true
         confirmLeadership(term) { [self] isConfirmed in
             // Do not connect at once: consensus calls this in the middle of its work, and a new connection calls consensus.
@@ -321,8 +342,8 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
                 findResumption { [self] resumption in
                     isConnecting = false
                     guard self.term == term, settings.isStarted, isConfirmed else {
-                        // The node may have lost its leadership and won it again since it asked.
-                        if self.term == term, settings.isStarted { wait(Self.confirmDelay) } else { reconsider() }
+                        // The node may have lost its leadership and won it again, in another term, since the check began.
+                        if self.term == term, settings.isStarted { scheduleRetry(Self.confirmDelay) } else { connectIfDue() }
                         return
                     }
                     connect(term: term, resumption)
@@ -331,16 +352,17 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         }
     }
 
+    /// Begins a dump from the next candidate: on the standby connection if it leads there, otherwise on a new connection.
     private func connect(term: UInt64, _ resumption: Resumption?) {
         loop.preconditionInEventLoop()
-        guard !settings.urls.isEmpty, case .connect(let candidate) = choice.next(at: .now()) else { return reconsider() }
+        guard !settings.urls.isEmpty, case .connect(let candidate) = choice.next(at: .now()) else { return connectIfDue() }
         let target: Target
         do { target = try makeTarget(candidate) } catch {
             failed(
                 candidate,
                 .blocked(
                     .upstreamSettings, "the upstream's settings cannot be used: \(error)", hint: "Set them with kingbus-ctl upstream set."))
-            return reconsider()
+            return connectIfDue()
         }
         let state = committed.snapshot.state
         let contact = NIOLoopBoundBox(UpstreamContact(epoch: max(state.epoch, 1)), eventLoop: loop)
@@ -357,30 +379,31 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         var ours = ours(state)
         ours.resumption = resumption
         if let ready = standby?.take(for: candidate) {
-            connected(ready.handler, ready.context, candidate, target, contact, term, hasSameHistory: true)
+            adopt(ready.handler, ready.context, candidate, target, contact, term, hasSameHistory: true)
             return ready.handler.begin(ours, ready.context, makeStart: makeStart)
         }
         isConnecting = true
         let handler = makeHandler(target, ours, makeStart: makeStart)
         attempt = ObjectIdentifier(handler)
         open(handler, to: target) { [self] result in
-            // If the settings have changed since then, this connection would continue to pull from the old upstream.
+            // The attempt was abandoned, for example because the settings changed. Its connection would replicate from the old upstream.
             guard attempt == ObjectIdentifier(handler) else {
                 if case .success(let channel) = result { channel.close(promise: nil) }
                 return
             }
-            (attempt, isConnecting) = (nil, false)
+            attempt = nil
+            isConnecting = false
             switch result {
             case .failure(let failure):
                 failed(candidate, failure)
-                reconsider()
+                connectIfDue()
             case .success(let channel):
                 guard self.term == term, settings.isStarted, let context = try? channel.pipeline.syncOperations.context(handler: handler)
                 else {
                     channel.close(promise: nil)
-                    return reconsider()
+                    return connectIfDue()
                 }
-                connected(handler, context, candidate, target, contact, term)
+                adopt(handler, context, candidate, target, contact, term)
             }
         }
     }
@@ -393,7 +416,7 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         return stored.reportedFacts.isEmpty ? nil : stored.factsEpoch == state.epoch && stored.facts["server_uuid"] == serverUUID
     }
 
-    /// Whether the events of a server belong to another epoch than the log's last ones.
+    /// Whether a server's events begin a new epoch of the log, because the log is empty or its last events come from another server.
     private func beginsEpoch(_ facts: UpstreamPreparation.Facts, after state: LogState) -> Bool {
         guard state.epoch > 0 else { return true }
         if let isSource = isSource(facts.serverUUID, of: state) { return !isSource }
@@ -402,14 +425,17 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         return header.serverID != facts.serverID
     }
 
-    /// - Parameter hasSameHistory: whether the server was found to have the log's transactions when the connection was made. They are compared again,
-    ///   but the dump does not wait for that: while a `CREATE USER` waits for its ACK, the server accepts no login for the comparison.
-    private func connected(
+    /// Makes a connection the one for the dump.
+    ///
+    /// - Parameter hasSameHistory: true for a standby connection, whose server was compared with the log after the login. The histories are
+    ///   compared again, but the dump does not wait for the result: while a `CREATE USER` waits for its ACK, the server accepts no login
+    ///   for the comparison.
+    private func adopt(
         _ handler: UpstreamConnection, _ context: ChannelHandlerContext, _ candidate: Int, _ target: Target,
         _ contact: NIOLoopBoundBox<UpstreamContact>, _ term: UInt64, hasSameHistory: Bool = false
     ) {
         connection = DumpConnection(handler: handler, context: context, candidate: candidate)
-        // The name may lead to another server by now, whose history says nothing about this one.
+        // Compare at the address of this connection. The host name may lead to another server by now.
         var target = target
         target.address = context.remoteAddress
         handler.onDumpRequest = { [self] preparation in
@@ -417,22 +443,24 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
             connection?.contact = contact.value
             connection?.semiSync = preparation.facts.semiSync
             connection?.isTrusted = hasSameHistory
-            // This entry comes before the first event, so that no later leader decides again.
-            if preparation.facts.hasOtherReplicas { remember { if $0.acknowledging == .undecided { $0.acknowledging = .off } } }
+            // The server already has semi-sync replicas, so the cluster must not send ACKs. Store this decision before the first event, so
+            // that no later leader decides again.
+            if preparation.facts.hasOtherReplicas { storeInLog { if $0.acknowledging == .undecided { $0.acknowledging = .off } } }
             compareServerInUse(preparation, at: target)
         }
         handler.onBytes = { [self] in pump() }
-        handler.onEnd = { [self] failure in ended(failure, term) }
+        handler.onEnd = { [self] failure in handleEnd(failure, term) }
     }
 
     func disconnect(because failure: UpstreamFailure) {
         loop.preconditionInEventLoop()
-        guard let connection else { return reconsider() }
+        guard let connection else { return connectIfDue() }
         endPacing()
         connection.handler.end(failure, connection.context)
     }
 
-    private func ended(_ failure: UpstreamFailure, _ term: UInt64) {
+    /// Handles the end of the dump's connection: proposes its remaining batches, records the reason, and prepares the next attempt.
+    private func handleEnd(_ failure: UpstreamFailure, _ term: UInt64) {
         loop.preconditionInEventLoop()
         takeComplete(term)
         guard let connection else { return }
@@ -443,17 +471,20 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
         if connection.isTrusted, let last = connection.handler.lastTransaction {
             lastTransaction = (last, connection.handler.facts.serverUUID)
         }
-        let isCut = connection.hasBegun && failure.isCut
-        shared.withLock { ($0.neededBytes, $0.isCut) = (0, $0.isCut || isCut) }
+        let isBroken = connection.hasBegun && failure.isBrokenConnection
+        shared.withLock {
+            $0.neededBytes = 0
+            $0.isCut = $0.isCut || isBroken
+        }
         if connection.hasBegun {
-            // The batches that are still in flight come before each later entry of this leader.
+            // Batches in flight do not count as missing: they precede each later entry of this leader in the log.
             let isComplete = connection.isTrusted && !connection.handler.isIncomplete && connection.handler.assembledBytes == 0
             shared.withLock { $0.isDrained = failure.isOrderlyEnd && isComplete }
         }
-        if isCut { reportCut() }
+        if isBroken { reportCut() }
         if failure.prohibitsResuming { mayResume = false }
         if failure.code == UpstreamFailure.misplacedCode { logger.notice("\(failure.message); restarting the binlog dump") }
-        end(term)
+        endIngest(term)
         let progress = connection.handler.progress
         let reached: CandidateChoice.Progress =
             connection.isTrusted && progress.hasServed ? .served : progress.hasBegun ? .begun : .none
@@ -463,25 +494,27 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
             if failure.kind == .barred { bar(connection.handler.facts.serverUUID, failure) }
             failed(connection.candidate, failure, after: reached)
         }
-        reconsider()
+        connectIfDue()
     }
 
     /// The codes of failures that are not the server's fault.
     static let ownReasons: Set<String> = [
         "not_leader", "settings", "stopped", returnCode, UpstreamFailure.compressionCode, UpstreamFailure.misplacedCode,
     ]
+    /// The code with which the leader ends a dump in order to return to an earlier candidate.
     static let returnCode = "earlier_candidate"
 
-    /// Reports to consensus that a connection has ended. Consensus aborts a transaction that is incomplete in the log, and then allows the next
-    /// connection.
-    private func end(_ term: UInt64) {
+    /// Reports to consensus that a connection has ended. Consensus aborts a transaction that is incomplete in the log, and then allows the
+    /// next connection.
+    private func endIngest(_ term: UInt64) {
         consensus.ingestEnded(term: term)
-        // Do not connect again before consensus allows it, not even if the dump was stopped by a person. Batches of this connection may be in flight,
-        // and a new dump would store them twice. If another term has begun in the meantime, consensus has allowed it already.
+        // Do not connect again before consensus allows it, not even if the dump was stopped by an operator. Batches of this connection may
+        // be in flight, and a new dump would store them twice. If another term has begun in the meantime, consensus has allowed it already.
         if self.term == term { self.term = nil }
     }
 
-    /// Notes why a candidate cannot be used.
+    /// Records why a candidate cannot be used, and logs the reason if it differs from the candidate's last one.
+    // RENAME failed=recordFailure
     func failed(_ candidate: Int, _ failure: UpstreamFailure, after progress: CandidateChoice.Progress = .none) {
         loop.preconditionInEventLoop()
         guard choice.ended(candidate, failure, after: progress, at: .now()) else { return }
@@ -494,17 +527,18 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
                 logger.warning("\(failure.message)", metadata: metadata)
             }
         }
-        // The dump of a leader that stood still ends in this way as soon as the next leader connects. That is not a fault.
+        // If this node was suspended and another node has become the leader, the new dump ends this one with the error about the same
+        // server_uuid. That is not a fault, so log the error only if this node still leads.
         guard failure.alert == .upstreamSameServerUUID else { return report(true) }
         confirmLeadership(consensus.term, report)
     }
 
-    /// Bars a server: Kingbus does not pull from it until a person allows it, even if it looks healthy again.
+    /// Bars a server: Kingbus does not replicate from it until an operator allows that, even if the server looks healthy again.
     func bar(_ serverUUID: String, _ failure: UpstreamFailure) {
         loop.preconditionInEventLoop()
         guard !serverUUID.isEmpty, !settings.bars(serverUUID) else { return }
         if !blocks.contains(where: { $0.serverUUID == serverUUID }) {
-            // A person has lifted the block since the connection began.
+            // The failure only repeats a block that existed when the connection began. An operator has lifted that block since then.
             guard !failure.isRecalled else { return }
             blocks.append(
                 UpstreamBlock(
@@ -514,30 +548,31 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     }
 
     /// Stores in the log which servers are barred. Callers repeat this until the log has the blocks: consensus may reject a proposal.
-    func rememberBlocks() {
+    func rememberBlocks() {  // RENAME rememberBlocks=storeBlocks
         loop.preconditionInEventLoop()
         guard !blocks.isEmpty else { return }
-        remember { [blocks] upstream in upstream.blocks += blocks.filter { !upstream.bars($0.serverUUID) } }
+        storeInLog { [blocks] upstream in upstream.blocks += blocks.filter { !upstream.bars($0.serverUUID) } }
     }
 
     /// Stores in the log which server the last events come from, its variables, and which candidate it is, if any of this has changed.
-    func rememberFacts() {
+    func rememberFacts() {  // RENAME rememberFacts=storeFacts
         loop.preconditionInEventLoop()
         guard let connection, connection.hasBegun else { return }
         let facts = connection.variables ?? connection.handler.facts.variables
-        let (epoch, candidate) = (connection.contact.epoch, connection.candidate)
+        let epoch = connection.contact.epoch
+        let candidate = connection.candidate
         let state = committed.snapshot.state
         let stored = state.settings.upstream
         // Wait for the epoch's first event, or older events would be attributed to this server.
         if state.epoch == epoch, stored.reportedFacts != facts || stored.factsEpoch != epoch {
-            remember { $0.setFacts(facts, epoch: epoch) }
+            storeInLog { $0.setFacts(facts, epoch: epoch) }
         }
         let version = settings.version
-        if stored.candidate ?? 0 != candidate { remember { if $0.version == version { $0.candidate = candidate } } }
+        if stored.candidate ?? 0 != candidate { storeInLog { if $0.version == version { $0.candidate = candidate } } }
     }
 
     /// Proposes a change of what the log stores about the upstream servers, unless the change has no effect.
-    private func remember(_ change: @escaping @Sendable (inout UpstreamSettings) -> Void) {
+    private func storeInLog(_ change: @escaping @Sendable (inout UpstreamSettings) -> Void) {
         let current = consensus.latestState.settings
         var next = current
         change(&next.upstream)
@@ -548,19 +583,20 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     }
 
     /// Waits before the next decision. If consensus allows a connection in the meantime, it begins only after the delay.
-    private func wait(_ delay: TimeAmount) {
+    private func scheduleRetry(_ delay: TimeAmount) {
         retry = loop.assumeIsolated().scheduleTask(in: delay) { [self] in
             retry = nil
-            reconsider()
+            connectIfDue()
         }
     }
 
-    /// Updates the status.
+    /// Updates the state, the failures and the warnings of ``status``.
     func publishStatus() {
         loop.preconditionInEventLoop()
         let epoch = committed.snapshot.state.epoch
         shared.withLock { status in
-            // Until the log has begun a later server's epoch, the nodes would take a position of that server for one of the first.
+            // After a change to another server, report `running` only when the log has begun that server's epoch. Before that, the nodes
+            // would mistake a binlog position of the new server for a position of the former server.
             if let connection, connection.hasBegun, connection.contact.epoch <= max(epoch, 1) {
                 status.state = .running
                 status.server = connection.handler.address
@@ -575,9 +611,9 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
             status.isSemiSync = false
             status.server = nil
             status.warnings = []
-            let isPulling = settings.isStarted && !settings.urls.isEmpty && lastTerm != nil
-            status.failures = isPulling ? choice.failures : []
-            status.state = !isPulling ? .stopped : choice.isBlocked ? .blocked : .connecting
+            let isWanted = settings.isStarted && !settings.urls.isEmpty && lastTerm != nil
+            status.failures = isWanted ? choice.failures : []
+            status.state = !isWanted ? .stopped : choice.isBlocked ? .blocked : .connecting
         }
     }
 
@@ -585,7 +621,8 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
     func ours(_ state: LogState) -> UpstreamPreparation.Ours {
         loop.preconditionInEventLoop()
         let settings = state.settings
-        // If the cluster decided at each connection, it would acknowledge exactly while the user's replica is cut off.
+        // Only the first contact with a server that is not registered may decide whether the cluster sends ACKs. If each connection
+        // decided, the cluster would begin to acknowledge exactly when the user's own semi-sync replica is disconnected.
         let mayDecide = state.epoch == 0 && settings.failover.primary == nil
         let stored = settings.upstream.acknowledging
         return UpstreamPreparation.Ours(
@@ -601,14 +638,14 @@ package final class Upstream: @unchecked Sendable {  // Mutable state is touched
 }
 
 extension UpstreamFailure {
-    /// Whether the server, or its machine, has ended a dump without a fault in its events.
-    fileprivate var isCut: Bool {
+    /// Whether the server or the network has ended a dump, without a fault in the dump's events.
+    fileprivate var isBrokenConnection: Bool {
         kind == .retry && [.upstreamConnectionClosed, .upstreamConnectionFailed, .upstreamDumpEnded, .upstreamDumpError].contains(alert)
     }
 }
 
 extension UpstreamSettings {
-    /// Whether both name one server, at the same address, and acknowledge alike.
+    /// Whether both settings name exactly one server, at the same address, and agree on whether the cluster sends ACKs.
     fileprivate func hasOnlyServer(of other: UpstreamSettings) -> Bool {
         let addresses = (urls + other.urls).compactMap { try? MySQLURL(parsing: $0) }.map { HostPort(host: $0.host, port: $0.port) }
         return urls.count == 1 && addresses.count == 2 && addresses[0] == addresses[1] && acknowledging == other.acknowledging

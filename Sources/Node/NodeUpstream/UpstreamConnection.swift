@@ -9,8 +9,15 @@ import Networking
 import NodeBase
 import NodeConsensus
 
-/// One connection to a server of the upstream: login, preparation, dump. It passes batches to its owner, and stops reading while the owner cannot
-/// take more. A connection that only checks the server, or only compares a transaction, ends after the answer.
+/// One connection of a node to a MySQL server of the upstream. It logs in, sends the queries of ``UpstreamPreparation``, and then does what
+/// its ``UpstreamPreparation/Purpose`` requires:
+///
+/// - A dump turns the binlog stream into batches for its owner, ``Upstream``. It stops reading while too many bytes wait for the owner.
+/// - A probe ends after the queries, and a comparison ends after it has read one transaction's GTID event.
+/// - A ``Standby`` connection stays idle until it becomes a dump.
+/// - The connection of an ``ACKWaker`` requests a dump, but discards the events.
+///
+/// All functions must be called on the channel's event loop.
 final class UpstreamConnection: ChannelDuplexHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundIn = ByteBuffer
@@ -22,7 +29,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
         case login
         case preparing
         /// Ready to dump, until ``begin(_:_:makeStart:)``.
-        case standing
+        case ready
         case dumping
         case comparing
         /// The dump of an ``ACKWaker``. Its events are not read.
@@ -32,10 +39,10 @@ final class UpstreamConnection: ChannelDuplexHandler {
 
     /// If the upstream sends nothing for this many heartbeat periods, the connection counts as lost.
     static let silentHeartbeats = 3
-    /// How long a server may search for the place at which a dump begins. It opens its binlog files one by one, and sends nothing during that time.
-    /// MySQL's replicas wait for the same time (`replica_net_timeout`).
+    /// How long a server may search for the place at which a dump begins. It opens its binlog files one by one, and sends nothing during
+    /// that time. MySQL's replicas wait for the same time (`replica_net_timeout`).
     static let maxSearch = TimeAmount.seconds(60)
-    /// Reading stops while this many bytes are assembled and the owner has not taken them.
+    /// Reading stops while this many bytes are assembled and the owner has not fetched them.
     static let maxAssembledBytes = 4 << 20
 
     /// The event loop of the channel; nil until the handler is in a pipeline.
@@ -57,26 +64,26 @@ final class UpstreamConnection: ChannelDuplexHandler {
     private var lastActivity = NIODeadline.now()
     private var isPaused = false
     private var wantsRead = false
-    /// Whether the login has taken so long that the owner has given it up.
+    /// Whether the login has taken so long that the owner no longer waits for it.
     private var isStalled = false
 
-    /// The owner sets these closures. `onDumpRequest` is called when the dump is requested, `onBytes` when there may be new batches, and `onEnd`
-    /// once, with the reason why the connection has ended.
+    /// The owner sets these closures. `onDumpRequest` is called when the dump is requested, `onBytes` when there may be new batches, and
+    /// `onEnd` once, with the reason why the connection has ended.
     var onDumpRequest: ((UpstreamPreparation) -> Void)?
     var onBytes: (() -> Void)?
     var onEnd: ((UpstreamFailure) -> Void)?
-    /// Called before `onEnd` with ``UpstreamFailure/compressionCode``. The next connection should ask for compression.
+    /// Called before `onEnd` with ``UpstreamFailure/compressionCode``. The next connection should request compression.
     var onCompressionRequired: (() -> Void)?
     /// Called with the server's certificate, if the URL verifies it.
     var onCertificate: ((PeerCertificate) -> Void)?
-    /// Called instead of `onEnd` if the connection was only a check, and Kingbus can pull from the server.
+    /// Called instead of `onEnd` if the connection was only a probe, and Kingbus can replicate from the server.
     var onProbe: (() -> Void)?
-    /// Called instead of `onProbe` if it is set. Then the connection stays open.
+    /// If set, called instead of `onProbe`, and the connection stays open.
     var onReady: ((ChannelHandlerContext) -> Void)?
     /// Called instead of `onEnd` with the commit times of the transaction to compare; nil if the server does not send it.
     var onCompare: ((CommitTimes?) -> Void)?
-    /// Called before `onEnd` if the server does not answer the login in time. If this is set, the connection stays open without an owner, completes
-    /// the login if the server continues, and ends then.
+    /// Called before `onEnd` if the server does not respond to the login in time. If this is set, the connection stays open without an
+    /// owner, completes the login if the server continues, and then closes.
     var onLoginStall: ((UpstreamFailure, ChannelHandlerContext) -> Void)?
     /// Called when the login has ended, also a stalled one; with nil if it has succeeded.
     var onLoginEnd: ((UpstreamFailure?, ChannelHandlerContext) -> Void)?
@@ -100,7 +107,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
     // MARK: - Batches
 
     /// The next batch that may be proposed; see ``BatchBuilder/next(eager:)``.
-    func takeBatch(eager: Bool) -> Batch? {
+    func takeBatch(eager: Bool) -> Batch? {  // RENAME takeBatch=nextBatch
         loop?.assertInEventLoop()
         return assembler?.takeBatch(eager: eager)
     }
@@ -110,10 +117,10 @@ final class UpstreamConnection: ChannelDuplexHandler {
     var progress: DumpAssembler.Progress { assembler?.progress ?? .init() }
     /// The newest transaction of the dump.
     var lastTransaction: HeldTransaction? { assembler?.lastTransaction }
-    /// The server's answers so far.
+    /// What the server has reported about itself so far.
     var facts: UpstreamPreparation.Facts { preparation.facts }
 
-    /// Continues to read if the owner has taken enough.
+    /// Continues to read if the owner has fetched enough batches.
     func resumeIfPossible(_ context: ChannelHandlerContext) {
         loop?.assertInEventLoop()
         guard isPaused, assembledBytes < Self.maxAssembledBytes else { return }
@@ -143,7 +150,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
 
     private func startWatchdog(_ context: ChannelHandlerContext) {
         guard watchdog == nil else { return }
-        watchdog = context.eventLoop.assumeIsolated().scheduleTask(in: silence) { self.checkSilence(context) }
+        watchdog = context.eventLoop.assumeIsolated().scheduleTask(in: silence) { self.checkTimeout(context) }
     }
 
     /// How long a server may send nothing.
@@ -153,7 +160,8 @@ final class UpstreamConnection: ChannelDuplexHandler {
     ///   - isSearching: whether a dump was requested and the server has not begun to send it.
     static func timeout(silence: TimeAmount, isSearching: Bool) -> TimeAmount { isSearching ? max(silence, maxSearch) : silence }
 
-    private func checkSilence(_ context: ChannelHandlerContext) {
+    /// Ends the connection if the server has sent nothing for too long. A stalled login stays open instead: see ``onLoginStall``.
+    private func checkTimeout(_ context: ChannelHandlerContext) {
         guard phase != .ended else { return }
         let quiet = NIODeadline.now() - lastActivity
         if quiet >= Self.timeout(silence: silence, isSearching: isSearching), !isPaused {
@@ -166,7 +174,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
             onEnd?(failure)
             forgetOwner()
         } else {
-            watchdog = context.eventLoop.assumeIsolated().scheduleTask(in: silence) { self.checkSilence(context) }
+            watchdog = context.eventLoop.assumeIsolated().scheduleTask(in: silence) { self.checkTimeout(context) }
         }
     }
 
@@ -181,7 +189,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
         guard phase != .waking else { return onBytes?() ?? () }
         buffer.withUnsafeReadableBytes { bytes in
             let received = RawSpan(_unsafeBytes: bytes)
-            if phase == .dumping { dump(received, context) } else { converse(received, context) }
+            if phase == .dumping { handleDumpBytes(received, context) } else { handlePackets(received, context) }
         }
     }
 
@@ -218,20 +226,22 @@ final class UpstreamConnection: ChannelDuplexHandler {
         loop?.preconditionInEventLoop()
         guard phase != .ended else { return }
         if phase == .login { onLoginEnd?(failure, context) }
-        // A position inside an event makes the server send anything.
+        // A comparison that was requested by position reports "not found" instead of the failure. If the position is inside an event, the
+        // server may send anything.
         if phase == .comparing, case .compare(_, _, _?) = preparation.purpose { return close(context) { onCompare?(nil) } }
         close(context) { onEnd?(failure.naming(endpoint)) }
     }
 
     /// Ends the connection because its task is done.
-    private func finish(_ context: ChannelHandlerContext, _ answer: () -> Void) {
+    private func finish(_ context: ChannelHandlerContext, _ report: () -> Void) {
         // Send QUIT, or the server logs an aborted connection. During a dump it reads no commands.
-        if phase == .preparing || phase == .standing { send(ClientCommand.quit.encoded(), sequence: 0, context) }
-        close(context, answer)
+        if phase == .preparing || phase == .ready { send(ClientCommand.quit.encoded(), sequence: 0, context) }
+        close(context, report)
     }
 
     private func close(_ context: ChannelHandlerContext, _ report: () -> Void) {
-        // TLS would wait seconds for the server's farewell, which a dump never sends. The server would count the connection meanwhile.
+        // Close an ACKWaker's connection below the TLS handler. That handler would wait seconds for the server's close_notify, which a dump
+        // never sends, and the server would count the connection as a replica meanwhile.
         let belowTLS = phase == .waking ? try? context.pipeline.syncOperations.context(handlerType: NIOSSLClientHandler.self) : nil
         phase = .ended
         watchdog?.cancel()
@@ -242,7 +252,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
         (belowTLS ?? context).close(promise: nil)
     }
 
-    /// The owner's closures refer to this handler: with them it would stay in memory, with its buffers and the password.
+    /// Releases the owner's closures. They refer to this handler, and would keep it in memory with its buffers and the password.
     func forgetOwner() {
         loop?.preconditionInEventLoop()
         onDumpRequest = nil
@@ -257,17 +267,17 @@ final class UpstreamConnection: ChannelDuplexHandler {
 
     // MARK: - Login and preparation
 
-    private func converse(_ received: RawSpan, _ context: ChannelHandlerContext) {
+    private func handlePackets(_ received: RawSpan, _ context: ChannelHandlerContext) {
         parser.feed(received)
         do {
             while phase != .dumping, phase != .ended, let range = try parser.next() {
                 let payload = parser.payload(range).array
                 switch phase {
-                case _ where pingedAt != nil: answeredPing(context)
+                case _ where pingedAt != nil: handlePingResponse(context)
                 case .login: perform(handshake.receive(payload.span.bytes), context)
-                case .comparing: try compare(payload.span.bytes, context)
-                case .standing: end(.retry(.upstreamConnectionClosed, "\(endpoint) closed an idle connection"), context)
-                default: receiveAnswer(payload.span.bytes, context)
+                case .comparing: try handleComparisonPacket(payload.span.bytes, context)
+                case .ready: end(.retry(.upstreamConnectionClosed, "\(endpoint) closed an idle connection"), context)
+                default: handleResponse(payload.span.bytes, context)
                 }
             }
         } catch {
@@ -276,7 +286,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
         }
         if phase == .dumping {
             let rest = parser.takeUnscanned()
-            if !rest.isEmpty { dump(rest.span.bytes, context) }
+            if !rest.isEmpty { handleDumpBytes(rest.span.bytes, context) }
         }
     }
 
@@ -325,6 +335,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
         }
     }
 
+    /// Sends the next command of the preparation. After the last one, begins the dump or reports that the server can be used.
     private func sendRequest(_ context: ChannelHandlerContext) {
         guard let request = preparation.nextRequest() else {
             switch preparation.purpose {
@@ -332,7 +343,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
             case .probe, .standby, .wake: break
             }
             guard let onReady else { return finish(context) { onProbe?() } }
-            phase = .standing
+            phase = .ready
             return onReady(context)
         }
         response = QueryResponse(capabilities: handshake.capabilities)
@@ -340,7 +351,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
         send(request.encoded(), sequence: 0, context)
     }
 
-    private func receiveAnswer(_ payload: RawSpan, _ context: ChannelHandlerContext) {
+    private func handleResponse(_ payload: RawSpan, _ context: ChannelHandlerContext) {
         guard var response else { return end(.retry(.upstreamProtocol, "\(endpoint) sent an unexpected response"), context) }
         let action = response.receive(payload)
         self.response = response
@@ -360,48 +371,50 @@ final class UpstreamConnection: ChannelDuplexHandler {
         }
     }
 
-    // MARK: - Standing ready
+    // MARK: - Standby
 
-    /// When a ping was sent that is not answered yet.
+    /// When the outstanding ping was sent; nil if there is none.
     private var pingedAt: NIODeadline?
-    /// A server that has not answered a ping for this long may be gone.
+    /// A server that has not responded to a ping for this long may be gone.
     private static let maxPing = TimeAmount.seconds(1)
 
-    /// Whether the connection stands ready, and the server has answered lately.
-    var isReady: Bool { phase == .standing && pingedAt.map { .now() - $0 < Self.maxPing } ?? true }
+    /// Whether the connection is ready to begin a dump, and no ping is overdue.
+    var isReady: Bool { phase == .ready && pingedAt.map { .now() - $0 < Self.maxPing } ?? true }
 
-    /// Keeps a connection that stands ready from being closed, and finds out whether the server is still there.
+    /// Pings the server on a standby connection. This prevents an idle timeout, and shows whether the server is still reachable.
     func ping(_ context: ChannelHandlerContext) {
         loop?.preconditionInEventLoop()
-        guard phase == .standing, pingedAt == nil else { return }
+        guard phase == .ready, pingedAt == nil else { return }
         pingedAt = .now()
         send(ClientCommand.ping.encoded(), sequence: 0, context)
     }
 
-    private func answeredPing(_ context: ChannelHandlerContext) {
+    private func handlePingResponse(_ context: ChannelHandlerContext) {
         pingedAt = nil
         if phase == .preparing { sendRequest(context) }
     }
 
-    /// Prepares the dump on a connection that stands ready.
+    /// Turns a standby connection into a dump. The server is checked again first, against the current state of the log.
     func begin(_ ours: UpstreamPreparation.Ours, _ context: ChannelHandlerContext, makeStart: @escaping MakeStart) {
         loop?.preconditionInEventLoop()
-        precondition(phase == .standing, "a connection that does not stand ready cannot begin")
+        precondition(phase == .ready, "a connection that does not stand ready cannot begin")
         preparation = UpstreamPreparation(ours, known: facts)
         self.makeStart = makeStart
         onReady = nil
         phase = .preparing
-        // The answer to a ping comes before the answer to the first question.
+        // If a ping is outstanding, the first query is sent after its response.
         if pingedAt == nil { sendRequest(context) }
     }
 
     /// Closes a connection that is not needed, without a report.
-    func leave(_ context: ChannelHandlerContext) {
+    func leave(_ context: ChannelHandlerContext) {  // RENAME leave=closeQuietly
         loop?.preconditionInEventLoop()
         if phase != .ended { finish(context) {} }
     }
 
-    /// Asks for the dump. The owner calls this only for an ``ACKWaker``, when the connection is ready.
+    // MARK: - Dump
+
+    /// Requests the dump. Among the owners, only ``ACKWaker`` calls this, after `onReady`.
     func beginDump(_ context: ChannelHandlerContext) {
         loop?.preconditionInEventLoop()
         isSearching = true
@@ -418,8 +431,8 @@ final class UpstreamConnection: ChannelDuplexHandler {
         send(preparation.dumpCommand.encoded(), sequence: 0, context)
     }
 
-    /// Takes a packet of the dump that is asked for only to compare a transaction.
-    private func compare(_ payload: RawSpan, _ context: ChannelHandlerContext) throws {
+    /// Handles a packet of a dump that was requested only to read one transaction's commit times.
+    private func handleComparisonPacket(_ payload: RawSpan, _ context: ChannelHandlerContext) throws {
         guard case .compare(let wanted, _, let place) = preparation.purpose, payload.byteCount > 0, payload.byte(at: 0) == 0 else {
             return finish(context) { onCompare?(nil) }
         }
@@ -430,8 +443,9 @@ final class UpstreamConnection: ChannelDuplexHandler {
             let found = try GTIDEvent(decoding: event, checksum: comparedChecksum)
             if found.gtid == wanted { return finish(context) { onCompare?(CommitTimes(found, header)) } }
         }
+        // In a dump by position, only the FORMAT_DESCRIPTION and a ROTATE to the expected file may precede the wanted GTID event.
         guard let place, header.type != .formatDescription else { return }
-        // The name is followed by a checksum if the server uses them, which is not known yet.
+        // Compare only the beginning of the file name: a checksum may follow it, and the checksum algorithm is not known yet.
         let isFile = try header.type == .rotate && RotateEvent(decoding: event, checksum: .none).fileName.array.starts(with: place.file)
         if !isFile { finish(context) { onCompare?(nil) } }
     }
@@ -455,7 +469,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
     /// Sends an ACK that covers nothing. It only wakes the server's thread that reads ACKs.
     func wake(_ context: ChannelHandlerContext) { acknowledge(UpstreamPosition(file: [], offset: 0), context) }
 
-    private func dump(_ received: RawSpan, _ context: ChannelHandlerContext) {
+    private func handleDumpBytes(_ received: RawSpan, _ context: ChannelHandlerContext) {
         do throws(UpstreamFailure) { try assembler?.receive(received) } catch {
             onBytes?()
             end(error, context)

@@ -2,17 +2,18 @@ import Common
 import LogFormat
 import MySQLWire
 
-/// Why pulling from a server of the upstream stopped, or cannot begin.
+/// Why replication from a MySQL server of the upstream has stopped, or cannot begin. Its ``kind`` decides whether and when the leader tries
+/// again. The status shows it as an alert, with its message and its hint.
 package struct UpstreamFailure: Error, Hashable, Sendable {
     enum Kind: Hashable, Sendable {
         /// Another attempt may succeed soon. Examples are a network failure, a restart and a full disk.
         case retry
-        /// The server refuses, and will do so again until somebody changes something. So the delay between attempts grows.
+        /// The server refuses, and will do so again until its configuration changes. So the delay between attempts grows.
         case refused
-        /// The server cannot be used until a person has done something. After that, Kingbus continues by itself.
+        /// The server cannot be used until an operator has fixed it. After that, Kingbus continues by itself.
         case blocked
-        /// Kingbus would lose transactions or store wrong ones if it continued, even if the server looks healthy again later. Only a person can allow
-        /// it, with `upstream start` or `upstream set`.
+        /// Kingbus would lose transactions or store wrong ones if it continued, even if the server looks healthy again later. Only an
+        /// operator can allow it, with `upstream start` or `upstream set`.
         case barred
     }
 
@@ -27,19 +28,20 @@ package struct UpstreamFailure: Error, Hashable, Sendable {
     package var missing = GTIDSet()
     /// Transactions that Kingbus has, and that the upstream does not have or has with other contents.
     package var errant = GTIDSet()
-    /// Whether the server lacks something that it is about to get from another one.
+    /// Whether the server lacks transactions, but is connected to a source from which it may still get them.
     var isCatchingUp = false
-    /// Whether ``missing`` comes from an imported dump. It prevents no dump then.
+    /// Whether ``missing`` comes from the import of an SQL dump. Such GTIDs do not prevent a binlog dump.
     var isImport = false
     /// Whether this is the stored reason of an earlier block, and not a new failure.
     var isRecalled = false
-    /// Whether the server refused the connection instead of greeting it. It does not count that as a failed login.
+    /// Whether the server refused the connection instead of greeting it. MySQL does not count that as a failed login.
     var isBeforeGreeting = false
     /// Whether the login has succeeded, and the account lacks a privilege.
     var lacksPrivilege = false
-    /// Whether the server's machine has accepted the connection, and the login has not ended.
+    /// Whether the server's host has accepted the connection, and the login has not ended.
     package var isLoginStalled: Bool = false
-    /// Whether the server has ended the dump without an error, as at a shutdown. The code is the same if the node ends a stalled dump.
+    /// Whether the server has ended the dump without an error, as at a shutdown. The code alone does not show this, because the node uses
+    /// the same code when it ends a stalled dump.
     var isOrderlyEnd: Bool = false
 
     /// The alert that reports this failure; nil if the code is not an alert's, or comes from a block that a newer release has stored.
@@ -80,24 +82,26 @@ package struct UpstreamFailure: Error, Hashable, Sendable {
 }
 
 extension UpstreamFailure {
-    /// Errors that a server returns until somebody changes the account or the password.
+    /// Errors that a server returns until an operator changes the account or the password.
     private static let refusedLogins: Set<ErrorCode> = [
         .accessDenied, .accessDeniedNoPassword, .accountBlocked, .accountLocked, .hostBlocked, .hostNotAllowed, .passwordExpired,
     ]
 
-    /// For each hint to change Kingbus's account at a primary. A statement that waits for its ACK holds MySQL's lock of the accounts.
+    /// A warning for each hint that advises changing Kingbus's account at a primary. A statement that waits for its ACK holds MySQL's lock
+    /// on the accounts.
     package static let accountCaution =
         "If commits are blocked, run SET sql_log_bin = 0 before any ALTER USER or GRANT: otherwise that statement also waits for an ACK, "
         + "and blocks all logins. To change the account on a server that is read-only after a restart, see runbook-risks.md."
 
-    /// The same for a wrong password, which an operator may want to set back.
+    /// The variant of ``accountCaution`` for a wrong password, which an operator may want to set back on the server.
     package static let passwordCaution: String =
         "If you change the password on the server instead, run SET sql_log_bin = 0 first: otherwise the statement may wait for an ACK, "
         + "and block all logins."
 
     private static let lockOut = "The server may be slow or hung, or a CREATE USER or GRANT is waiting for an ACK and blocking all logins."
 
-    /// The failure for a login without an answer. Only a connection from before could send that ACK, so further attempts may never help.
+    /// The failure for a login that got no response. If an account statement that waits for its ACK blocks the login, further attempts
+    /// never help: only an existing connection could send that ACK.
     static func stalledLogin(_ message: String) -> UpstreamFailure {
         var failure = retry(
             .upstreamSilent, message,
@@ -142,7 +146,7 @@ extension UpstreamFailure {
         }
     }
 
-    /// What a person can do if a server refuses a login because of a limit; nil if the error has another cause.
+    /// What an operator can do if a server refuses a login because of a limit; nil if the error has another cause.
     private static func hintForFullServer(_ code: ErrorCode) -> String? {
         switch code {
         case .tooManyConnections:
@@ -156,7 +160,7 @@ extension UpstreamFailure {
         }
     }
 
-    /// What to do about it while servers are registered for failover. `upstream set` is refused then.
+    /// The hint to show while servers are registered for failover. It replaces advice to run `upstream set`, which is refused then.
     ///
     /// - Parameter primary: the name of the registered server that is the upstream.
     package func hint(forPrimary primary: String) -> String {
@@ -184,10 +188,10 @@ extension UpstreamFailure {
         }
     }
 
-    /// Whether a person must do something before it can go on.
-    package var needsPerson: Bool { kind == .blocked || kind == .barred }
+    /// Whether an operator must act before replication from the server can continue.
+    package var needsPerson: Bool { kind == .blocked || kind == .barred }  // RENAME needsPerson=needsOperator
 
-    /// The same, with a message that names the server: there may be several.
+    /// This failure with a message that names the server, because the upstream may list several.
     package func naming(_ server: String) -> UpstreamFailure {
         guard !message.contains(server) else { return self }
         var named = self
@@ -201,7 +205,7 @@ extension UpstreamFailure {
 
     private static let subject = "the upstream"
 
-    /// The code of a failure's alert is this, followed by the failure's code.
+    /// The code of a failure's alert is this prefix, followed by the failure's code.
     package static let alertPrefix = "upstream_"
     /// The server refuses connections without compression. Kingbus connects again at once, with compression.
     static let compressionCode = "compression"

@@ -4,15 +4,16 @@ import MySQLClient
 import MySQLWire
 import NodeBase
 
-/// The questions to an upstream between the login and the dump, and the checks of its answers. It has no IO.
+/// The commands that a node sends to a MySQL server between the login and the binlog dump, and the checks of the responses. It throws an
+/// ``UpstreamFailure`` if Kingbus cannot replicate from the server. It has no IO: ``UpstreamConnection`` drives it.
 ///
 ///     while let request = preparation.nextRequest() {
 ///         // send it, then:
-///         try preparation.receive(answer)
+///         try preparation.receive(response)
 ///     }
 ///     // Then send preparation.dumpCommand.
 package struct UpstreamPreparation {
-    /// What the preparation must know about the log and the cluster.
+    /// The cluster's side of the checks: what the preparation must know about the log and the settings.
     struct Ours: Sendable {
         /// Every committed transaction, and those that the upstream had purged before the first one.
         var executed: GTIDSet
@@ -29,19 +30,19 @@ package struct UpstreamPreparation {
         var registersStandby: Bool = true
         /// The `server_uuid` of each replica that is connected to a node of this cluster.
         var followers: Set<String> = []
-        /// Servers from which Kingbus does not pull until a person allows it.
+        /// The barred servers, from which Kingbus does not replicate until an operator allows it.
         var blocks: [UpstreamBlock] = []
-        /// Transactions that the log has as empty ones, because they were undone at the server that committed them.
-        var undone = GTIDSet()
-        /// Transactions of the log that the server may lack.
+        /// Transactions that the log has as empty ones, because they were rolled back at the server that committed them.
+        var undone = GTIDSet()  // RENAME undone=rolledBack
+        /// Transactions of the log that the server is allowed to lack.
         var acceptedLoss = GTIDSet()
         /// Whether another cluster has written the archive, which may therefore reach further than the log.
         var isArchivePaused = false
-        /// `undecided` only as long as the first contact may decide it.
+        /// Whether the cluster sends semi-sync ACKs. It is `undecided` only if this connection is a first contact that may decide that.
         var acknowledging = UpstreamSettings.Acknowledging.on
         /// The `server_uuid` of the registered primary; empty if there is none.
         var primaryUUID = ""
-        /// The sources whose transactions belong into the log: those that it has stored, and the registered servers.
+        /// The sources whose transactions belong in the log: the source UUIDs that the log already has, and the registered servers.
         var ownSources: Set<String> = []
         var resumption: Upstream.Resumption?
     }
@@ -49,17 +50,19 @@ package struct UpstreamPreparation {
     /// What the connection is for.
     enum Purpose: Hashable, Sendable {
         case dump
-        /// To check whether Kingbus could pull from the server. Such a connection sends nothing that affects other connections.
+        /// To check whether Kingbus could replicate from the server. Such a connection sends nothing that affects other connections.
         case probe
-        /// The same, to begin a dump at any later time. So it also sends the commands that the server might delay at that time.
+        /// To keep an idle connection on which a dump can begin later. It makes the checks of a probe, and also sends now the commands that
+        /// the server might block later.
         case standby
-        /// To get one transaction, of the set that the server has executed. With a place, the server looks only there.
+        /// To read one transaction for a history comparison. `executed` is the server's GTID set. With a `place`, the server reads only at
+        /// that position.
         case compare(GTID, executed: GTIDSet, place: UpstreamPosition? = nil)
         /// For an ``ACKWaker``. The dump begins at a recent transaction if there is one, so that the server scans nothing.
         case wake(from: HeldTransaction?)
     }
 
-    /// The answers of the upstream.
+    /// What the server has reported about itself.
     package struct Facts: Hashable, Sendable {
         var version = ""
         var serverID: UInt32 = 0
@@ -67,24 +70,27 @@ package struct UpstreamPreparation {
         var checksum = ChecksumAlgorithm.none
         var purged = GTIDSet()
         var owned = GTIDSet()
-        /// Nil until the server has answered.
+        /// Nil until the server has reported it.
         var executed: GTIDSet?
         var variables = UpstreamVariables()
         /// Nil if the server has no semi-synchronous replication.
         var semiSync: SemiSyncSettings?
-        /// The `server_uuid` of each server that it receives transactions from, or tries to, and whether it is connected to it now. Nil if the
-        /// user may not ask.
+        /// The `server_uuid` of each source from which the server replicates or tries to, and whether that source is connected now. Nil if
+        /// the user lacks the privilege for the query.
         package var sources: [String: Bool]?
-        /// The commits that wait for an ACK although the server has too few semi-synchronous replicas. Only a ``Purpose/probe`` asks for it.
+        /// The commits that wait for an ACK although the server has too few semi-synchronous replicas. Only a ``Purpose/probe`` queries
+        /// this.
         var stuckCommits: UInt64 = 0
-        /// Whether any commit waits for an ACK. Only a ``Purpose/probe`` asks for it.
+        /// Whether any commit waits for an ACK. Only a ``Purpose/probe`` queries this.
         var hasWaitingCommits = false
-        /// Whether the first contact has found other semi-synchronous replicas. ``semiSync`` is nil then, as for any cluster that only listens.
+        /// Whether the first contact has found other semi-synchronous replicas. ``semiSync`` is nil then, as for any cluster that sends no
+        /// ACKs.
         var hasOtherReplicas = false
 
         package init() {}
     }
 
+    /// The commands, in their order. Each purpose skips some of them: see `isUnneeded`.
     private enum Step: Int {
         case facts, rowLimit, sources, variables, connections, room, waits, owned, executed, heartbeat, checksum, uuid, semiSync, register
         case grants, ownGrants, roles, done
@@ -94,19 +100,21 @@ package struct UpstreamPreparation {
     private let ours: Ours
     private var step: Step
     private var wasStandby = false
-    /// Whether `sql_select_limit` would cut answers. Without all variables, the dump would not ask to send ACKs, and commits would wait forever.
+    /// Whether `sql_select_limit` would truncate results. If the semi-sync variables were missing, the dump would not register for
+    /// semi-sync, and commits would wait forever.
     private var hasRowLimit = false
-    /// The number of the server's connections if this one is the one that MySQL reserves for administrators; otherwise nil.
+    /// The server's number of connections if this connection has the extra slot that MySQL reserves for administrators; otherwise nil.
     private var connectionsIfReserved: UInt64?
-    /// Only a ``Purpose/standby`` asks for these.
+    /// Only a ``Purpose/standby`` queries the grants and the roles.
     private var grants: Grants?
     private var roles = AccountRoles.absent
     private(set) var facts = Facts()
-    /// The GTID set of the dump request; known when there are no more questions.
+    /// The GTID set of the dump request; known after the last query.
     private(set) var dumpSet = GTIDSet()
 
-    /// - Parameter known: the facts that the connection has collected as a ``Purpose/standby``. It asks for no variables then, and does not register
-    ///   again: while the server waits for the ACK of a `CREATE USER` or `GRANT`, it does nothing for which it must look up privileges.
+    /// - Parameter known: the facts that the connection has collected as a ``Purpose/standby``. The preparation then does not query the
+    ///   variables or register again. While a `CREATE USER` or `GRANT` waits for its ACK, the server blocks each command for which it must
+    ///   look up privileges.
     init(_ ours: Ours, for purpose: Purpose = .dump, known: Facts? = nil) {
         self.ours = ours
         self.purpose = purpose
@@ -159,13 +167,14 @@ package struct UpstreamPreparation {
         }
     }
 
-    /// The server counts a closed dump as a replica until it cannot send to it. So that of an ``ACKWaker`` gets heartbeats more often.
+    /// The server counts a closed dump as a replica until a write to it fails. So the dump of an ``ACKWaker`` requests frequent heartbeats.
     private var heartbeatNanoseconds: UInt64 { if case .wake = purpose { 50_000_000 } else { ours.heartbeatNanoseconds } }
 
-    /// The longest host that a source takes; MySQL before 8.0.17 refuses longer ones.
+    /// The longest host that a source accepts; MySQL before 8.0.17 refuses longer ones.
     private static let maxHostBytes = 60
 
-    /// As a MySQL replica reports `report_host` and `report_port`. An address that holds for this machine only would mislead.
+    /// The node's row in SHOW REPLICAS, like a MySQL replica's `report_host` and `report_port`. A loopback or wildcard address is left out,
+    /// because it would mislead.
     private var registration: RegisterReplicaCommand {
         let host = ours.address.map { $0.isLoopback || $0.isWildcard || $0.host.utf8.count > Self.maxHostBytes ? "" : $0.host } ?? ""
         return RegisterReplicaCommand(serverID: ours.serverID, host: Array(host.utf8), port: ours.address?.port ?? 0)
@@ -184,14 +193,15 @@ package struct UpstreamPreparation {
         }
         let flags: BinlogDumpFlags = [.throughGTID, .heartbeatV2]
         return switch purpose {
-        // Without a server id and a UUID it takes the place of no other replica.
+        // A comparison sends no server ID and no UUID, so that MySQL does not end another dump in its favour.
         case .compare(let gtid, let executed, let place): command([.throughGTID], serverID: 0, executed, first: gtid, at: place)
         case .wake(let first): command(flags, serverID: ours.serverID, ours.executed, first: first?.gtid, at: first?.place)
         case .dump, .probe, .standby: command(flags, serverID: ours.serverID, dumpSet, first: resumption?.gtid, at: resumption?.place)
         }
     }
 
-    /// The transaction with which the dump must begin; nil if it is asked for with GTIDs alone. That is enough if no commit can wait for it.
+    /// The transaction with which the dump must begin; nil if the dump is requested with GTIDs alone. GTIDs are enough if no commit can
+    /// wait for an ACK while the server scans its file.
     var resumption: HeldTransaction? {
         guard let resumption = ours.resumption, resumption.serverUUID == facts.serverUUID, facts.semiSync != nil,
             !facts.version.contains("kingbus"), !facts.purged.contains(resumption.transaction.gtid)
@@ -199,8 +209,8 @@ package struct UpstreamPreparation {
         return resumption.transaction
     }
 
-    /// The last transaction in the log that was first committed at this server; nil if there is none, or if the server has purged it. If the server
-    /// has a different one under the same GTID, it was restored or reset, and has written new transactions since then.
+    /// The last transaction in the log that was first committed at this server; nil if there is none, or if the server has purged it. If
+    /// the server has a different one under the same GTID, it was restored or reset, and has written new transactions since then.
     var comparable: GTID? {
         guard !ours.isFirstContact, let source = try? SourceID(parsing: facts.serverUUID),
             let number = ours.executed.subtracting(ours.undone).lastNumber(source: source), let gtid = GTID(source: source, number: number),
@@ -209,10 +219,11 @@ package struct UpstreamPreparation {
         return gtid
     }
 
-    /// Takes in the error that answers the current request.
+    /// Handles an error response to the current request.
     mutating func receive(_ error: ErrorPacket) throws(UpstreamFailure) {
         switch step {
-        // The user may lack the privilege. The nodes of this cluster know their own replicas in any case.
+        // These steps are optional, because the user may lack the privilege. Without `sources`, the nodes' own list of replicas reveals a
+        // replication loop.
         case .sources, .variables, .connections, .room, .waits, .grants, .ownGrants, .roles: advance()
         default: throw failure(error)
         }
@@ -222,14 +233,16 @@ package struct UpstreamPreparation {
         repeat { step = Step(rawValue: step.rawValue + 1) ?? .done } while isUnneeded(step)
     }
 
-    /// Whether this connection decides if the cluster only listens. The nodes of another cluster wait for no replica.
+    /// Whether this connection decides if the cluster sends ACKs. There is nothing to decide if the upstream is a node of another Kingbus
+    /// cluster, which waits for no replica.
     private var isDeciding: Bool {
         purpose == .dump && ours.acknowledging == .undecided && facts.semiSync != nil && !facts.version.contains("kingbus")
     }
 
     private func isUnneeded(_ step: Step) -> Bool {
         if step == .rowLimit { return !hasRowLimit }
-        // Kingbus changes only registered servers. A standby was checked at its login.
+        // Only the registered primary is checked for a free connection, because the next step changes max_connections, and Kingbus changes
+        // only registered servers. A former standby connection was checked at its login.
         if step == .connections { return facts.serverUUID != ours.primaryUUID || wasStandby || ![.dump, .standby].contains(purpose) }
         if step == .room { return connectionsIfReserved == nil }
         if step == .waits { return !isDeciding && (purpose != .probe || facts.semiSync?.isEnabled != true) }
@@ -264,7 +277,7 @@ package struct UpstreamPreparation {
         return .retry(.upstreamQueryFailed, "the upstream returned error \(error.code.rawValue): \(error.message)")
     }
 
-    /// Takes in the answer to the current request: rows for a question, nil for an OK.
+    /// Handles the response to the current request: the rows of a query, or nil for an OK packet.
     mutating func receive(_ result: ResultSet?) throws(UpstreamFailure) {
         switch step {
         case .facts: try receiveFacts(result)
@@ -293,7 +306,7 @@ package struct UpstreamPreparation {
         advance()
     }
 
-    /// Takes in a row for each replication channel.
+    /// Handles the result of SHOW REPLICA STATUS, which has a row for each replication channel.
     private mutating func receiveSources(_ result: ResultSet?) {
         guard let result else { return }
         var sources: [String: Bool] = [:]
@@ -303,8 +316,9 @@ package struct UpstreamPreparation {
         facts.sources = sources
     }
 
-    /// A connection that stays must not keep the reserved one, or no operator and no task could log in to a full primary. The dump raises
-    /// `max_connections` to get an ordinary one. A standby gives up instead: it is renewed often, and the limit would grow each time.
+    /// Detects that this connection has the extra slot that MySQL reserves for administrators. A long-lived connection must not keep that
+    /// slot, or no operator and no failover task could log in to a full primary. So a dump raises `max_connections`, which frees the slot.
+    /// A standby connection fails instead: it is renewed often, and the limit would grow each time.
     private mutating func receiveConnections(_ result: ResultSet?) throws(UpstreamFailure) {
         guard let result, result.rows.count == 1, result.columns.count == 2,
             let count = result.text(row: 0, column: 0).flatMap({ UInt64($0) }),
@@ -324,14 +338,20 @@ package struct UpstreamPreparation {
         }
         facts.hasWaitingCommits = count("wait_sessions") > 0
         facts.stuckCommits = count("clients") < semiSync.awaitedReplicas ? count("wait_sessions") : 0
-        if isDeciding, count("clients") > 0 { (facts.hasOtherReplicas, facts.semiSync) = (true, nil) }
+        // The server already has semi-sync replicas. An ACK of the cluster would confirm commits that none of them has, so send none.
+        if isDeciding, count("clients") > 0 {
+            facts.hasOtherReplicas = true
+            facts.semiSync = nil
+        }
     }
 
-    /// Decides whether Kingbus can pull from the server. This comes last, so that the server's sets are known in any case.
+    /// Decides whether Kingbus can replicate from the server. This comes after the queries, so that callers get the server's GTID sets even
+    /// if the check fails.
     private mutating func check(_ executed: GTIDSet) throws(UpstreamFailure) {
         if let block = ours.blocks.first(where: { $0.serverUUID == facts.serverUUID }) { throw UpstreamFailure(block) }
-        // Check this before the GTID sets, because a server that still catches up with this cluster lacks transactions. Prefer the server's own
-        // answer to the list of replicas: another replica may have the same server_uuid, for example if it was copied with its auto.cnf.
+        // Check for a replication loop before the GTID sets, because a server that still catches up with this cluster lacks transactions.
+        // Prefer the server's own list of sources to the cluster's list of replicas: another replica may have the same server_uuid, for
+        // example if it was copied with its auto.cnf.
         let follows = facts.sources.map { $0[ours.serverUUID.description] != nil } ?? ours.followers.contains(facts.serverUUID)
         guard !follows else {
             throw .blocked(
@@ -379,13 +399,15 @@ package struct UpstreamPreparation {
         }
     }
 
+    /// Sets ``dumpSet``. Throws if the server lacks transactions of the log, or has purged transactions that the log lacks.
     private mutating func compareSets(_ executed: GTIDSet) throws(UpstreamFailure) {
         dumpSet = ours.isFirstContact ? ours.startSet ?? facts.purged : ours.executed
         // The server must have its own transactions, even if their loss was accepted. Otherwise it would use their GTIDs again.
         let accepted = ours.acceptedLoss.subtracting(ours.acceptedLoss.committed(at: facts.serverUUID))
         let errant = dumpSet.subtracting(executed.union(facts.owned)).subtracting(accepted)
         guard errant.isEmpty else {
-            // The server committed these itself, so it has lost them and will reuse their numbers. A replica may get them back first.
+            // If the server committed some of the missing transactions itself, it has lost them and will reuse their GTIDs, so it is
+            // barred. A server that is a replica is only blocked, because replication may bring the transactions back first.
             let hasLostOwn =
                 !ours.isFirstContact && !facts.isReplica && errant.entries.contains { "\($0.source)" == facts.serverUUID }
             var failure = UpstreamFailure(
@@ -399,8 +421,9 @@ package struct UpstreamPreparation {
             throw failure
         }
         let missing = facts.purged.subtracting(dumpSet)
-        // An imported dump adds the GTIDs of a stranger, which were never in the binlog. That does not end a running dump, and must not prevent
-        // the next one: all commits would wait. The status reports it.
+        // Importing an SQL dump at the registered primary can add another server's GTIDs to gtid_purged, although they were never in the
+        // binlog. That does not end a running binlog dump, and must not prevent the next one: all commits would wait. So only a probe
+        // fails, and the status reports its failure.
         let isImport =
             facts.serverUUID == ours.primaryUUID && !ours.isFirstContact && !ours.isArchivePaused
             && missing.entries.allSatisfy { !ours.ownSources.contains("\($0.source)") }
@@ -414,29 +437,32 @@ package struct UpstreamPreparation {
                 .upstreamPurged, "the upstream has purged transactions that Kingbus needs: \(missing)",
                 hint: "\(archive) from a server that still has them. If no server does, accept the gap so that replicas can continue: "
                     + "kingbus-ctl upstream skip --gtid \(missing)")
-            (failure.missing, failure.isImport) = (missing, isImport)
+            failure.missing = missing
+            failure.isImport = isImport
             throw failure
         }
     }
 }
 
 extension UpstreamPreparation.Facts {
-    /// Whether it receives transactions from another server, or tries to. False if the user may not ask.
+    /// Whether the server replicates from another one, or tries to. False if the user lacks the privilege to query that.
     var isReplica: Bool { sources?.isEmpty == false }
 
-    /// Whether it is connected to a server that it replicates from.
+    /// Whether the server is connected to one of its sources.
     package var isReceiving: Bool { sources?.values.contains(true) ?? false }
 
-    /// Whether Kingbus can pull from this server instead of `current` without losing transactions. For that, all transactions that arrive at
-    /// `current` must also arrive at this server.
+    /// Whether Kingbus can replicate from this server instead of `current` without losing transactions. For that, all transactions that
+    /// arrive at `current` must also arrive at this server.
     ///
-    /// If neither server replicates from the other, `current` may have been promoted, and this server may be an old primary that was restarted.
+    /// If neither server replicates from the other, `current` may have been promoted, and this server may be a former primary that was
+    /// restarted.
     ///
-    /// - Parameter alone: the transactions that only this server has.
-    func canReplace(_ current: Self, alone: GTIDSet) -> Bool {
+    /// - Parameter unique: the transactions that only this server has.
+    func canReplace(_ current: Self, alone unique: GTIDSet) -> Bool {  // RENAME alone:=unique:
         if serverUUID == current.serverUUID || current.sources?[serverUUID] != nil { return true }
         // Transactions that only this server has never reach `current`, which does not replicate from it.
-        guard alone.isEmpty, let sources else { return false }
+        guard unique.isEmpty, let sources else { return false }
+        // This server must be a connected replica of `current`, or share a connected source with it.
         return sources.contains { uuid, isConnected in
             isConnected && (uuid == current.serverUUID || current.sources?[uuid] == true)
         }
@@ -452,7 +478,7 @@ extension UpstreamFailure {
     var endsDump: Bool { !isCatchingUp && (alert == .upstreamErrant || alert == .upstreamFollows) }
 
     /// The failure for an upstream that has a different transaction than the log under the same GTID.
-    static func other(_ gtid: GTID) -> UpstreamFailure {
+    static func other(_ gtid: GTID) -> UpstreamFailure {  // RENAME other=differentTransaction
         var failure = UpstreamFailure.barred(
             .upstreamOtherTransactions, "the upstream and Kingbus have different transactions under the same GTIDs, most recently \(gtid)",
             hint: restoredHint)

@@ -5,16 +5,24 @@ import NIOCore
 import NodeConsensus
 import Synchronization
 
-/// Checks of the candidates during a dump from one of them.
+/// Monitors the candidates, the servers in the upstream's list, while the leader replicates from one of them. Each probe is a short
+/// separate connection, and only one runs at a time. There are three kinds:
+///
+/// - The server in use is probed for changes that its binlog dump does not show.
+/// - A candidate that comes earlier in the list is preferred. It is probed so that the leader can return to it.
+/// - Every other candidate is probed for signs that it is the real primary: transactions that never reach the log, or commits that wait for
+///   an ACK.
 extension Upstream {
-    /// Checks one candidate, if one is due. This is called at regular intervals during a dump.
+    /// Probes one candidate, if one is due. A timer calls this during a dump.
     func probeNextCandidate() {
         loop.preconditionInEventLoop()
         guard let connection else { return }
+        // The server has transactions that the log lacks, but its dump sends only heartbeats. This happens after a reset of the binlog, and
+        // only a new dump helps.
         if connection.acknowledgement.proposedBytes == 0,
             connection.due?.areMissed(by: connection.handler.progress, log: committed.snapshot.state.executed) == true
         {
-            // The standby's history was compared before the reset.
+            // Close the standby connection, too: its history comparison was made before the reset.
             standby?.end()
             return disconnect(
                 because: .retry(.upstreamDumpEnded, "the upstream is not sending its new transactions; its binlog may have been reset"))
@@ -24,41 +32,43 @@ extension Upstream {
         rememberBlocks()
         publishStatus()
         guard !connection.isProbing else { return }
-        let (current, now) = (connection.candidate, NIODeadline.now())
-        // A person who corrects the settings expects the alert to end within seconds.
+        let current = connection.candidate
+        let now = NIODeadline.now()
+        // While an alert reports wrong settings of the server in use, probe that server each time. An operator who corrects the settings
+        // expects the alert to end within seconds.
         if connection.semiSync?.corrections.isEmpty == false || connection.nextFailure?.kind == .blocked { watch.hasten(current, at: now) }
         let earlier = choice.toProbe(before: current, at: now)
-        // Alternate between the two kinds of checks. An earlier candidate that cannot be reached is due each time, and would leave no time for the
-        // others.
+        // Alternate between the probes for a return and the regular probes. An unreachable earlier candidate is due each time, and would
+        // leave no time for the others.
         if let earlier, !connection.hasProbedEarlier {
             self.connection?.hasProbedEarlier = true
-            failBack(to: earlier, from: connection)
+            tryFailBack(to: earlier, from: connection)
         } else if let candidate = watch.next(of: settings.urls.count, every: options.watchInterval, at: now) {
             self.connection?.hasProbedEarlier = false
             if candidate == current { check(connection) } else { findStranded(at: candidate, beside: connection) }
         } else if let earlier {
-            failBack(to: earlier, from: connection)
+            tryFailBack(to: earlier, from: connection)
         }
     }
 
     private func isInUse(_ connection: DumpConnection) -> Bool { self.connection?.handler === connection.handler }
 
-    /// Notes whether a candidate still accepts the login of the upstream's user.
-    private func noteLogin(at candidate: Int, _ failure: UpstreamFailure?) {
+    /// Records whether a candidate still accepts the login of the upstream's user. A temporary failure proves neither.
+    private func recordLogin(at candidate: Int, _ failure: UpstreamFailure?) {
         if failure?.kind == .refused { watch.refused(candidate, at: .now()) } else if failure?.kind != .retry { watch.accepted(candidate) }
     }
 
     // MARK: - The server in use
 
-    /// The time after which a check that is wanted at once is tried again, while another one is under way.
+    /// How long an urgent probe waits before it checks again whether the running probe has ended.
     private static let checkDelay = TimeAmount.milliseconds(50)
 
-    /// Checks the server in use as soon as possible, because it has changed. Any thread may call this.
+    /// Probes the server in use as soon as possible, because its settings may have changed. Any thread may call this.
     package func checkServerInUse() { loop.execute { [self] in if let connection { checkWhenIdle(connection) } } }
 
     private func checkWhenIdle(_ wanted: DumpConnection) {
         guard isInUse(wanted), let connection, watch.mayAsk(connection.candidate, at: .now()) else { return }
-        // A check that is under way may have got its answers before the change.
+        // A running probe is not enough: it may have read the settings before the change.
         guard connection.hasBegun, !connection.isProbing else {
             loop.assumeIsolated().scheduleTask(in: Self.checkDelay) { [self] in checkWhenIdle(wanted) }
             return
@@ -66,22 +76,23 @@ extension Upstream {
         check(connection)
     }
 
-    /// Checks the server in use. The dump does not show that the server was reset, that it now replicates from this cluster, that its host name now
-    /// leads to another server, or that its settings were changed.
+    /// Probes the server in use. The dump does not show that the server was reset, that it now replicates from this cluster, that its host
+    /// name now leads to another server, or that its settings were changed.
     private func check(_ connection: DumpConnection) {
         self.connection?.isProbing = true
-        // The known address would lead to the server in use, wherever the name leads now.
+        // Wait for a new lookup of the host name. The cached address would lead to the server in use, even if the name has moved.
         probe(at: connection.candidate, lookupWait: connectTimeout) { [self] failure, facts in
             guard isInUse(connection) else { return }
             self.connection?.isProbing = false
-            noteLogin(at: connection.candidate, failure)
-            noteNextDump(failure)
+            recordLogin(at: connection.candidate, failure)
+            updateNextFailure(failure)
             guard let executed = facts.executed else { return }
-            guard facts.serverUUID != connection.handler.facts.serverUUID else {
-                // Change-data tools use these variables to decide whether they can read from Kingbus.
+            if facts.serverUUID == connection.handler.facts.serverUUID {
+                // The nodes report these variables to CDC tools, which use them to decide whether they can read the binlog.
                 if !facts.variables.isEmpty {
                     self.connection?.variables = facts.variables
-                    // The server treats a connection as a semi-synchronous replica only if it asked for that before its dump. So connect again.
+                    // The server treats a connection as a semi-synchronous replica only if it requested that before its dump. So connect
+                    // again if the plugin was installed during the dump.
                     guard connection.handler.facts.semiSync != nil || facts.semiSync == nil else {
                         return disconnect(because: .retry(.upstreamSettings, "the upstream now supports semi-sync replication"))
                     }
@@ -89,38 +100,47 @@ extension Upstream {
                     publishStatus()
                 }
                 shared.withLock { $0.serverExecuted = executed }
-                // Checks can be as frequent as heartbeats, so they must not begin the count again.
+                // Keep the transactions of an earlier probe while the dump still owes them. Probes can be as frequent as heartbeats, so a
+                // count of heartbeats that began again at each probe would never reach its limit.
                 if connection.due?.areAwaited(from: connection.handler.progress, log: committed.snapshot.state.executed) != true {
                     self.connection?.due = DueTransactions(of: facts, dump: connection.handler.progress)
                 }
-                noteAlone(GTIDSet(), at: connection.candidate)
-                // If the server does not report its sources, do not end the dump: the replica with its server_uuid may be a copy of it.
+                recordUnique(GTIDSet(), at: connection.candidate)
+                // End the dump if the server has lost transactions, or replicates from this cluster. Trust the second finding only if the
+                // server reports its own sources. Otherwise it rests on a replica of this cluster with the server's server_uuid, and that
+                // replica may be a copy of the server.
                 if let failure, failure.endsDump, failure.alert != .upstreamFollows || facts.sources != nil {
                     disconnect(because: failure)
                 }
                 return
             }
-            // The host name has led to another server this time. Some names lead to several servers in turn, so give up the connection only in two
-            // cases: if the other server's transactions do not arrive over it, or if the other server is a semi-synchronous primary, whose clients
-            // wait until it gets ACKs itself.
-            let isAwaited = facts.semiSync?.isEnabled == true && facts.sources?[connection.handler.facts.serverUUID] == nil
-            let alone = executed.subtracting(committed.snapshot.state.executed)
-            guard watch.note(alone, at: connection.candidate) != nil || isAwaited else { return }
+            // The host name has led to another server this time. Some names lead to several servers in turn, so give up the connection only
+            // in two cases:
+            // - The other server's transactions do not arrive over this dump.
+            // - The other server has semi-sync enabled, and is not a replica of the server in use. Its clients wait until it gets ACKs
+            //   itself.
+            let needsACKs = facts.semiSync?.isEnabled == true && facts.sources?[connection.handler.facts.serverUUID] == nil
+            let unique = executed.subtracting(committed.snapshot.state.executed)
+            guard watch.note(unique, at: connection.candidate) != nil || needsACKs else { return }
             standby?.end()
             disconnect(because: .retry(.upstreamMoved, "the upstream \(connection.handler.endpoint) is now a different server"))
         }
     }
 
-    /// Reports a failure that the dump in use survives. The monitor of a registered primary reports its logins.
-    private func noteNextDump(_ failure: UpstreamFailure?) {
+    /// Updates the warning about a problem that the running dump survives, but that would prevent the next dump.
+    ///
+    /// A refused login is reported only if commits would block, and if no primary is registered: the monitor of a registered primary
+    /// reports refused logins itself. Missing transactions and a replication loop are not reported here, because they normally end the
+    /// running dump.
+    private func updateNextFailure(_ failure: UpstreamFailure?) {
         guard failure?.kind != .retry else { return }
-        let isAwaited = connection?.semiSync?.isEnabled == true
+        let isSemiSync = connection?.semiSync?.isEnabled == true
         let isRegistered = committed.snapshot.state.settings.failover.primary != nil
         connection?.nextFailure = failure.flatMap { failure in
-            let isLasting = failure.kind == .refused ? isAwaited && !isRegistered : failure.kind == .blocked && !failure.isImport
+            let isLasting = failure.kind == .refused ? isSemiSync && !isRegistered : failure.kind == .blocked && !failure.isImport
             guard isLasting, failure.alert != .upstreamErrant, failure.alert != .upstreamFollows else { return nil }
             var failure = failure
-            failure.message += "; after the next leader change, reading stops" + (isAwaited ? " and all commits block" : "")
+            failure.message += "; after the next leader change, reading stops" + (isSemiSync ? " and all commits block" : "")
             return failure
         }
         publishStatus()
@@ -128,12 +148,12 @@ extension Upstream {
 
     // MARK: - Earlier candidates
 
-    /// Goes back to an earlier candidate if it can be used again, and if no transaction is lost by that.
-    private func failBack(to earlier: Int, from connection: DumpConnection) {
+    /// Probes an earlier candidate. The leader returns to it if it can be used again, and if no transaction is lost by the change.
+    private func tryFailBack(to earlier: Int, from connection: DumpConnection) {
         self.connection?.isProbing = true
         probe(at: earlier) { [self] failure, facts in
             guard isInUse(connection) else { return }
-            noteWaits(at: earlier, failure, facts)
+            recordWaitingCommits(at: earlier, failure, facts)
             if let failure {
                 self.connection?.isProbing = false
                 if failure.kind == .barred { bar(facts.serverUUID, failure) }
@@ -141,11 +161,12 @@ extension Upstream {
                 if failure.needsPerson, !failure.isCatchingUp { choice.passedOver(earlier, isSound: false, at: .now()) }
                 return publishStatus()
             }
-            findAlone(facts, beside: connection) { [self] alone, current in
-                // The server in use may refuse to answer. Then assume that only the earlier candidate has the transactions that are not in the log.
-                let alone = alone ?? facts.executed?.subtracting(committed.snapshot.state.executed)
-                if let alone, facts.canReplace(current, alone: alone) {
-                    takeBack(earlier)
+            findUnique(facts, beside: connection) { [self] unique, current in
+                // The server in use may not have reported its GTIDs. Then assume that only the earlier candidate has the transactions that
+                // are not in the log.
+                let unique = unique ?? facts.executed?.subtracting(committed.snapshot.state.executed)
+                if let unique, facts.canReplace(current, alone: unique) {
+                    failBack(to: earlier)
                 } else {
                     choice.passedOver(earlier, isSound: true, at: .now())
                     publishStatus()
@@ -154,7 +175,7 @@ extension Upstream {
         }
     }
 
-    private func takeBack(_ earlier: Int) {
+    private func failBack(to earlier: Int) {
         choice.takeBack(earlier, at: .now())
         logger.notice("a preferred upstream is usable again", metadata: ["upstream": "\(settings.urls[earlier])"])
         disconnect(because: .ended(Self.returnCode, "a preferred upstream is usable again"))
@@ -162,27 +183,29 @@ extension Upstream {
 
     // MARK: - Transactions that do not arrive
 
-    /// Finds out whether a candidate keeps transactions that neither the log nor the server in use gets.
+    /// Probes a candidate for stranded transactions, which neither the log nor the server in use gets, and for commits that wait for an
+    /// ACK.
     private func findStranded(at candidate: Int, beside connection: DumpConnection) {
         self.connection?.isProbing = true
         probe(at: candidate) { [self] failure, facts in
             guard isInUse(connection) else { return }
-            noteLogin(at: candidate, failure)
-            noteWaits(at: candidate, failure, facts)
+            recordLogin(at: candidate, failure)
+            recordWaitingCommits(at: candidate, failure, facts)
             guard let executed = facts.executed, !executed.isSubset(of: committed.snapshot.state.executed) else {
                 self.connection?.isProbing = false
-                if facts.executed != nil { noteAlone(GTIDSet(), at: candidate) }
+                if facts.executed != nil { recordUnique(GTIDSet(), at: candidate) }
                 return publishStatus()
             }
-            findAlone(facts, beside: connection) { [self] alone, _ in
-                if let alone { noteAlone(alone, at: candidate) }
+            findUnique(facts, beside: connection) { [self] unique, _ in
+                if let unique { recordUnique(unique, at: candidate) }
                 publishStatus()
             }
         }
     }
 
-    private func noteAlone(_ alone: GTIDSet, at candidate: Int) {
-        guard let stranded = watch.note(alone, at: candidate) else { return }
+    /// Records the transactions that only a candidate has, and logs a warning when they first count as stranded.
+    private func recordUnique(_ unique: GTIDSet, at candidate: Int) {
+        guard let stranded = watch.note(unique, at: candidate) else { return }
         let failure = isAhead(candidate, stranded)
         logger.warning("\(failure.message)", metadata: ["code": "\(failure.code)", "hint": "\(failure.hint)"])
     }
@@ -190,10 +213,10 @@ extension Upstream {
     /// Finds out which transactions of a server neither the log nor the server in use has.
     ///
     /// - Parameters:
-    ///   - facts: the server's answers.
-    ///   - completion: called once, unless the connection ends before. It gets the transactions, or nil if one of the servers did not report its GTID
-    ///     set. It also gets the facts about the server in use.
-    private func findAlone(
+    ///   - facts: the result of that server's probe.
+    ///   - completion: called once, unless the connection ends before. It gets the transactions, or nil if one of the servers did not
+    ///     report its GTID set. It also gets the facts about the server in use.
+    private func findUnique(
         _ facts: UpstreamPreparation.Facts, beside connection: DumpConnection,
         completion: @escaping (GTIDSet?, UpstreamPreparation.Facts) -> Void
     ) {
@@ -204,19 +227,19 @@ extension Upstream {
             self.connection?.isProbing = false
             return completion(nil, known)
         }
-        let alone = facts.executed?.subtracting(committed.snapshot.state.executed)
-        // Ask the server in use after the other one, so that its answer includes transactions that it has replicated from there.
+        let unique = facts.executed?.subtracting(committed.snapshot.state.executed)
+        // Probe the server in use after the other server, so that its GTID set includes the transactions that it has replicated from there.
         probe(at: connection.candidate) { [self, known] failure, current in
             guard isInUse(connection) else { return }
             self.connection?.isProbing = false
-            noteLogin(at: connection.candidate, failure)
-            guard let alone, let executed = current.executed else { return completion(nil, known) }
-            completion(alone.subtracting(executed.union(current.owned)), current)
+            recordLogin(at: connection.candidate, failure)
+            guard let unique, let executed = current.executed else { return completion(nil, known) }
+            completion(unique.subtracting(executed.union(current.owned)), current)
         }
     }
 
-    /// The failure to show if a candidate has transactions that do not arrive here.
-    func isAhead(_ candidate: Int, _ gtids: GTIDSet) -> UpstreamFailure {
+    /// The warning to show if a candidate has transactions that do not reach the log.
+    func isAhead(_ candidate: Int, _ gtids: GTIDSet) -> UpstreamFailure {  // RENAME isAhead=strandedWarning
         loop.preconditionInEventLoop()
         let url = settings.urls[candidate]
         return .blocked(
@@ -229,15 +252,17 @@ extension Upstream {
 
     // MARK: - Commits that wait
 
-    private func noteWaits(at candidate: Int, _ failure: UpstreamFailure?, _ facts: UpstreamPreparation.Facts) {
-        // A full server does not answer, and the commits that were seen there may be the reason.
+    private func recordWaitingCommits(at candidate: Int, _ failure: UpstreamFailure?, _ facts: UpstreamPreparation.Facts) {
+        // Keep the last result if the server has no free connection for the probe. The waiting commits may be what occupies its
+        // connections.
         guard failure?.alert != .upstreamTooManyConnections, watch.note(awaitsACK: facts.stuckCommits > 0, at: candidate) else { return }
         let failure = awaitsACK(candidate)
         logger.warning("\(failure.message)", metadata: ["code": "\(failure.code)", "hint": "\(failure.hint)"])
     }
 
-    /// The failure to show if commits at a candidate wait for an ACK. Kingbus does not go there by itself: it may be an old primary.
-    func awaitsACK(_ candidate: Int) -> UpstreamFailure {
+    /// The warning to show if commits at another candidate wait for an ACK. The leader does not switch to that candidate by itself, because
+    /// it may be a former primary.
+    func awaitsACK(_ candidate: Int) -> UpstreamFailure {  // RENAME awaitsACK=waitingCommitsWarning
         loop.preconditionInEventLoop()
         let url = settings.urls[candidate]
         return .blocked(
