@@ -19,8 +19,6 @@ package struct Adoption: Sendable {
         case unsuitable(String)
         /// The old primary may have reported commits that neither the cluster nor this server has. With the reason, as a clause.
         case lossRisk(String)
-        /// A leader of release 0.4.0 would open another server beside this one.
-        case membersTooOld
     }
 
     private let name: String
@@ -30,7 +28,6 @@ package struct Adoption: Sendable {
     private let answeredAt: UInt64?
 
     package init(of server: RegisteredServer, _ view: FailoverDecision.View) throws(Refusal) {
-        guard view.featureLevel >= .five else { throw .membersTooOld }
         let decision = FailoverDecision(view)
         guard view.settings.maintenance(of: server.name, at: view.now) == nil else { throw .unsuitable("it is in maintenance") }
         guard let facts = decision.changeable(server.name) else {

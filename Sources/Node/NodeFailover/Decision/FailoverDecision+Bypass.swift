@@ -61,11 +61,9 @@ extension FailoverDecision.View {
 
     /// Sets ``bypasses``. Call it after ``lossRisk`` is set.
     ///
-    /// - Parameters:
-    ///   - marks: from the last answer of each server, however old.
-    ///   - remembered: what this node has recorded. Below feature level 7, the log does not have that.
-    mutating func take(marks: [BypassMark], remembered: [BypassRecord] = []) {
-        let recorded = settings.bypasses + remembered
+    /// - Parameter marks: from the last answer of each server, however old.
+    mutating func take(marks: [BypassMark]) {
+        let recorded = settings.bypasses
         var all = Dictionary(marks.map { ($0.record.id, $0.record) }) { first, _ in first }
         for record in recorded where record.step.rawValue >= all[record.id]?.step.rawValue ?? 0 { all[record.id] = record }
         bypasses = all.values.filter { $0.step != .ended }.sorted { ($0.since, $0.until, $0.id) < ($1.since, $1.until, $1.id) }

@@ -6,7 +6,6 @@ import MySQLClient
 extension FailoverDecision {
     /// The next step that keeps ``RegisteredServer/durability`` true; nil if there is none. It changes nothing at a server.
     var trackDurability: Action? {
-        guard view.featureLevel >= .eight else { return nil }
         for server in view.settings.servers where !server.isLeaving {
             guard let facts = observed(server.name), let run = facts.run, let present = facts.durability else { continue }
             func change(to new: Durability) -> Action { .change(.durability(of: server.name, from: server.durability, to: new)) }

@@ -23,7 +23,7 @@ extension FailoverDecision {
 
     /// Brings the log's list up to date; nil if it is.
     func rememberEvents() -> Action? {
-        guard view.featureLevel >= .five, let (epoch, events) = eventsOfPrimary else { return nil }
+        guard let (epoch, events) = eventsOfPrimary else { return nil }
         let (known, stopped) = (view.settings.scheduledEvents, stoppedEvents)
         // Otherwise the omitted ones would count as enabled.
         guard stopped.isEmpty || known.omittedCount == 0 else { return nil }

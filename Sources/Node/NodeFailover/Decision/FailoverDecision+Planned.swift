@@ -6,8 +6,6 @@ import MySQLClient
 extension FailoverDecision {
     /// How long a planned change waits for the log and the next primary to have everything, and after that for the opening, in seconds.
     static let leavingTimeout = 5.0
-    /// After this time, in seconds, a `SET GLOBAL super_read_only = ON` has ended: it waits for up to four locks, three seconds each.
-    static let lockTimeout = 13.0
     /// For how long after the closing a planned change can go back, in seconds; the time of the hook `closed` counts. Later, a person may have
     /// promoted a server because there was no primary.
     static let returnTimeout = 20.0
@@ -31,10 +29,7 @@ extension FailoverDecision {
     func giveUp(at name: String, _ old: ObservedServer) -> Action {
         // It may have restarted in the meantime, and lost transactions.
         if old.isYetToBeOpened { return .change(.keep) }
-        if old.isReadOnly { return .perform(.open, on: name) }
-        // A leader of release 0.5.0 holds no `TaskLock`. Its statement may still wait there, and make the server read-only later.
-        let isSettled = view.isOwnStep || view.featureLevel >= .six || view.stepAge >= Self.lockTimeout
-        return isSettled ? .change(.keep) : .wait(for: "an earlier switchover to finish")
+        return old.isReadOnly ? .perform(.open, on: name) : .change(.keep)
     }
 
     /// The former primary, if a planned change has closed it and is overdue.

@@ -10,7 +10,7 @@ import MySQLClient
 extension FailoverDecision {
     /// Whether a server can become the primary only after a reset of its binlog.
     package func needsReset(_ server: RegisteredServer) -> Bool {
-        guard view.featureLevel >= .eight, [.fenced, .undone].contains(server.standing), !server.surplus.isSubset(of: view.log),
+        guard [.fenced, .undone].contains(server.standing), !server.surplus.isSubset(of: view.log),
             let facts = changeable(server.name), !facts.isOpen, !canCover
         else { return false }
         return facts.executed.subtracting(view.log).isSubset(of: server.surplus)

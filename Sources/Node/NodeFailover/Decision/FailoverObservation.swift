@@ -35,8 +35,6 @@ struct FailoverObservation {
     var dump: Dump
     /// Whether the primary's host has refused this node's last connection.
     var isPortClosed: Bool
-    /// The steps of bypasses that this node has committed. Below feature level 7, the log does not have them.
-    var bypasses: [BypassRecord]
     /// The address at which replicas connect to this node.
     var address: HostPort?
     /// Seconds since 1970.
@@ -48,7 +46,6 @@ extension FailoverDecision.View {
     init(_ seen: FailoverObservation) {
         self.init(settings: seen.settings.failover, log: seen.log, required: seen.required)
         purged = seen.purged
-        featureLevel = seen.settings.featureLevel
         address = seen.address
         now = seen.now
         isPulling = seen.dump.isPulling
@@ -63,7 +60,7 @@ extension FailoverDecision.View {
         guard let step = settings.primary else { return }
         if let primary = settings[step.server] { takeSigns(of: primary, from: seen) }
         let marks = seen.lastAnswers.compactMap { settings[$0]?.serverUUID == $1.facts.serverUUID ? $1.facts.bypass : nil }
-        take(marks: marks, remembered: seen.bypasses)
+        take(marks: marks)
     }
 
     private mutating func takeSigns(of primary: RegisteredServer, from seen: FailoverObservation) {

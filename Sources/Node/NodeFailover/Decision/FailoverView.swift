@@ -16,8 +16,7 @@ extension FailoverDecision {
         package var required: GTIDSet
         /// The transactions that the nodes can no longer serve.
         var purged = GTIDSet()
-        package var featureLevel = FeatureLevel.supported
-        /// The bypasses that have not ended, the newest last; see ``take(marks:remembered:)``.
+        /// The bypasses that have not ended, the newest last; see ``take(marks:)``.
         package var bypasses: [BypassRecord] = []
         /// The ids of the bypasses that a leader has recorded.
         var recordedBypasses: Set<UInt64> = []

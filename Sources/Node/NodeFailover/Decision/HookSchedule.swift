@@ -41,8 +41,6 @@ struct HookSchedule: Sendable {
     private var queue: [HookCall] = []
     /// The calls that have ended, by the numbers of their events, with their failures. They are kept until the log has them.
     private var ends: [UInt64: String?] = [:]
-    /// The settings at the last decision, while the cluster's feature level has no history. Events are then found by comparing them.
-    private var settingsWithoutHistory: ClusterSettings?
 
     init(for hook: FailoverHook?) { (hasHook, isRequired) = (hook != nil, hook?.isRequired == true) }
 
@@ -71,9 +69,7 @@ struct HookSchedule: Sendable {
     private mutating func takeEvents(_ settings: ClusterSettings) {
         let due = settings.history.awaitingHook
         ends = ends.filter { number, _ in due.contains { $0.number == number } }
-        var new = due.filter { event in !ends.keys.contains(event.number) && !queue.contains { $0.number == event.number } }
-        if settings.featureLevel < .five, let old = settingsWithoutHistory { new += settings.events(since: old).filter(\.kind.hasHook) }
-        settingsWithoutHistory = settings.featureLevel < .five ? settings : nil
+        let new = due.filter { event in !ends.keys.contains(event.number) && !queue.contains { $0.number == event.number } }
         queue += new.filter { $0.kind != .closed }.map { HookCall(for: $0, in: settings) }
         queue.removeAll { $0.name == HistoryEvent.Kind.promoted.rawValue && $0.epoch != settings.failover.primary?.epoch }
     }
