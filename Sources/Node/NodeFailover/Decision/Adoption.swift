@@ -3,21 +3,23 @@ import LogFormat
 import MySQLClient
 import NodeBase
 
-/// Goes on with a server that a person has promoted by hand.
+/// Accepts a replica that an operator has promoted manually as the new primary, for `kingbus-ctl servers adopt`. The initializer checks
+/// that no confirmed commit is lost.
 ///
 ///     let adoption = try Adoption(of: server, view)
 ///     adoption.apply(to: &settings, required: required, at: now)  // one entry of the log
 ///
-/// The steps after that entry are those of any change: the server is chosen and opened, and the cluster pulls the transactions that only it has.
+/// With that entry, Kingbus stops acknowledging the old primary. The later steps are those of any failover: the server is chosen and
+/// promoted, and the cluster reads the transactions that only this server has.
 package struct Adoption: Sendable {
     package enum Refusal: Error, Hashable, Sendable {
-        /// It is read-only, or an ordinary replica that only accepts writes.
+        /// The server is read-only, or is an ordinary replica that has only been made writable.
         case notPromoted
-        /// It lacks transactions that clients were told about.
+        /// The server lacks these transactions, which were confirmed to clients.
         case lacks(GTIDSet)
-        /// With the reason, as a clause.
+        /// The server cannot be promoted, for the reason in this clause.
         case unsuitable(String)
-        /// The old primary may have reported commits that neither the cluster nor this server has. With the reason, as a clause.
+        /// The old primary may have confirmed commits that neither the cluster nor this server has. With the reason, as a clause.
         case lossRisk(String)
     }
 
@@ -25,7 +27,7 @@ package struct Adoption: Sendable {
     private let epoch: UInt64
     private let executed: GTIDSet
     private let lossRisk: String?
-    private let answeredAt: UInt64?
+    private let respondedAt: UInt64?
 
     package init(of server: RegisteredServer, _ view: FailoverDecision.View) throws(Refusal) {
         let decision = FailoverDecision(view)
@@ -37,23 +39,30 @@ package struct Adoption: Sendable {
         guard view.required.isSubset(of: facts.executed) else { throw .lacks(view.required.subtracting(facts.executed)) }
         if let reason = decision.reasonNotToChoose(server, isNamed: true) { throw .unsuitable(reason) }
         guard view.bypasses.isEmpty else { throw .lossRisk(ObservedServer.bypassRisk) }
+        // The old primary may have confirmed commits without an ACK. That is safe only if it is read-only now, and the adopted server has
+        // all its transactions.
         if let reason = view.lossRisk, let primary = view.settings.openPrimary {
             guard let old = decision.observed(primary.name), old.isReadOnly, old.executed.isSubset(of: facts.executed) else {
                 throw .lossRisk(reason)
             }
         }
-        (name, epoch, executed, lossRisk) = (server.name, view.settings.primary?.epoch ?? 0, facts.executed, view.lossRisk)
-        answeredAt = view.answeredAt
+        name = server.name
+        epoch = view.settings.primary?.epoch ?? 0
+        executed = facts.executed
+        lossRisk = view.lossRisk
+        respondedAt = view.answeredAt
     }
 
+    /// Writes the adoption into the settings.
+    ///
     /// - Parameters:
-    ///   - required: the transactions that the next primary must have, up to the last entry before this one. The old primary may have committed more
-    ///     since the check. If it were closed then, no server could be opened.
+    ///   - required: the transactions that the next primary must have, up to the last entry before this one. The old primary may have
+    ///     committed more since the check. The adopted server would lack those commits, and no server could be promoted.
     ///   - now: seconds since 1970.
-    /// - Returns: false if it no longer fits.
+    /// - Returns: false if the adopted server lacks required transactions, or the primary has changed since the check.
     package func apply(to settings: inout ClusterSettings, required: GTIDSet, at now: UInt64) -> Bool {
         let old = settings.failover.openPrimary?.name
         guard required.isSubset(of: executed), settings.adoptPrimary(name, of: epoch, at: now) else { return false }
-        return old.map { settings.noteLastAnswer(of: $0, lossRisk: lossRisk, answeredAt: answeredAt) } ?? true
+        return old.map { settings.noteLastAnswer(of: $0, lossRisk: lossRisk, answeredAt: respondedAt) } ?? true
     }
 }

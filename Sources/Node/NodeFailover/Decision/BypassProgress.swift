@@ -3,56 +3,72 @@ import LogFormat
 import MySQLClient
 import NIOCore
 
-/// What a leader's answers have shown since it saw the newest mark of a bypass. It is a value without a clock.
+/// Tracks whether a bypass can end safely. In a bypass the primary commits without waiting for the cluster, so the log lags behind it.
+/// ``FailoverMemory`` updates this value before each decision, and the bypass rules read it. It starts again whenever the leader sees a new
+/// ``BypassMark``, because a bypass command may then still be changing servers. It is a value without a clock.
 struct BypassProgress: Hashable, Sendable {
-    /// If no answer has shown for this long that the log keeps up, it is not steady.
+    /// If no poll has shown for this long that the log has caught up, ``steadySeconds`` starts again.
     private static let maxPause = TimeAmount.seconds(3)
 
-    /// The servers whose answer was asked for after the newest mark was seen, and showed no holder of the ``TaskLock``.
+    /// The servers that were polled after the newest marker was seen, and at which no session held the ``TaskLock``.
     private(set) var current: Set<String> = []
-    /// Whether the cluster pulls, and has all that the primary's last answer has shown.
+    /// Whether the cluster reads the primary's binlog, and has all transactions of the primary's last response.
     private(set) var hasCaughtUp = false
-    /// For how long it has caught up again and again, in seconds.
+    /// For how long the log has kept up with the primary, in seconds.
     private(set) var steadySeconds = 0.0
-    /// Whether the primary's commits wait again, and the log has all that were executed or under way before.
+    /// Whether the primary's commits wait for an ACK again, and the log has all commits that did not wait.
     private(set) var isComplete = false
 
-    /// The ids of the bypasses, by the server that has shown their mark. The name is empty for those of the view.
+    /// The ids of the bypasses, by the server that has shown their marker. The empty name has the ids of the view.
     private var marks: [String: Set<UInt64>] = [:]
     private var markSeenAt = NIODeadline.uptimeNanoseconds(0)
     private var steadySince: NIODeadline?
     private var caughtUpAt = NIODeadline.uptimeNanoseconds(0)
-    /// The transactions that may have begun their commit before the waiting did; nil while commits do not wait.
+    /// The transactions that were already committing when semi-sync was enabled again, and that are neither finished nor in the log. They
+    /// may be confirmed without an ACK. Nil while commits do not wait.
     private var inFlight: GTIDSet?
-    /// Whether ``inFlight`` was empty before the last answer. That answer then shows all of them as executed.
+    /// Whether ``inFlight`` was empty before the last poll. The `gtid_executed` of that poll then includes all those transactions.
     private var isSettled = false
-    private var lastAskedAt = NIODeadline.uptimeNanoseconds(0)
+    private var lastPolledAt = NIODeadline.uptimeNanoseconds(0)
 
-    /// - Parameter answers: those from which the view's facts come.
-    mutating func take(_ view: FailoverDecision.View, _ answers: [String: ServerMonitor.Answer], at now: NIODeadline) {
+    /// - Parameter responses: the responses from which the view's facts come.
+    // RENAME take=update
+    mutating func take(_ view: FailoverDecision.View, _ responses: [String: ServerMonitor.Answer], at now: NIODeadline) {
         let ids = Set(view.bypasses.map(\.id))
         guard !ids.isEmpty else { return self = BypassProgress() }
         var seen = marks
         seen["", default: []].formUnion(ids)
-        for (name, answer) in answers { if let id = answer.facts.bypass?.record.id { seen[name, default: []].insert(id) } }
+        for (name, response) in responses { if let id = response.facts.bypass?.record.id { seen[name, default: []].insert(id) } }
         if seen != marks {
             self = BypassProgress()
-            (marks, markSeenAt) = (seen, now)
+            marks = seen
+            markSeenAt = now
         }
-        current = Set(answers.filter { view[$0].facts != nil && view[$0].task == nil && !$1.hasTask && $1.askedAt > markSeenAt }.keys)
-        (hasCaughtUp, isComplete) = (false, false)
-        if let name = view.settings.openPrimary?.name, current.contains(name), let answer = answers[name] { take(answer, view, at: now) }
+        current = Set(responses.filter { view[$0].facts != nil && view[$0].task == nil && !$1.hasTask && $1.askedAt > markSeenAt }.keys)
+        hasCaughtUp = false
+        isComplete = false
+        if let name = view.settings.openPrimary?.name, current.contains(name), let response = responses[name] {
+            updatePrimary(response, view, at: now)
+        }
         if !view.isPulling || now - caughtUpAt > Self.maxPause { steadySince = nil }
         steadySeconds = steadySince.map { Double((now - $0).nanoseconds) / 1e9 } ?? 0
     }
 
-    private mutating func take(_ answer: ServerMonitor.Answer, _ view: FailoverDecision.View, at now: NIODeadline) {
-        let facts = answer.facts
+    private mutating func updatePrimary(_ response: ServerMonitor.Answer, _ view: FailoverDecision.View, at now: NIODeadline) {
+        let facts = response.facts
         hasCaughtUp = view.isPulling && facts.isStored(in: view.log)
-        if hasCaughtUp { (steadySince, caughtUpAt) = (steadySince ?? now, now) }
-        guard facts.waitsWithoutLimit else { return (inFlight, isSettled) = (nil, false) }
-        if answer.askedAt > lastAskedAt {
-            (isSettled, lastAskedAt) = (inFlight?.isEmpty == true, answer.askedAt)
+        if hasCaughtUp {
+            steadySince = steadySince ?? now
+            caughtUpAt = now
+        }
+        guard facts.waitsWithoutLimit else {
+            inFlight = nil
+            isSettled = false
+            return
+        }
+        if response.askedAt > lastPolledAt {
+            isSettled = inFlight?.isEmpty == true
+            lastPolledAt = response.askedAt
             inFlight = (inFlight ?? facts.owned).intersection(facts.owned).subtracting(view.log)
         }
         isComplete = isSettled && hasCaughtUp

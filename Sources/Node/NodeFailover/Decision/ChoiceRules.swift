@@ -2,28 +2,31 @@ import Common
 import LogFormat
 import MySQLClient
 
-/// The rules that decide whether the chosen server stays chosen. It may not respond.
+/// The rules for the step ``PrimaryStep/Step/chosen`` of a failover or switchover, in which the log names a candidate that is not promoted
+/// yet. ``StepRules`` call them, even if that server does not respond.
+///
+/// They decide whether another server must be chosen instead. If not, ``PromotionRules`` prepare and promote the chosen server.
 struct ChoiceRules: RuleList {
     static let rules: [Rule<Self>] = [
         Rule("keep a chosen server that has clients", \.keepWithClients),
         Rule("choose the adopted server", \.chooseAdopted),
         Rule("choose the named server", \.chooseNamed),
-        Rule("wait for a poll of the chosen server", \.waitForAnswer),
+        Rule("wait for a poll of the chosen server", \.waitForResponse),
         Rule("choose another server after a failure", \.chooseAfterFailure),
         Rule("promote the chosen server", \.promote),
-        Rule("examine the chosen server's own transactions", \.examine),
+        Rule("examine the chosen server's errant transactions", \.examine),
         Rule("let a chosen former primary rejoin", \.rejoin),
         Rule("wait for the chosen server", \.wait),
     ]
 
-    /// A chosen server that does not respond or catch up for this long is given up, in seconds.
+    /// A chosen server that does not respond or catch up for this long may be replaced by another candidate, in seconds.
     static let timeout = 3.0
 
     let decision: FailoverDecision
     private let primary: PrimaryStep
     /// The other candidates that have not failed, the best one first.
     private let others: [String]
-    /// Whether it could still become the primary. Somebody may have changed it, or its priority, since it was chosen.
+    /// Whether the chosen server can still be promoted. Somebody may have changed the server or its priority since it was chosen.
     private let isUsable: Bool
 
     init(_ decision: FailoverDecision, _ primary: PrimaryStep) {
@@ -36,17 +39,19 @@ struct ChoiceRules: RuleList {
     private var name: String { primary.server }
     private var record: ServerRecord { view[name] }
     private var facts: ObservedServer? { decision.changeable(name) }
-    /// Whether its response after a task is on its way. That it is missing says nothing against the server.
-    private var isAsked: Bool { record.awaitsAnswer && !record.hasFailed }
+    /// Whether the server only has not been polled since its last task. Its facts are then missing, but that is no sign of a failure.
+    private var isResponseDue: Bool { record.awaitsAnswer && !record.hasFailed }
 
-    /// An adopted server has clients, so a task that failed there is tried again. It may only be one from before the adoption.
-    private var isGivenUp: Bool {
+    /// Whether the server cannot be promoted now, or a task has failed there. A failed task does not count at an adopted server, which an
+    /// operator has promoted manually. That server has clients, and the failure may be older than the adoption, so the task is retried.
+    private var isUnfit: Bool {
         let isAdopted = name == primary.target && decision.isPromotedByHand(name)
         return !isUsable || record.hasFailed && !isAdopted
     }
 
-    /// An impatient operator has made the chosen server writable, and clients have committed there. Choosing another server would make it a
-    /// former primary, and end their writes.
+    /// An impatient operator has made the chosen server writable, and clients have committed there. These errant transactions prevent its
+    /// promotion. But choosing another server would make this one a former primary, and its clients would be disconnected. So Kingbus waits
+    /// for the operator.
     private var keepWithClients: Action? {
         guard !isUsable, view.settings[name]?.standing == .member, decision.isPromotedByHand(name), let facts,
             !facts.executed.isSubset(of: view.log)
@@ -54,43 +59,48 @@ struct ChoiceRules: RuleList {
         return decision.reconcileReplicas() ?? .wait(for: "\(name) to become read-only")
     }
 
-    /// An operator has promoted another server by hand, and has run `failover adopt`. No other server may be promoted then.
+    /// An operator has promoted another server by hand, and has run `servers adopt`. No other server may be promoted then.
     private var chooseAdopted: Action? {
         guard let adopted = decision.adopted, adopted != name else { return nil }
         return others.isEmpty ? decision.reconcileReplicas() ?? decision.waitForAdopted : .change(.choose(adopted))
     }
 
-    /// The chosen server lags, and an operator has named another one meanwhile.
+    /// An operator has named another candidate since the choice. Kingbus changes to the named server if the chosen server lags, or if the
+    /// named server was promoted manually. A former primary to which a switchover reverts is not replaced for its lag.
     private var chooseNamed: Action? {
         guard others.first == primary.target, decision.changeable(primary.target)?.isLocked == false else { return nil }
-        let isLagging = !decision.hasEverything(name) && name != decision.wayBack && !isAsked
+        let isLagging = !decision.hasEverything(name) && name != decision.wayBack && !isResponseDue
         return isLagging || decision.isPromotedByHand(primary.target) ? .change(.choose(primary.target)) : nil
     }
 
-    /// A task has just ended, or a new leader has not polled the server yet.
-    private var waitForAnswer: Action? {
-        let mayAnswer = facts == nil && !record.hasFailed && view.stepAge < Self.timeout
-        return isGivenUp && (isAsked || mayAnswer) ? .wait(for: name) : nil
+    /// The server looks unfit, but perhaps only because there is no current response: a task has just ended there, or a new leader has not
+    /// polled it yet.
+    private var waitForResponse: Action? {
+        let mayStillRespond = facts == nil && !record.hasFailed && view.stepAge < Self.timeout
+        return isUnfit && (isResponseDue || mayStillRespond) ? .wait(for: name) : nil
     }
 
     /// The chosen server has crashed, too, or cannot stop its replication.
-    private var chooseAfterFailure: Action? { isGivenUp ? others.first.map { .change(.choose($0)) } : nil }
+    private var chooseAfterFailure: Action? { isUnfit ? others.first.map { .change(.choose($0)) } : nil }
 
     private var promote: Action? {
         guard isUsable, !record.isBackingOff, let server = view.settings[name], let facts else { return nil }
         return PromotionRules(decision: decision, primary: primary, server: server, facts: facts, others: others).action
     }
 
-    /// Cron has run FLUSH at the chosen server. A new leader does not know that the last one has found these transactions harmless.
+    /// A cron job has run FLUSH at the chosen server, which left errant transactions. An earlier leader found that they change no data, but
+    /// a new leader has to examine them again.
     private var examine: Action? { view.settings[name].flatMap(decision.examineOwnTransactions) }
 
-    /// A former primary is the last server, and has got an errant transaction or lost one since it was chosen.
+    /// The chosen server is a former primary, and has gained an errant transaction or lost a transaction since it was chosen. No other
+    /// candidate is left, so the rules for a rejoin repair it.
     private var rejoin: Action? {
         guard let server = view.settings[name], server.standing != .member, record.task == nil, let facts else { return nil }
         return ServerRules(decision: decision, server: server, facts: facts).action
     }
 
-    /// No other server can become the primary at the moment. A former primary may, once it is fenced.
+    /// No server can be promoted at the moment. The other servers are still reconciled, because a former primary can become a candidate
+    /// once it is fenced.
     private var wait: Action? {
         decision.reconcileReplicas() ?? decision.waitForAdopted ?? .wait(for: "\(name), or another server that can be promoted")
     }

@@ -3,15 +3,19 @@ import LogFormat
 import MySQLClient
 import NodeBase
 
-/// The rules for a server that may have transactions which were rolled back at another one; see ``RegisteredServer/unchecked``.
+/// The rules for a server that may still have the rows of transactions which were rolled back at another server.
 ///
-/// The nodes refuse its dump while it has one of these GTIDs, so it applies nothing on top of them. The rules change nothing at the server,
-/// and therefore also apply during maintenance.
+/// After a rollback at a former primary, the new primary *covers* the GTIDs: it commits empty transactions with them. Another server may
+/// have received the original transactions, and its `gtid_executed` looks the same in both cases. So the log lists these GTIDs for each
+/// server in ``RegisteredServer/unchecked``, until the leader has checked that server.
+///
+/// The nodes refuse to replicate to a server that has an unchecked GTID, so it applies nothing on top of those rows. The rules change
+/// nothing at the server, and therefore also apply during maintenance.
 struct CoverRules: ServerRuleList {
     static let rules: [Rule<Self>] = [
         Rule("record that a server lacks the rolled-back changes", \.recordCheck),
         Rule("let a former primary be fenced before its check") { $0.server.standing != .member && $0.facts.isOpen ? .idle : nil },
-        Rule("look for rolled-back transactions in a binlog", \.inspect),
+        Rule("search a binlog for rolled-back transactions", \.inspect),
         Rule("hold a server with transactions that were rolled back elsewhere", \.hold),
     ]
 
@@ -19,9 +23,11 @@ struct CoverRules: ServerRuleList {
     let server: RegisteredServer
     let facts: ObservedServer
 
+    /// The unchecked GTIDs that the server has executed.
     private var applied: GTIDSet { server.unchecked.intersection(facts.executed) }
 
-    /// The usual case: the server never got the transactions, so it will get the empty ones. Or it has got those already.
+    /// The usual case: the server has not received these GTIDs, so it will get the empty transactions. A GTID is also clean if the server's
+    /// binlog has shown that its transaction changes no data.
     private var recordCheck: Action? {
         let received = facts.executed.union(facts.owned).union(facts.channel?.retrieved ?? GTIDSet())
         let clean = server.unchecked.subtracting(received.subtracting(record.evidence.harmless))
@@ -36,7 +42,8 @@ struct CoverRules: ServerRuleList {
         return record.isBackingOff ? .idle : perform(.findHarmless(unknown))
     }
 
-    /// A client may have seen these commits, so an operator decides. `servers rejoin` gives a fenced server the reason that says so.
+    /// The server has the original transactions, or its binlog is purged. A client may have seen these commits, so an operator decides. A
+    /// fenced server with a ``RegisteredServer/reason`` is not held again: an operator has run `servers rejoin` for it.
     private var hold: Action? {
         let isAccepted = server.standing == .fenced && !server.reason.isEmpty
         guard !applied.isEmpty, !isAccepted, record.state != .primary, ![.held, .undoing].contains(server.standing) else { return nil }
@@ -49,19 +56,24 @@ struct CoverRules: ServerRuleList {
 }
 
 extension FailoverDecision {
-    /// Holds a replica that has the saved settings of a primary and no replication position, and whose last own transactions were rolled back at it. The
-    /// rollback is not in the binlog, but the rejoin after it changes both. So this is a snapshot from before the rollback.
+    /// Holds a former primary that was restored from a snapshot taken between its failure and its rollback. It has the errant rows again,
+    /// although the log lists it as a replica.
+    ///
+    /// The rollback is not in the binlog, so GTIDs cannot show this. But the server has the persisted settings of a primary and no
+    /// replication position, and a rejoin changes both. In addition, the last transaction that it committed itself is one that was rolled
+    /// back.
     private var holdSnapshot: Action? {
         func end(of gtids: GTIDSet) -> UInt64? { gtids.entries.flatMap(\.ranges).map { UInt64($0.upperBound) }.max() }
         for server in view.settings.servers where view[server.name].state == .replica && view[server.name].task == nil {
             guard let facts = observed(server.name), !facts.isReplicating, facts.channel?.hasPosition != true,
                 facts.persisted?["skip_replica_start"] == "ON"
             else { continue }
-            // A new copy of the data has these GTIDs without their binlog.
+            // A re-cloned server has these GTIDs, too, but in `gtid_purged`.
             let own = facts.executed.committed(at: facts.serverUUID)
-            let undone = own.intersection(view.settings.undone).subtracting(facts.purged)
-            guard !undone.isEmpty, end(of: undone) == end(of: own) else { continue }
-            return holdForCopy(server, facts, "it was restored to a time before its errant transactions were rolled back: \(undone.brief)")
+            let rolledBack = own.intersection(view.settings.undone).subtracting(facts.purged)
+            guard !rolledBack.isEmpty, end(of: rolledBack) == end(of: own) else { continue }
+            return holdForCopy(
+                server, facts, "it was restored to a time before its errant transactions were rolled back: \(rolledBack.brief)")
         }
         return nil
     }
@@ -79,7 +91,7 @@ extension FailoverDecision {
 }
 
 extension RegisteredServer {
-    /// Why it must neither serve clients nor be promoted, as a clause; nil if it has none of the ``unchecked`` GTIDs.
+    /// Why the server must neither serve clients nor be promoted, as a clause; nil if it has none of the ``unchecked`` GTIDs.
     package func reasonToCheck(_ facts: ObservedServer) -> String? {
         let applied = unchecked.intersection(facts.executed)
         return applied.isEmpty ? nil : "it may have the rows of transactions that are empty on the other servers: \(applied.brief)"

@@ -3,28 +3,37 @@ import LogFormat
 import NodeUpstream
 
 extension FailoverDecision {
-    /// A step for the log.
+    /// A decision that the leader writes to the cluster log as one entry. It changes no server by itself; that is the job of a
+    /// ``ServerTask``.
     package enum Change: Hashable, Sendable {
-        case keep
+        /// Abort a switchover, so that the primary stays.
+        case keep  // RENAME keep=abortSwitchover
         /// Remove each maintenance whose time is over.
         case endMaintenance
-        /// A change of the primary during maintenance of the cluster is complete.
+        /// A primary change during maintenance of the cluster is complete, so the maintenance applies again.
         case resumeMaintenance
-        /// Pull from the primary again, because it has got back its lost transactions.
-        case trust(serverUUID: String)
-        /// ``View/lossRisk`` and ``View/answeredAt`` are stored with the primary, and ``PrimaryStep/hasCrashed`` with the step.
+        /// Replicate from a barred primary again, because it has recovered its lost transactions.
+        case trust(serverUUID: String)  // RENAME trust=unbar
+        /// Stop acknowledging the primary, and begin a new epoch. ``View/lossRisk`` and ``View/respondedAt`` are stored with the former
+        /// primary for its rejoin, and ``PrimaryStep/hasCrashed`` with the step.
+        // RENAME close=stopAcknowledging answeredAt:=respondedAt:
         case close(PrimaryStep.Cause, target: String = "", lossRisk: String? = nil, answeredAt: UInt64? = nil, hasCrashed: Bool = false)
+        /// Name the candidate that is to be promoted.
         case choose(String)
-        case open(String)
+        /// Name the chosen server as the primary. A later task makes it writable.
+        case open(String)  // RENAME open=promote
+        /// Store which scheduled events are enabled at the primary.
         case events(ScheduledEvents)
         /// Bypasses have begun or ended.
         case bypasses([BypassRecord])
+        /// A server runs with durable or non-durable settings now, or has become suspect.
         case durability(of: String, from: Durability, to: Durability)
         /// A ``BinlogReset`` begins or has ended.
         case beginReset(of: String, keeping: GTIDSet)
         case endReset(of: String)
-        /// A server has no changes of the original transactions with these GTIDs; see ``RegisteredServer/unchecked``.
+        /// A server does not have the rows of the rolled-back transactions with these GTIDs; see ``RegisteredServer/unchecked``.
         case checked(GTIDSet, of: String)
+        /// A former primary enters the next stage of its rejoin, or a server is held. The labels are those of ``RegisteredServer``.
         case standing(
             RegisteredServer.Standing, of: String, surplus: GTIDSet = GTIDSet(), reason: String = "",
             holdCause: RegisteredServer.HoldCause = .other)
@@ -32,21 +41,23 @@ extension FailoverDecision {
 }
 
 extension FailoverDecision.Change {
+    /// Applies the change to the settings that the leader is about to write to the log.
+    ///
     /// - Parameter epoch: the epoch of the view that led to this change.
-    /// - Returns: false if the settings have changed since, so that it no longer fits.
+    /// - Returns: false if the settings have changed since the decision, so that the change no longer fits.
     package func apply(to settings: inout ClusterSettings, epoch: UInt64, at now: UInt64) -> Bool {
         guard let primary = settings.failover.primary, primary.epoch == epoch else { return false }
         switch self {
         case .keep: return settings.keepPrimary(at: now)
         case .endMaintenance: settings.failover.endMaintenance { $0.until <= now }
         case .resumeMaintenance: return settings.resumeMaintenance(in: epoch, at: now)
-        case .trust(let serverUUID): return settings.upstream.trust(serverUUID)
-        case .close(let cause, let target, let lossRisk, let answeredAt, let hasCrashed):
+        case .trust(let serverUUID): return settings.upstream.unbar(serverUUID)
+        case .close(let cause, let target, let lossRisk, let respondedAt, let hasCrashed):
             // A maintenance may have begun since the decision.
             if cause.isAutomatic, settings.failover.maintenanceOfPrimary(at: now) != nil { return false }
             guard settings.closePrimary(of: epoch, because: cause, to: target, at: now) else { return false }
             if hasCrashed { settings.noteCrash() }
-            return settings.noteLastAnswer(of: primary.server, lossRisk: lossRisk, answeredAt: answeredAt)
+            return settings.noteLastAnswer(of: primary.server, lossRisk: lossRisk, answeredAt: respondedAt)
         case .choose(let name): return settings.choose(name, insteadOf: primary, at: now)
         case .open(let name): return settings.openPrimary(name, of: epoch, at: now)
         case .events(let events): return settings.remember(events)
@@ -55,9 +66,9 @@ extension FailoverDecision.Change {
         case .beginReset(let name, let kept): return settings.beginReset(of: name, keeping: kept)
         case .endReset(let name): return settings.endReset(of: name)
         case .checked(let gtids, let name): settings.recordCheck(of: gtids, at: name)
-        case .standing(let standing, let name, let surplus, let reason, let cause):
-            if standing == .held { return settings.hold(name, because: cause, surplus: surplus, reason: reason) }
-            return settings.setStanding(standing, of: name, surplus: surplus, reason: reason)
+        case .standing(let standing, let name, let rolledBack, let reason, let cause):
+            if standing == .held { return settings.hold(name, because: cause, surplus: rolledBack, reason: reason) }
+            return settings.setStanding(standing, of: name, surplus: rolledBack, reason: reason)
         }
         return true
     }
@@ -75,18 +86,19 @@ extension ClusterSettings {
         let wasMember = failover[step.server]?.standing == .member
         guard choosePrimary(name, of: step.epoch, at: now) else { return false }
         guard wasMember, failover[step.server]?.standing == .left else { return true }
-        // Only a person can have let clients write at a candidate that is given up. So a crash there proves nothing.
+        // A replica was chosen earlier, and now counts as a former primary. If clients wrote there, an operator had made it writable,
+        // without semi-sync. So a crash does not prove that its last commits were unconfirmed. The reason records that for its rejoin.
         return setStanding(.left, of: step.server, reason: "its commits never waited for a semi-sync ACK from the cluster")
     }
 }
 
 extension UpstreamSettings {
-    /// Whether the cluster refuses to pull from a server, because the server had lost transactions that it had committed itself.
+    /// Whether the cluster refuses to replicate from a server, because the server had lost transactions that it had committed itself.
     func barsForLoss(_ serverUUID: String) -> Bool {
         blocks.contains { $0.serverUUID == serverUUID && $0.code == UpstreamFailure.code(of: .upstreamErrant) }
     }
 
-    fileprivate mutating func trust(_ serverUUID: String) -> Bool {
+    fileprivate mutating func unbar(_ serverUUID: String) -> Bool {
         guard barsForLoss(serverUUID) else { return false }
         blocks.removeAll { $0.serverUUID == serverUUID }
         version += 1

@@ -3,37 +3,40 @@ import LogFormat
 import MySQLClient
 import NodeBase
 
-/// What a leader does while a primary commits without the cluster. ``BypassPlan`` has the other half of the rules.
+/// The helpers of ``BypassRules`` and ``BypassedPrimaryRules``. In a bypass, an operator has disabled semi-sync, so that the primary
+/// commits without the cluster. ``BypassPlan`` has the rules of the command that starts it, and that sets a marker (``BypassMark``) at the
+/// servers.
 ///
-/// It opens no other server, and leaves that primary open. The bypass ends in three steps: commits wait again, the log notes the end when it has all
-/// earlier ones, and the marks are removed.
+/// During a bypass, the leader keeps that primary writable, and promotes no other server. The bypass ends in three steps: commits wait for
+/// an ACK again, the log records the end once it has all earlier commits, and the markers are removed.
 extension FailoverDecision {
-    /// A bypass ends by itself after the cluster has kept up for this long, in seconds.
+    /// An expired bypass ends by itself after the cluster has kept up for this long, in seconds.
     package static let steadySeconds: Double = 60
 
-    func end(_ bypasses: [BypassRecord]) -> Action { .change(.bypasses(bypasses.map { $0.at(.ended) })) }
+    func end(_ bypasses: [BypassRecord]) -> Action { .change(.bypasses(bypasses.map { $0.at(.ended) })) }  // RENAME end=endBypasses
 
+    /// The action while no server may be promoted because of a bypass. The other servers are still reconciled.
     var waitForBypassed: Action {
         reconcileReplicas() ?? .wait(for: "the server that is in bypass mode, or for kingbus-ctl failover --to NAME --force")
     }
 
-    /// Nil if it is not registered.
+    /// The primary that a bypass is for; nil if it is not registered.
     package func server(of bypass: BypassRecord) -> RegisteredServer? {
         view.settings.servers.first { $0.serverUUID == bypass.primaryUUID }
     }
 
-    /// Whether the server has the mark of a bypass that has not ended.
+    /// Whether the server has the marker of a bypass that has not ended.
     func isMarked(_ facts: ObservedServer) -> Bool { view.bypasses.contains { $0.id == facts.bypass?.record.id } }
 
     /// Whether the server is the primary of a bypass that has not ended.
     func isBypassed(_ facts: ObservedServer) -> Bool { isMarked(facts) && facts.wasBypassed }
 
-    /// The task that removes the mark of a bypass that has ended; nil if there is none.
+    /// The task that removes the marker of a bypass that has ended; nil if there is none.
     func removeMark(at name: String, _ facts: ObservedServer) -> Action? {
         facts.bypass == nil || isMarked(facts) || view[name].wasRestored ? nil : .perform(.removeMark, on: name)
     }
 
-    /// The event for the history; nil unless the primary shows the mark of one of these bypasses.
+    /// The event for the history; nil unless the primary shows the marker of one of these bypasses.
     func event(forBypasses changed: [BypassRecord]) -> HistoryEvent? {
         for bypass in changed {
             guard let name = server(of: bypass)?.name, let facts = observed(name), facts.bypass?.record.id == bypass.id else { continue }
@@ -52,17 +55,19 @@ extension FailoverDecision {
 }
 
 extension FailoverDecision.View {
-    /// Whether the log has all commits of the bypasses, and there will be no more. Only then may a planned change leave this primary.
+    /// Whether the log has all commits of the bypasses, and this primary is read-only, so that no more will follow. Only then may a
+    /// switchover replace this primary.
     package func hasBypassedCommits(of primary: ObservedServer) -> Bool {
-        // It also has the mark if the bypass is that of a former primary, which may still commit.
+        // The marker alone is not enough. This server also has it if the bypass is on a former primary, which may still commit.
         let areItsOwn = bypasses.allSatisfy { $0.id == primary.bypass?.record.id && $0.primaryUUID == primary.serverUUID }
         return areItsOwn && primary.isSuperReadOnly && primary.executed.isSubset(of: log)
     }
 
-    /// Sets ``bypasses``. Call it after ``lossRisk`` is set.
+    /// Sets ``bypasses`` from the records in the log and the markers at the servers. Call it after ``lossRisk`` is set, which it may
+    /// replace.
     ///
-    /// - Parameter marks: from the last answer of each server, however old.
-    mutating func take(marks: [BypassMark]) {
+    /// - Parameter marks: from the last response of each server, however old.
+    mutating func take(marks: [BypassMark]) {  // RENAME take=setBypasses
         let recorded = settings.bypasses
         var all = Dictionary(marks.map { ($0.record.id, $0.record) }) { first, _ in first }
         for record in recorded where record.step.rawValue >= all[record.id]?.step.rawValue ?? 0 { all[record.id] = record }
@@ -80,9 +85,9 @@ extension BypassRecord {
 }
 
 extension FailoverSettings {
-    /// Between two primaries: the former one, if nothing was changed there and its commits still wait. A bypass can go on with it if the
-    /// change cannot end. Nil if an operator has given up commits that it may still confirm, or if it has lost transactions, whose GTIDs it
-    /// would use again.
+    /// The former primary during an unfinished failover or switchover, if it is not fenced yet. If the cluster cannot finish the change, an
+    /// operator can start a bypass on this server. Nil if an operator has accepted the loss of commits that the server may still confirm,
+    /// or if the server has lost transactions, whose GTIDs it would use again.
     package var interruptedPrimary: RegisteredServer? {
         guard openPrimary == nil, primary?.cause != .loss, let former = primary.flatMap({ self[$0.former] }) else { return nil }
         return former.standing == .left && former.surplus.isEmpty && former.reason.isEmpty ? former : nil

@@ -4,9 +4,10 @@ import MySQLClient
 import NodeBase
 import NodeUpstream
 
-/// Which servers can become the primary, and in which order.
+/// Which servers can be promoted, and why the others cannot. The rules use this to choose a server. The status and the commands show the
+/// same reasons to the operator. FailoverDecision+Order.swift ranks the candidates.
 extension FailoverDecision {
-    /// A candidate is near if its lag is at most this, in seconds.
+    /// The largest lag at which a candidate still counts as ``isNear(_:)``, in seconds.
     package static let nearSeconds: UInt64 = 10
     /// A lock or a stall counts after this time, in seconds. The global read lock of `mysqldump --single-transaction` is usually shorter.
     static let blockedSeconds: UInt64 = 3
@@ -20,35 +21,38 @@ extension FailoverDecision {
     /// The servers at which a task has failed in this epoch while they were chosen.
     var failedCandidates: Set<String> { view.names(where: \.hasFailed) }
 
-    /// The servers that could replace the open primary without a person, the best one first.
+    /// The servers that an automatic failover could promote, the best one first.
     package var automaticCandidates: [String] {
         candidates(besides: primaryName).filter { view.settings[$0].flatMap(zoneToStayIn) == nil }
     }
 
-    /// The zone of the primary, or of the one that was closed; empty if it has none.
+    /// The zone of the primary, or of the former primary during a change; empty if it has none.
     var primaryZone: String { (view.settings.openPrimary ?? view.settings.primary.flatMap { view.settings[$0.former] })?.zone ?? "" }
 
-    /// Why only a person may choose a server, as a clause; nil if its zone is no reason.
+    /// Why `--no-cross-zones` keeps an automatic failover from choosing a server, as a clause; nil if it does not.
     package func zoneToStayIn(_ server: RegisteredServer) -> String? {
         guard !view.settings.policy.crossesZones, !primaryZone.isEmpty, server.zone != primaryZone else { return nil }
         return "it is not in zone \(primaryZone), so it can only be promoted manually"
     }
 
-    /// The server of an adoption that is under way. Its clients may write while it does not answer Kingbus, so no other one may be chosen.
+    /// The manually promoted server that `servers adopt` has named, until the log names it as the primary. Its clients may write even while
+    /// Kingbus cannot reach it, so no other server may be chosen.
     var adopted: String? {
         guard view.settings.openPrimary == nil, let primary = view.settings.primary, primary.cause == .adoption else { return nil }
         return primary.target
     }
 
-    /// Whether making this server the primary is an adoption.
+    /// Whether `failover --to` this server would accept a manual promotion, together with its errant transactions.
     package func wouldAdopt(_ name: String) -> Bool {
         guard let server = view.settings[name], let facts = changeable(name), name != view.settings.openPrimary?.name else { return false }
         return isAdopted(server, facts, isNamed: true)
     }
 
+    /// Whether a server responds, and has executed all transactions that the next primary must have.
+    // RENAME hasEverything=hasCaughtUp
     func hasEverything(_ name: String) -> Bool { view.required.isSubset(of: changeable(name)?.executed ?? GTIDSet()) }
 
-    /// Whether a server has everything, or can be expected to have it within seconds.
+    /// Whether a server has caught up, or can be expected to catch up within seconds.
     package func isNear(_ name: String) -> Bool {
         guard let facts = changeable(name) else { return false }
         let lag = max(view[name].progress.behindSeconds, facts.channel?.lagSeconds ?? 0)
@@ -61,14 +65,15 @@ extension FailoverDecision {
         return view.settings.servers.first { $0.name != name && view[$0.name].serverID == id }?.name
     }
 
-    /// Why a server cannot become the primary now; nil if it can. A server that lacks transactions can become the primary, because it gets them from
-    /// the cluster first.
+    /// Why a server cannot be chosen for promotion now, as a clause; nil if it can. A server that lags can be chosen, because it catches up
+    /// from the cluster first.
     ///
-    /// - Parameter isNamed: whether a person names it with `failover --force`.
+    /// - Parameter isNamed: whether an operator names the server with `failover --force`.
     package func reasonNotToChoose(_ server: RegisteredServer, isNamed: Bool = false) -> String? {
         if let reason = reasonNotToOpen(server, isNamed: isNamed) { return reason }
         guard let facts = changeable(server.name), !isAdopted(server, facts, isNamed: isNamed) else { return nil }
-        guard server.standing == .member || !facts.isOpen else { return Self.notBack }
+        guard server.standing == .member || !facts.isOpen else { return Self.notRejoined }
+        // The zone limits only an automatic failover that is under way, and not a server that an operator has named.
         if view.settings.openPrimary == nil, let primary = view.settings.primary, primary.cause.isAutomatic, !isNamed,
             primary.target != server.name, let reason = zoneToStayIn(server)
         {
@@ -80,10 +85,10 @@ extension FailoverDecision {
         return nil
     }
 
-    private static let notBack = "it is a former primary and has not rejoined as a replica yet"
+    private static let notRejoined = "it is a former primary and has not rejoined as a replica yet"
 
     /// The reasons of ``reasonNotToChoose(_:isNamed:)`` that also stop a server which is chosen already.
-    func reasonNotToOpen(_ server: RegisteredServer, isNamed: Bool = false) -> String? {
+    func reasonNotToOpen(_ server: RegisteredServer, isNamed: Bool = false) -> String? {  // RENAME reasonNotToOpen=reasonNotToPromote
         guard server.priority > 0 else { return "its priority is 0" }
         guard view.maintenance(of: server.name) == nil else { return "it is in maintenance" }
         guard !server.isLeaving else { return "it is being detached from Kingbus" }
@@ -116,21 +121,22 @@ extension FailoverDecision {
         }
         if let reason = reasonNotToReplicate(server, facts) { return reason }
         if needsReset(server) { return reasonNotToReset(server, facts, isNamed: isNamed) }
-        // At a replica, only transactions that change no data are expendable.
+        // A replica may have errant transactions that change no data, such as a FLUSH. At a former primary, `expendable` also has
+        // unconfirmed commits that do change rows, so it does not count there.
         let evidence = view[server.name].evidence
         let harmless = server.standing == .member ? evidence.expendable.union(evidence.harmless.committed(at: facts.serverUUID)) : nil
-        let surplus = facts.executed.subtracting(view.log).subtracting(harmless ?? GTIDSet())
-        guard surplus.isEmpty || canReturn(server, facts) else {
-            return "it has errant transactions: \(surplus.brief)"
+        let errant = facts.executed.subtracting(view.log).subtracting(harmless ?? GTIDSet())
+        guard errant.isEmpty || canReturn(server, facts) else {
+            return "it has errant transactions: \(errant.brief)"
         }
         guard server.surplus.isSubset(of: view.log) else {
-            // As the primary, it would use these GTIDs for other transactions.
+            // The log does not have these GTIDs yet. As the primary, the server would use them for other transactions.
             return "Kingbus has yet to inject empty transactions for its rolled-back GTIDs: \(server.surplus.subtracting(view.log).brief)"
         }
         return server.standing == .held ? "it is held until an operator acts" : nil
     }
 
-    /// Why a server could not get the transactions that it lacks; nil if it could.
+    /// Why a server could not catch up by replication; nil if it could.
     private func reasonNotToReplicate(_ server: RegisteredServer, _ facts: ObservedServer) -> String? {
         guard server.standing != .held else { return nil }
         guard view[server.name].progress.gap.isEmpty else { return "it has skipped transactions" }
@@ -142,7 +148,8 @@ extension FailoverDecision {
         return nil
     }
 
-    /// Whether a person wants to go on with a server that was promoted by hand. The cluster then pulls the transactions that only it has.
+    /// Whether an operator has promoted this server manually, has named it as the next primary, and the server has all required
+    /// transactions. Its errant transactions are then no obstacle: the cluster reads them after the promotion.
     private func isAdopted(_ server: RegisteredServer, _ facts: ObservedServer, isNamed: Bool) -> Bool {
         let isTarget = view.settings.openPrimary == nil && view.settings.primary?.target == server.name
         return (isNamed || isTarget) && [.member, .held].contains(server.standing) && isPromotedByHand(server.name)
@@ -150,21 +157,22 @@ extension FailoverDecision {
     }
 
     private func reasonNotToAdopt(_ server: RegisteredServer, _ facts: ObservedServer) -> String? {
-        // It may lack rows, although it has their GTIDs.
+        // A server that is held for another cause may lack rows, although it has their GTIDs.
         guard server.standing != .held || server.isHeldForOwnTransactions else { return "it is held until an operator acts" }
         guard view[server.name].progress.gap.isEmpty else { return "it has skipped transactions" }
         let purged = facts.purged.subtracting(view.log)
         return purged.isEmpty ? nil : "it has purged binlogs with transactions that the cluster needs: \(purged.brief)"
     }
 
-    /// Whether a former primary can become the primary again with transactions that only it has. The cluster then pulls them from it.
+    /// Whether a former primary can be promoted again with its errant transactions, which the cluster then reads from it. That requires
+    /// that there is no new primary, that the server is fenced or has restarted, and that its rollback has not begun.
     private func canReturn(_ server: RegisteredServer, _ facts: ObservedServer) -> Bool {
         (server.standing == .left || server.standing == .fenced) && !facts.isOpen && view.settings.openPrimary == nil
             && view.required.isSubset(of: facts.executed)
     }
 
-    /// Transactions that the server committed itself and does not have any more. If they come back from the cluster, MySQL ignores them, because
-    /// they have its own server_id.
+    /// Transactions that the server committed itself and no longer has. Ordinary replication cannot restore them: MySQL ignores events with
+    /// its own `server_id`.
     func lostTransactions(of server: RegisteredServer, _ facts: ObservedServer) -> GTIDSet {
         view.log.subtracting(facts.executed).subtracting(server.surplus).committed(at: facts.serverUUID)
     }

@@ -2,9 +2,13 @@ import Common
 import LogFormat
 import MySQLClient
 
-/// What a power cut does to a server: its GTIDs may no longer show its rows, and its relay log may be torn.
+/// Detects and repairs the damage that a power failure does to a server.
+///
+/// With non-durable settings, such as `sync_binlog = 0`, a server can lose rows but keep their GTIDs. So the log records each run of a
+/// server with such settings. If that run ends in a crash, the server is *suspect*, and is not promoted. A power failure can also corrupt a
+/// replica's relay log, whatever the settings are.
 extension FailoverDecision {
-    /// The next step that keeps ``RegisteredServer/durability`` true; nil if there is none. It changes nothing at a server.
+    /// The next step that keeps ``RegisteredServer/durability`` up to date; nil if there is none. It changes nothing at a server.
     var trackDurability: Action? {
         for server in view.settings.servers where !server.isLeaving {
             guard let facts = observed(server.name), let run = facts.run, let present = facts.durability else { continue }
@@ -13,8 +17,10 @@ extension FailoverDecision {
             case .suspect: break
             case .synced: if present != .synced { return change(to: present) }
             case .unsynced(let last) where last.startedAt == run.startedAt:
+                // The settings are durable again, but earlier commits may still be only in the page cache.
                 if present == .synced, view[server.name].progress.syncs.coverEarlierCommits { return change(to: .synced) }
             case .unsynced(let last):
+                // The server has restarted since its non-durable run. Its binlog shows whether that run ended with a clean shutdown.
                 let check = ServerTask.findCrash(after: last, before: run.startedAt)
                 if let found = view[server.name].crashCheck, found.task == check {
                     return change(to: found.hasCrashed ? .suspect : present)
@@ -25,7 +31,8 @@ extension FailoverDecision {
         return nil
     }
 
-    /// Whether a replica cannot read its relay log, and the cluster can serve all that was in it. Otherwise that log may be the last copy.
+    /// Whether a replica cannot read its relay log, and the cluster can serve all that was in it. Otherwise the relay log may be
+    /// the last copy.
     package func canRefetchRelayLog(_ facts: ObservedServer) -> Bool {
         guard let channel = facts.channel, channel.hasTornRelayLog, channel.usesGTIDs, let retrieved = channel.retrieved else {
             return false
@@ -33,7 +40,8 @@ extension FailoverDecision {
         return view.required.union(retrieved).subtracting(facts.executed).isSubset(of: view.log.subtracting(view.purged))
     }
 
-    /// Nil unless ``canRefetchRelayLog(_:)``. It is done once after a start: if the error returns, it has another cause.
+    /// The task that deletes a corrupt relay log; nil unless ``canRefetchRelayLog(_:)``. It runs only once after each start of the server:
+    /// if the error returns, it has another cause.
     func refetchRelayLog(at name: String, _ facts: ObservedServer) -> Action? {
         let run = facts.startedAt ?? 0
         guard canRefetchRelayLog(facts), facts.isReadOnly, !view[name].wasRestored, view[name].evidence.refetchedRun != run else {
@@ -44,20 +52,21 @@ extension FailoverDecision {
 }
 
 extension RegisteredServer {
-    /// Whether it is suspect, or has restarted after a run without syncs and the leader has yet to find out how that run ended.
+    /// Whether the server is suspect, or has restarted after a non-durable run and the leader does not know yet whether that run crashed.
     ///
-    /// - Parameter facts: its last answer; nil if there is none.
+    /// - Parameter facts: its last response; nil if there is none.
     package func mayLackRows(_ facts: ObservedServer?) -> Bool {
         guard case .unsynced(let run) = durability else { return durability == .suspect }
         return facts?.startedAt.map { $0 != run.startedAt } ?? false
     }
 
-    /// Whether it may lack rows, and somebody has switched `read_only` off. Only a bypass or a person's acceptance may open it.
-    func isOpenedUnduly(_ facts: ObservedServer) -> Bool {
+    /// Whether the server may lack rows, and somebody other than Kingbus has switched `read_only` off. Such a server may only become
+    /// writable in a bypass, or after an operator has accepted it.
+    func isOpenedUnduly(_ facts: ObservedServer) -> Bool {  // RENAME isOpenedUnduly=isWritableWhileSuspect
         mayLackRows(facts) && !facts.isReadOnly && !facts.waitsForACK && !facts.wasBypassed
     }
 
-    /// ``mayLackRows(_:)`` as a clause; nil if it does not.
+    /// Why the server ``mayLackRows(_:)``, as a clause; nil if it has all its rows.
     func reasonToSuspect(_ facts: ObservedServer?) -> String? {
         guard mayLackRows(facts) else { return nil }
         return durability == .suspect ? Durability.suspicion : "it restarted after running with non-durable settings, and may have crashed"

@@ -1,15 +1,16 @@
 import LogFormat
 import MySQLClient
 
-/// Scheduled events (`CREATE EVENT`). Replication disables them at replicas, also those that were disabled anyway. So the log remembers which ones
-/// are enabled at the primary.
+/// Keeps scheduled events (`CREATE EVENT`) running after a failover or switchover. Replication disables all events at a replica, so a
+/// replica does not show which events were enabled at the primary. The cluster log therefore stores their names, and the leader enables
+/// them at the new primary.
 extension FailoverDecision {
-    /// The events that ran at a former primary, and that replication or a stopped scheduler keeps from running at the present one.
+    /// The events that ran at a former primary, and that replication or a stopped scheduler keeps from running at the current primary.
     package var stoppedEvents: [ScheduledEvents.Name] {
         let known = view.settings.scheduledEvents
         guard let (epoch, events) = eventsOfPrimary, known.epoch < epoch else { return [] }
         let names = Set(known.names)
-        // Those for which the log had no room may have been enabled, too.
+        // The list in the log is sorted and has a limited size. An event that sorts after a truncated list may have been enabled, too.
         func isOmitted(_ name: ScheduledEvents.Name) -> Bool { known.omittedCount > 0 && known.names.allSatisfy { $0 < name } }
         return events.stopped.filter { names.contains($0) || isOmitted($0) }.sorted()
     }
@@ -21,11 +22,12 @@ extension FailoverDecision {
         return (epoch, events)
     }
 
-    /// Brings the log's list up to date; nil if it is.
-    func rememberEvents() -> Action? {
+    /// The change that updates the log's list of enabled events; nil if the list is up to date.
+    func rememberEvents() -> Action? {  // RENAME rememberEvents=recordEvents
         guard let (epoch, events) = eventsOfPrimary else { return nil }
-        let (known, stopped) = (view.settings.scheduledEvents, stoppedEvents)
-        // Otherwise the omitted ones would count as enabled.
+        let known = view.settings.scheduledEvents
+        let stopped = stoppedEvents
+        // The stopped events may include some that a truncated list has omitted. A new list would record them as enabled.
         guard stopped.isEmpty || known.omittedCount == 0 else { return nil }
         // Stopped events stay in the list until they are enabled, disabled or dropped, also over the next failover.
         let current = ScheduledEvents(events.enabled.union(stopped), epoch: stopped.isEmpty ? epoch : known.epoch)
@@ -35,7 +37,7 @@ extension FailoverDecision {
     /// The next step for the events of a primary that accepts writes; nil if there is nothing to do.
     func reconcileEvents() -> Action? {
         if let action = rememberEvents() { return action }
-        // Without a connection, each attempt would leave a session that waits for its ACK.
+        // While the cluster does not read the binlog, each attempt would leave a session that waits for its ACK.
         guard view.settings.policy.enablesEvents, view.isPulling, !view.areEventsBackingOff, let name = view.settings.openPrimary?.name,
             changeable(name)?.isReadOnly == false, view[name].task == nil
         else { return nil }
@@ -46,8 +48,8 @@ extension FailoverDecision {
 }
 
 extension ClusterSettings {
-    /// Stores the list, and notes in the history if the events of a former primary run again.
-    mutating func remember(_ events: ScheduledEvents) -> Bool {
+    /// Stores the list, and adds a history event if the scheduled events of a former primary run again.
+    mutating func remember(_ events: ScheduledEvents) -> Bool {  // RENAME remember=recordScheduledEvents
         guard let primary = failover.openPrimary?.name else { return false }
         let old = failover.scheduledEvents
         failover.scheduledEvents = events
@@ -59,7 +61,7 @@ extension ClusterSettings {
 }
 
 extension [ScheduledEvents.Name] {
-    /// The first ones, for a message.
+    /// The first ten names, for a message.
     package var brief: String {
         let shown = prefix(10)
         return shown.map { "\($0.database).\($0.name)" }.joined(separator: ", ")

@@ -2,14 +2,17 @@ import LogFormat
 import MySQLClient
 import NIOCore
 
-/// What the backlog of the candidates means for a failover and for a switchover.
+/// What the replication lag of the candidates means for a failover and a switchover.
+///
+/// A candidate's *catch-up time* is the time that it needs to apply its backlog. With `--target-lag`, flow control (``FlowRule``) delays
+/// ACKs to keep that time short. A switchover then waits for its target to catch up, and slow candidates rank lower.
 extension FailoverDecision {
     /// With flow control, a switchover begins when its target needs at most this long to catch up, in seconds. Writers wait for that.
     private static let switchoverSeconds = 0.5
-    /// The steps from closing a primary to opening the next one take about this long, in seconds.
+    /// The steps from the last ACK for a primary until the next primary is writable take about this long, in seconds.
     private static let promotionSeconds = 0.3
 
-    /// Whether flow control is on, and a later ACK would slow the writers.
+    /// Whether flow control is on, and delaying ACKs would slow the primary's writers.
     var canThrottle: Bool {
         guard view.settings.policy.targetLagSeconds != nil, view.bypasses.isEmpty, view.isPulling, view.drainSeconds == nil,
             let primary = view.settings.openPrimary, let facts = observed(primary.name)
@@ -25,8 +28,9 @@ extension FailoverDecision {
         return ordered(wanted.filter { reasonNotToSwitch(to: $0) == nil }).first
     }
 
-    /// Whether a switchover waits for a server, however far it lags. A large transaction, a stall or a change of the leader must not end
-    /// that wait. It ends if the applier is stopped, or if the server neither receives nor applies anything.
+    /// Whether flow control can help a server to catch up, so that a switchover waits for it however far it lags. A large transaction, a
+    /// stall or a leader change must not end that wait. The wait ends if the applier is stopped, or if the server neither receives nor
+    /// applies anything.
     package func canCatchUp(_ name: String) -> Bool {
         guard view.settings.policy.targetLagSeconds != nil, view.bypasses.isEmpty, primaryName.contains(where: { observed($0) != nil })
         else { return false }
@@ -41,7 +45,7 @@ extension FailoverDecision {
     /// Whether a switchover must first slow the writers for a server.
     package func mustCatchUp(_ name: String) -> Bool {
         let catchUp = view[name].progress.catchUp
-        // The estimate is too low if the server has become slower just now.
+        // The estimate is too low if the server has just become slower, so the age of its backlog counts, too.
         return canCatchUp(name) && (catchUp.seconds ?? .infinity > Self.switchoverSeconds || catchUp.age > CatchUp.stallTime)
     }
 
@@ -59,35 +63,41 @@ extension FailoverDecision {
         return seconds <= Double(target)
     }
 
-    /// Flow control keeps only the fastest candidate near half of the target. Choosing a much slower one for its priority would miss the target.
+    /// Whether a server should rank lower because it is slow: it needs more than half of the target lag longer than the fastest candidate.
+    /// Flow control keeps only the fastest candidate near half of the target. Choosing a much slower server for its priority would miss the
+    /// target.
     func wouldMissTargetLag(_ name: String) -> Bool {
         let progress = view[name].progress
         guard let target = view.settings.policy.targetLagSeconds, !hasEverything(name) else { return false }
-        // A switchover waits only for the first candidate, so that must be one that can catch up.
+        // A switchover waits only for the first candidate, so a stopped or stalled server must not come first.
         guard makesProgress(name) else { return true }
+        // A server that applies each transaction by the next poll has no real backlog.
         guard progress.catchUp.isAtLimit else { return false }
         let age = max(Double(progress.stalledSeconds), progress.catchUp.age.inSeconds)
         let excess = (progress.catchUp.seconds ?? age) - Double(target) / 2
         return excess > 0 && excess > shortestCatchUp ?? .infinity
     }
 
-    /// Which server would take over if the primary crashed now, and about how long writers would wait; nil if that is not known, as during a
-    /// stall or a batch job.
+    /// Which server would take over if the primary crashed now, and about how long writers would wait; nil if that is not known, as during
+    /// a stall or a batch job.
     ///
     /// - Parameters:
     ///   - name: the server that would be chosen first. It applies its backlog while the crash is being detected.
-    ///   - measured: its catch-up time as the leader knows it. A follower polls too rarely for one below a second.
+    ///   - measured: its catch-up time as the leader knows it. A follower polls too rarely to measure less than a second.
     package func expectedFailover(choosing name: String, measured: Double? = nil) -> (server: String, seconds: Double)? {
         let catchUp = view[name].progress.catchUp
         guard let own = catchUp.isAtLimit ? catchUp.seconds : measured ?? catchUp.seconds else { return nil }
-        let (policy, shortest) = (view.settings.policy, shortestCatchUp ?? own)
-        let silence = Double(policy.detectSeconds)
-        let detection = policy.crashMilliseconds.map { min(silence, max(Double($0) / 1000, shortest)) } ?? silence
+        let policy = view.settings.policy
+        let shortest = shortestCatchUp ?? own
+        let timeout = Double(policy.detectSeconds)
+        // A crash is detected before the timeout only if a candidate has caught up.
+        let detection = policy.crashMilliseconds.map { min(timeout, max(Double($0) / 1000, shortest)) } ?? timeout
         // A candidate that has caught up replaces a chosen server that has not.
         let limit = max(shortest, detection + ChoiceRules.timeout)
-        // Between two that are about as slow, the answer must not change with each poll.
+        // The margin keeps the result from changing with each poll if two servers are about equally slow.
         let faster = own > 1.25 * limit ? ordered(replacements.filter { view[$0.name].progress.catchUp.seconds ?? .infinity <= limit }) : []
         let next = faster.first ?? name
+        // Give no estimate if it could be far off. The leader's measurement is enough if the first choice has no real backlog.
         guard view[next].progress.reliableCatchUpSeconds(isThrottled: measured != nil) != nil || measured != nil && !catchUp.isAtLimit
         else { return nil }
         return (next, max(detection, min(own, limit)) + Self.promotionSeconds)

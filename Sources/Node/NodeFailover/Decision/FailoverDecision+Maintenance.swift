@@ -1,28 +1,36 @@
 import LogFormat
 import MySQLClient
 
-/// What maintenance takes away from the decision.
+/// The limits that `kingbus-ctl maintenance on` puts on the failover decision.
 ///
-/// A server in maintenance is not ``FailoverDecision/changeable(_:)``, so it is neither changed nor chosen. In maintenance of the cluster, no server is
-/// changed, except to finish a change of the primary: one that a person has asked for, or one that had begun before. In both kinds, a former primary
-/// that is still open is fenced.
+/// - A server in maintenance is not ``FailoverDecision/changeable(_:)``, so Kingbus neither reconfigures nor promotes it.
+/// - In maintenance of the cluster, Kingbus changes no server, except to finish a primary change that an operator has requested or that had
+///   begun earlier. ``ClusterRules`` enforce this.
+///
+/// In both cases, Kingbus still fences a former primary that is writable or has blocked commits.
 extension FailoverDecision {
-    /// Whether Kingbus may bring back a server, or restore its settings.
-    func mayTend(_ name: String) -> Bool { view.maintenance(of: "") == nil || name == view.settings.primary?.former }
+    /// Whether Kingbus may rejoin a server or restore its settings. In maintenance of the cluster, it may do so only at the last former
+    /// primary.
+    // RENAME mayTend=mayReconcile
+    func mayTend(_ name: String) -> Bool { view.clusterMaintenance == nil || name == view.settings.primary?.former }
 }
 
 extension FailoverDecision.View {
     /// The maintenance of one server, or that of the cluster if `server` is empty; nil if there is none now.
     package func maintenance(of server: String) -> Maintenance? { settings.maintenance(of: server, at: now) }
 
-    /// Whether Kingbus must not change a server, because it is being given back or has a maintenance of its own. A person can still replace a
-    /// primary that is in maintenance, which makes it read-only.
+    /// Nil unless the whole cluster is in maintenance now.
+    var clusterMaintenance: Maintenance? { maintenance(of: "") }
+
+    /// Whether Kingbus must not change a server, because it is being detached from Kingbus or is in its own maintenance. The exception is a
+    /// switchover away from a primary in maintenance, which has to make that primary read-only.
     func isLeftAlone(_ name: String) -> Bool {
         settings[name]?.isLeaving == true
             || maintenance(of: name) != nil && !(settings.primary?.step == .leaving && settings.primary?.server == name)
     }
 
-    /// The value of ``Maintenance/epoch`` for a maintenance that begins now.
+    /// The epoch of the last primary change that is complete, which means that the new primary is writable. A maintenance that begins now
+    /// stores it as ``Maintenance/epoch``, so that Kingbus still finishes a change that is under way.
     package var completeEpoch: UInt64 {
         guard let primary = settings.primary else { return 0 }
         let isUnderWay = settings.openPrimary == nil || self[primary.server].facts?.isYetToBeOpened == true
@@ -31,7 +39,7 @@ extension FailoverDecision.View {
 }
 
 extension FailoverSettings {
-    /// The maintenance that keeps Kingbus from replacing the primary: that of the cluster, or its own.
+    /// The maintenance that keeps Kingbus from replacing the primary: that of the cluster, or that of the primary.
     package func maintenanceOfPrimary(at now: UInt64) -> Maintenance? {
         maintenance(of: "", at: now) ?? primary.flatMap { maintenance(of: $0.server, at: now) }
     }

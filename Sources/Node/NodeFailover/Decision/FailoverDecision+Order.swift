@@ -2,39 +2,47 @@ import Common
 import LogFormat
 import MySQLClient
 
-/// The order of the candidates, and its reasons for people.
+/// Ranks the candidates for promotion, as docs/reference/failover-rules.md describes, and explains the choice to the operator in the status
+/// and the history.
 extension FailoverDecision {
     /// One thing in which candidates can differ.
     private struct Criterion {
         /// The candidate with the lower value comes first.
         var value: UInt64
-        /// Clauses about the one that comes first because of this, and about the other one.
+        /// Clauses about the candidate that wins by this criterion, and about the candidate that loses.
         var better: String
         var worse: String
 
-        init(_ value: UInt64, _ better: String, _ worse: String) { (self.value, self.better, self.worse) = (value, better, worse) }
+        init(_ value: UInt64, _ better: String, _ worse: String) {
+            self.value = value
+            self.better = better
+            self.worse = worse
+        }
+
         init(isWorse: Bool, _ better: String, _ worse: String) { self.init(isWorse ? 1 : 0, better, worse) }
     }
 
-    /// The most important one first.
+    /// A server's values for all criteria, the most important criterion first.
     private func criteria(of server: RegisteredServer) -> [Criterion] {
         let oldest = view.servers.keys.compactMap { changeable($0)?.releaseSeries }.min() ?? ServerVersion(0, 0, 0)
         let facts = changeable(server.name) ?? ObservedServer()
-        let (zone, refusal, block) = (primaryZone, reasonForNoClients(at: server.name), blockOfApplier(at: server.name))
+        let zone = primaryZone
+        let refusal = reasonForNoClients(at: server.name)
+        let block = blockOfApplier(at: server.name)
         let risks = facts.findings(for: .primary, .warning)
         return [
             Criterion(isWorse: server.name != view.settings.primary?.target, "it is the requested target", "it was not requested"),
             Criterion(isWorse: !facts.executed.isSubset(of: view.log), "it has no errant transactions", "it has errant transactions"),
-            // Writers would wait for it, perhaps for hours.
+            // Writers would wait for a lagging server, perhaps for hours.
             Criterion(isWorse: !isNear(server.name), "it can catch up within seconds", "it lags by more than \(Self.nearSeconds) s"),
-            // Its promotion would not end the outage.
+            // Promoting a server that refuses clients would not end the outage.
             Criterion(isWorse: refusal != nil, "it accepts connections", refusal ?? ""),
             Criterion(isWorse: block != nil, "its applier is not blocked", block ?? ""),
-            // Its backup would be ended.
+            // A failover would kill the backup.
             Criterion(isWorse: facts.hasBackupLock, "it is not running a backup", "it is running a backup"),
-            // A server of an older release series may not be able to replicate from it.
+            // A server of an older release series may not be able to replicate from a newer primary.
             Criterion(isWorse: facts.releaseSeries > oldest, "it runs the oldest release series", "it runs a newer release series"),
-            // The other one would skip its transactions.
+            // A replica with the same server_id would skip the new primary's transactions.
             Criterion(isWorse: twin(of: server.name) != nil, "its server_id is unique", "another server has the same server_id"),
             Criterion(isWorse: wouldMissTargetLag(server.name), "it catches up much sooner", "it needs much longer to catch up"),
             Criterion(isWorse: !zone.isEmpty && server.zone != zone, "it is in zone \(zone)", "it is not in zone \(zone)"),
@@ -42,7 +50,7 @@ extension FailoverDecision {
             Criterion(.max - server.priority, "it has the highest priority", "it has a lower priority"),
             Criterion(
                 isWorse: !risks.isEmpty, "its settings put no commits at risk", "its settings put commits at risk (\(risks.problems))"),
-            // An operator keeps clients away from it. A promotion ends that mode.
+            // An operator keeps clients away from this replica, and a promotion would switch offline_mode off.
             Criterion(isWorse: facts.isOffline && server.standing == .member, "it has offline_mode=OFF", "it has offline_mode=ON"),
             Criterion(view.required.subtracting(facts.executed).count, "it has the most transactions", "it has fewer transactions"),
         ]
@@ -67,7 +75,8 @@ extension FailoverDecision {
     /// Whether a server lacks transactions, and has applied none of them for ``blockedSeconds``.
     func isStalled(_ name: String) -> Bool { !hasEverything(name) && view[name].progress.stalledSeconds >= Self.blockedSeconds }
 
-    /// Whether it is a former primary on its way back, while another server is the primary.
+    /// Whether a server has yet to rejoin as a replica, while another server is the primary.
+    // RENAME isReturning=isRejoining
     package func isReturning(_ server: RegisteredServer) -> Bool { view.settings.openPrimary != nil && server.standing != .member }
 
     /// The names of these servers, the best one first.
@@ -100,27 +109,28 @@ extension FailoverDecision {
         return (reasons(for: name, before: rival)?.better ?? "promoting \(rival) would block writes for longer") + lock
     }
 
-    /// The event for the history that only the leader can make; nil if the settings show everything about the change.
+    /// The history event for a change whose reasons only the leader knows; nil if the settings show everything about the change.
     func event(for change: Change) -> HistoryEvent? {
         switch change {
         case .choose(let name): return event(forChoiceOf: name)
         case .bypasses(let bypasses): return event(forBypasses: bypasses)
         case .keep:
             let name = view.settings.primary?.server ?? ""
-            return HistoryEvent(.cancelled, "the switchover was aborted because \(reasonToKeep(name))", subject: name)
-        case .standing(.undoing, let name, _, let surplus, _):
+            return HistoryEvent(.cancelled, "the switchover was aborted because \(reasonToAbort(name))", subject: name)
+        case .standing(.undoing, let name, _, let gtids, _):
+            // At this stage, the reason holds the GTIDs that are rolled back. Unregistered replicas may have received them directly.
             let readers = view[name].formerReaders
             guard !readers.isEmpty else { return nil }
             let names = readers.map(\.name).joined(separator: ", ")
             return HistoryEvent(
-                .server, "\(names) replicated from \(name) and may retain the transactions being rolled back on it: \(surplus)",
+                .server, "\(names) replicated from \(name) and may retain the transactions being rolled back on it: \(gtids)",
                 subject: name)
         default: return nil
         }
     }
 
     /// Why a switchover away from this primary is aborted, as a clause.
-    private func reasonToKeep(_ name: String) -> String {
+    private func reasonToAbort(_ name: String) -> String {
         guard view.bypasses.isEmpty else { return "a bypass started" }
         guard view.isOwnStep else { return "the leader changed" }
         guard !view[name].isBackingOff else { return "a statement that Kingbus ran on \(name) failed" }

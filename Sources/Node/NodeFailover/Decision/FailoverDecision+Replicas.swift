@@ -3,12 +3,13 @@ import LogFormat
 import MySQLClient
 import NodeUpstream
 
-/// The servers beside the primary: former primaries are brought back, and a replica whose rows can differ is held.
+/// The steps for the servers other than the primary: former primaries rejoin as replicas, and a server whose rows may differ is *held*,
+/// which excludes it from failover. ``RejoinRules`` and ``ReplicaRules`` share the helpers here.
 ///
-/// Equal GTID sets do not prove equal rows. So the log remembers a server that has left out or added changes until a person has decided, also if the
+/// Equal GTID sets do not prove equal rows. So a server that has skipped or added changes stays held until an operator acts, even if the
 /// cause is gone by then.
 extension FailoverDecision {
-    /// The next step for one of these servers; nil if there is nothing to do.
+    /// The next step for the first of these servers that needs one; nil if there is nothing to do.
     func reconcileReplicas() -> Action? {
         for server in view.settings.servers where ![.primary, .chosen].contains(view[server.name].state) {
             guard view[server.name].task == nil, mayTend(server.name), let facts = changeable(server.name) else { continue }
@@ -17,8 +18,8 @@ extension FailoverDecision {
         return fenceFormerPrimary
     }
 
-    /// The next step that closes a former primary; nil if none is open. Maintenance does not stop this: its clients would wait forever.
-    /// A server that is being given back does not count, because no task may change it.
+    /// The next step that fences a former primary; nil if none is writable or waits for ACKs. Maintenance does not stop this, because the
+    /// server's clients would wait forever. A server that is being detached from Kingbus is left out, because no task may change it.
     var fenceFormerPrimary: Action? {
         for server in view.settings.servers where !server.isLeaving && [.left, .fenced].contains(view[server.name].state) {
             guard view[server.name].isReady, let facts = observed(server.name), facts.isOpen else { continue }
@@ -27,38 +28,46 @@ extension FailoverDecision {
         return nil
     }
 
+    /// Excludes a server from failover until an operator acts.
     func hold(_ server: RegisteredServer, _ facts: ObservedServer, _ reason: String, cause: RegisteredServer.HoldCause = .other)
         -> Action
     {
         .change(.standing(.held, of: server.name, surplus: undone(at: server, facts), reason: reason, holdCause: cause))
     }
 
-    /// Holds a server for a problem that only a new copy of the data solves.
+    /// Holds a server for a problem that only a re-clone solves.
+    // RENAME holdForCopy=holdForReclone
     func holdForCopy(_ server: RegisteredServer, _ facts: ObservedServer, _ problem: String) -> Action {
         hold(server, facts, "\(problem). \(Remedy(needsCopy: true).hint(at: server.name))")
     }
 
-    /// The transactions that are undone at the server, or were cut from its binary log. It may still have those that it was only allowed to cut, or
-    /// have used their GTIDs again.
-    func undone(at server: RegisteredServer, _ facts: ObservedServer) -> GTIDSet {
+    /// The transactions that were rolled back at the server, or that `servers trim` removed from its binlog.
+    ///
+    /// For a server in the stage `left`, the log only records what `servers trim` was allowed to remove. The trim may not have happened, or
+    /// a later write may have reused a GTID. So a GTID that the server still has does not count, unless the log has it or Kingbus has
+    /// reserved it there.
+    func undone(at server: RegisteredServer, _ facts: ObservedServer) -> GTIDSet {  // RENAME undone=rolledBackGTIDs
         guard server.standing == .left else { return server.surplus }
         let used = facts.executed.union(facts.owned).subtracting(view.log).subtracting(view[server.name].evidence.skipped)
         return server.surplus.subtracting(used)
     }
 
-    /// Proves that no client can miss these transactions, or holds the server.
+    /// The task that proves that no client can miss these errant transactions, because they were never confirmed or change no data. If the
+    /// proof fails, the server is held. Transactions that a rollback itself has committed need no proof.
     ///
     /// - Parameter unprovedReason: see ``SurplusExamination/reasonToKeep(unprovedReason:)``.
-    /// - Returns: nil if it is proved.
-    func prove(_ surplus: GTIDSet, at server: RegisteredServer, unprovedReason: String?) -> Action? {
-        let own = surplus.committed(at: "\(SurplusUndoing.ownSource)")
-        let unproved = surplus.subtracting(own).subtracting(view[server.name].evidence.expendable)
+    /// - Returns: nil if the proof is complete.
+    func prove(_ errant: GTIDSet, at server: RegisteredServer, unprovedReason: String?) -> Action? {  // RENAME prove=proveExpendable
+        let own = errant.committed(at: "\(SurplusUndoing.ownSource)")
+        let unproved = errant.subtracting(own).subtracting(view[server.name].evidence.expendable)
         return unproved.isEmpty ? nil : .perform(.examine(unproved, unprovedReason: unprovedReason), on: server.name)
     }
 
-    /// No server may ever use these GTIDs for other transactions. So the primary commits empty transactions with them.
+    /// The task that commits empty transactions with a server's errant GTIDs at the primary; nil if it cannot run now. Afterwards the GTIDs
+    /// are no longer errant, and no server can use them for other transactions.
     func cover(_ gtids: GTIDSet, of server: RegisteredServer) -> Action? {
-        // After it has got the empty ones, only a replica's binlog could show that it never had the others.
+        // Wait for a replica that has yet to be checked for these GTIDs, if its next poll is due. Now `gtid_executed` can show that it
+        // never got the original transactions. Once it has replicated the empty ones, only its binlog can show that.
         let isCheckDue = view.settings.servers.contains { other in
             other.standing == .member && other.name != server.name && !other.unchecked.intersection(gtids).isEmpty
                 && view[other.name].facts != nil && view[other.name].awaitsAnswer && !view[other.name].hasFailed
@@ -67,10 +76,12 @@ extension FailoverDecision {
         return .perform(.cover(gtids, of: server.name), on: primary.name)
     }
 
-    /// Without a dump, each attempt would leave a session that waits for its ACK.
+    /// Whether the primary can commit empty transactions now. While the cluster does not read its binlog, each attempt would leave a
+    /// session that waits for its ACK.
     var canCover: Bool { view.settings.openPrimary.flatMap { changeable($0.name) }?.isReadOnly == false && view.isPulling }
 
-    /// Whether a former primary may have to become the primary again, with all that it has. The chosen server may fail, too.
+    /// Whether a former primary could still be promoted again with all its transactions. There is no new primary yet, and the chosen server
+    /// may fail, too.
     func mayReturn(_ server: RegisteredServer, _ facts: ObservedServer) -> Bool {
         view.settings.openPrimary == nil && view.required.isSubset(of: facts.executed.union(facts.owned))
             && server.surplus.isSubset(of: view.log) && server.reasonToCheck(facts) == nil
@@ -78,17 +89,19 @@ extension FailoverDecision {
 
     static let writtenToReplica = "a client wrote directly to this replica"
 
-    /// Finds out whether the transactions that only a candidate has change no data. Then it can become the primary, and the cluster pulls them.
+    /// The task that finds out whether a replica's errant transactions change no data. If so, the replica can be promoted, and the cluster
+    /// reads these transactions from it.
     ///
-    /// - Returns: nil if it has none, or if that is known.
-    func examineOwnTransactions(of server: RegisteredServer) -> Action? {
+    /// - Returns: nil if the replica has no errant transactions, or if the result is known.
+    func examineOwnTransactions(of server: RegisteredServer) -> Action? {  // RENAME examineOwnTransactions=examineErrantTransactions
         let record = view[server.name]
         guard server.standing == .member, server.priority > 0, let facts = changeable(server.name), record.isReady,
             record.evidence.reasonToHold == nil
         else { return nil }
         let own = facts.executed.subtracting(view.log).committed(at: facts.serverUUID)
         if facts.isReadOnly { return prove(own, at: server, unprovedReason: Self.writtenToReplica) }
-        // A playbook has made it writable. If it has rows of its own, an operator may have promoted it, so it must not be held for them.
+        // The replica is writable, perhaps only by a playbook. If its errant transactions change rows, an operator may have promoted it, so
+        // it must not be held for them. Unlike the proof above, this task never leads to a hold.
         guard facts.isReplicating, own.intersection(record.evidence.inspected).isSubset(of: record.evidence.harmless),
             case let unknown = own.subtracting(record.evidence.inspected), !unknown.isEmpty
         else { return nil }

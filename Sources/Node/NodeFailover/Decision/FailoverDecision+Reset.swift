@@ -2,13 +2,16 @@ import Common
 import LogFormat
 import MySQLClient
 
-/// The way out if the only server that is left has rolled back transactions, and no primary can cover their GTIDs.
+/// The last resort if the only remaining server is a former primary that has rolled back transactions, and the new primary was lost before
+/// it could commit empty transactions with their GTIDs.
 ///
-/// Its binlog still has these transactions with their rows, so the cluster must not pull from it. An operator can name it with `--force`. It
-/// then catches up, its binlog is reset, and it commits empty transactions with these GTIDs, which the cluster pulls. So each GTID has one meaning.
-/// If the lost primary returns, it has the same empty transactions, or some of them.
+/// The server's binlog still has the original transactions with their rows, so the cluster must not read it. An operator can name the
+/// server with `failover --force --to`. The server then catches up, its binlog is reset, and it commits empty transactions with these
+/// GTIDs, which the cluster reads. So each GTID has the same content everywhere. If the lost primary returns, it has the same empty
+/// transactions, or some of them.
 extension FailoverDecision {
-    /// Whether a server can become the primary only after a reset of its binlog.
+    /// Whether a server can be promoted only after a reset of its binlog: the log lacks its rolled-back GTIDs, no primary can cover them,
+    /// and the server has no other errant transactions.
     package func needsReset(_ server: RegisteredServer) -> Bool {
         guard [.fenced, .undone].contains(server.standing), !server.surplus.isSubset(of: view.log),
             let facts = changeable(server.name), !facts.isOpen, !canCover
@@ -16,14 +19,14 @@ extension FailoverDecision {
         return facts.executed.subtracting(view.log).isSubset(of: server.surplus)
     }
 
-    /// The best server that an operator could name for that; nil if there is none, or another server can become the primary.
+    /// The best server that an operator could name for a reset; nil if there is none, or another server can become the primary.
     package var candidateAfterReset: String? {
         guard candidates(besides: Set([view.settings.openPrimary?.name].compactMap(\.self))).isEmpty else { return nil }
         return ordered(view.settings.servers.filter { needsReset($0) && reasonNotToChoose($0, isNamed: true) == nil }).first
     }
 
-    /// The next step of a reset that has begun; nil if there is none to take now. It comes before all other tasks at that server,
-    /// also during maintenance, because they would take the missing GTIDs for lost transactions.
+    /// The next step of a reset that has begun; nil if there is none now. It comes before all other tasks at that server, even during
+    /// maintenance. GTIDs are missing in the middle of a reset, and other rules would mistake them for lost transactions.
     var continueReset: Action? {
         for server in view.settings.servers where view[server.name].isReady {
             if let kept = server.keptInReset, let facts = changeable(server.name) { return continueReset(at: server, facts, keeping: kept) }
@@ -36,11 +39,13 @@ extension FailoverDecision {
         if evidence.isReset { return .change(.endReset(of: server.name)) }
         let reset = Action.perform(.resetBinlog(from: facts.executed, keeping: kept, emptying: server.surplus), on: server.name)
         let others = facts.executed.subtracting(server.surplus)
-        // It has not begun, or has ended. Any other transaction, as of a FLUSH, needs a proof first.
+        // The server has all GTIDs that it must keep, so the reset has either not begun or has finished. If it has gained another
+        // transaction, such as a FLUSH, the reset is called off, because that transaction needs a proof first.
         if kept.isSubset(of: others) {
             return others == kept ? reset : .change(.standing(.undone, of: server.name, surplus: server.surplus))
         }
-        // It was interrupted, so a FLUSH has got the first GTID again. Or the server has an older copy of the data by now.
+        // GTIDs are missing. If `gtid_purged` is empty, the reset was interrupted before it could set that variable, and a FLUSH may have
+        // reused the first GTID since. Otherwise somebody has restored an older copy of the data.
         if facts.purged.isEmpty, evidence.reasonToHold == nil {
             return prove(others, at: server, unprovedReason: Self.writtenToReplica) ?? reset
         }
@@ -49,11 +54,11 @@ extension FailoverDecision {
 }
 
 extension RegisteredServer {
-    /// Whether an operator has allowed the reset of its binlog. Each change of its standing takes that back.
+    /// Whether an operator has allowed the reset of this server's binlog. Each change of its standing revokes that.
     var isResetAllowed: Bool { standing == .undone && reason == Self.resetMark }
 
-    /// While its binlog is reset: the GTIDs of the transactions whose rows it has. Otherwise nil. They are stored as text in ``reason``, because
-    /// the server itself lacks them for a moment.
+    /// The GTIDs that the server must have again after the reset of its binlog; nil unless a reset is under way. The log stores them as
+    /// text in ``reason``, because the server itself lacks them for a moment.
     var keptInReset: GTIDSet? {
         guard standing == .undone, reason.hasPrefix(Self.resetMark + ":") else { return nil }
         return try? GTIDSet(parsing: String(reason.dropFirst(Self.resetMark.count + 1)))
@@ -63,9 +68,9 @@ extension RegisteredServer {
 }
 
 extension ClusterSettings {
-    /// Notes that an operator has named a server with `--force` that ``FailoverDecision/needsReset(_:)``.
+    /// Records that an operator has used `--force` to name a server that ``FailoverDecision/needsReset(_:)``.
     ///
-    /// - Parameter server: as it was at that check. If it has changed since, nothing is noted.
+    /// - Parameter server: the registration at the time of that check. If it has changed since, nothing is recorded.
     package mutating func allowReset(of server: RegisteredServer) {
         guard failover[server.name] == server else { return }
         _ = setStanding(.undone, of: server.name, surplus: server.surplus, reason: RegisteredServer.resetMark)
@@ -76,8 +81,8 @@ extension ClusterSettings {
         return setStanding(.undone, of: name, surplus: server.surplus, reason: "\(RegisteredServer.resetMark):\(kept)")
     }
 
-    /// The server now has transactions of its own that change no data, as after a FLUSH. The step through `member` notes their GTIDs in
-    /// ``FailoverSettings/undone``.
+    /// Records the end of a reset. The server is a fenced former primary again, whose errant transactions are now empty. It passes through
+    /// the standing `member`, because that step adds their GTIDs to ``FailoverSettings/undone``.
     mutating func endReset(of name: String) -> Bool {
         guard let server = failover[name], server.keptInReset != nil else { return false }
         note(HistoryEvent(.server, "the binlog of \(name) was reset, with empty transactions for \(server.surplus)", subject: name))

@@ -7,47 +7,54 @@ import MySQLWire
 package struct ReplicaSources: Sendable {
     /// The nodes that get new transactions, this one first.
     var serving: [HostPort] = []
-    /// The nodes that are gone or cut off.
+    /// The nodes that are down or partitioned.
     var lost: Set<HostPort> = []
-    /// Each member's address once, those of ``serving`` first; empty if one is not known.
+    /// Each member's address once, with ``serving`` first; empty if an address is not known.
     var all: [HostPort] = []
 
     package init(serving: [HostPort] = [], lost: Set<HostPort> = [], all: [HostPort] = []) {
-        (self.serving, self.lost, self.all) = (serving, lost, all)
+        self.serving = serving
+        self.lost = lost
+        self.all = all
     }
 }
 
-/// Replicas whose node sends nothing. MySQL waits for `replica_net_timeout` several times, and may then choose the same node again.
+/// Keeps each replica connected to a node that works; ``ReplicaRules`` call these functions. If a node fails, MySQL by itself waits for
+/// `replica_net_timeout` several times, and may then choose the same node again. So the leader changes the replica's source.
 extension FailoverDecision {
-    /// The task for a replica that has missed a change of its password; nil if it needs none.
+    /// The task for a replica that has missed a change of the replication password; nil if it needs none.
     func renewLogin(_ server: RegisteredServer, _ facts: ObservedServer) -> Action? {
-        // MySQL stops the receiver after a refused login.
+        // MySQL stops the I/O thread after a refused login.
         guard let channel = facts.channel, channel.user == ClusterSettings.serverUser, !channel.isConnected,
             channel.receiverErrorCode == .accessDenied, !view[server.name].wasRestored
         else { return nil }
         return .perform(.renewLogin, on: server.name)
     }
 
-    /// The task that gives a replica another node; nil if it needs none. A replica that a person has stopped, or has given a source that is not the
-    /// address of a node, stays as it is.
-    func move(_ server: RegisteredServer, _ facts: ObservedServer) -> Action? {
+    /// The task that points a replica at another node; nil if it needs none. A replica stays as it is if an operator has stopped it, or has
+    /// given it a source that is not a node.
+    func move(_ server: RegisteredServer, _ facts: ObservedServer) -> Action? {  // RENAME move=moveToAnotherNode
         guard let channel = facts.channel, channel.usesGTIDs, channel.isApplying, facts.isReadOnly, !channel.isRefused,
             let first = view.sources.serving.first
         else { return nil }
-        // A STOP REPLICA IO_THREAD during a failed attempt looks the same. STOP REPLICA does not, because it stops the applier.
+        // The I/O thread has stopped with a network error, so try the next node. An operator's STOP REPLICA IO_THREAD during a failed
+        // attempt looks the same. A plain STOP REPLICA does not, because it also stops the applier.
         if channel.hasGivenUp, view.sources.all.contains(channel.source) {
             let others = view.sources.serving.drop { $0 != channel.source }.dropFirst()
             return .perform(.receive(from: others.first ?? first), on: server.name)
         }
+        // A stopped I/O thread is started only if an incomplete task of Kingbus may have stopped it.
         guard channel.isReceiving else {
             return view[server.name].isUnmoved ? .perform(.receive(from: first), on: server.name) : nil
         }
         if view.sources.lost.contains(channel.source) { return .perform(.receive(from: first), on: server.name) }
-        // The link between the replica and its node may be broken.
+        // The node works, but the replica has received nothing for a while, although it lacks transactions. The link between them may be
+        // broken.
         guard let place = view.sources.serving.firstIndex(of: channel.source), twin(of: server.name) == nil,
             view[server.name].progress.starvedSeconds >= ServerProgress.stuckSeconds
         else { return nil }
-        // One very large event looks the same while it arrives, and each move begins it again. So a connected replica is moved only once.
+        // One very large event looks the same while it arrives, and each move restarts its transfer. So a connected replica is moved only
+        // once, to the leader.
         let next = channel.isConnected ? first : view.sources.serving[(place + 1) % view.sources.serving.count]
         return next == channel.source ? nil : .perform(.receive(from: next), on: server.name)
     }

@@ -2,22 +2,24 @@ import Common
 import LogFormat
 import MySQLClient
 
-/// Decides what the leader does next with the registered servers. It is a value without IO or a clock.
+/// Decides what the leader does next with the registered MySQL servers: a failover, a switchover, a rejoin, or a repair of their settings.
+/// It is a value without IO or a clock. ``Failover`` builds a ``View`` from the cluster log and the last polls, carries out one action, and
+/// decides again.
 ///
 ///     switch FailoverDecision(view).next {
-///     case .change(let change): …        // one entry of the log
-///     case .perform(let task, let on): … // at one server
+///     case .change(let change): …        // one entry of the cluster log
+///     case .perform(let task, let on): … // SQL statements at one server
 ///     case .wait, .idle: …
 ///     }
 ///
-/// The first rule that applies gives the action. ``ClusterRules`` come first, and then ``StepRules``, which lead to the rules for each
-/// ``ServerRecord/State``.
+/// The first rule that applies gives the action; see ``RuleList``. ``ClusterRules`` come first, and then ``StepRules``, which lead to the
+/// rules for each ``ServerRecord/State``.
 ///
-/// Everything that must survive a change of the leader is in ``FailoverSettings``. So a new leader gets the same answer, and repeats at most one
-/// task at each server.
+/// Everything that must survive a leader change is in ``FailoverSettings``, which is part of the cluster log. So a new leader makes the
+/// same decision, and repeats at most one task at each server.
 package struct FailoverDecision {
     enum Action: Hashable, Sendable {
-        /// There is nothing to do.
+        /// There is nothing to do. For its meaning as the result of a rule, see ``RuleList``.
         case idle
         /// The text completes "waiting for …".
         case wait(for: String)
@@ -26,7 +28,7 @@ package struct FailoverDecision {
     }
 
     let view: View
-    /// Nil unless the caller asks which rules apply.
+    /// Nil unless the caller wants to know which rules apply.
     let trace: RuleTrace?
 
     package init(_ view: View) { self.init(view, trace: nil) }
@@ -39,13 +41,13 @@ package struct FailoverDecision {
     var next: Action { ClusterRules(decision: self).action ?? wanted }
 
     /// What ``next`` would be without maintenance of the cluster.
-    var wanted: Action {
+    var wanted: Action {  // RENAME wanted=nextWithoutMaintenance
         guard let primary = view.settings.primary else { return .wait(for: "a registered server") }
         return StepRules(decision: self, primary: primary).action ?? .idle
     }
 
-    /// The current facts of a server, unless another server responds at its address, or it is not Kingbus's to manage. Maintenance does not hide
-    /// them: Kingbus must still see that a server accepts writes.
+    /// The current facts of a server. Nil if it has no current response, or if Kingbus must not manage it, for example because another
+    /// server responds at its address. Maintenance does not hide the facts: Kingbus must still see that a server is writable.
     func observed(_ name: String) -> ObservedServer? {
         view[name].facts.flatMap { view.settings[name]?.reasonToLeaveAlone($0) == nil ? $0 : nil }
     }
@@ -55,9 +57,10 @@ package struct FailoverDecision {
 
     static let anyCandidate = "a server that can be promoted"
 
-    /// Whether a primary is needed, and this node knows no server that can become it.
+    /// Whether a new primary is needed, and this node knows no server that can be promoted. Another node may reach such a server, and
+    /// should then become the leader.
     var lacksCandidate: Bool {
-        // A server that has not answered since its last task is no reason to look for another leader.
+        // A server that only has not been polled since its last task is no reason for a leader change.
         guard view.servers.values.allSatisfy({ !$0.awaitsAnswer || $0.isBackingOff }) else { return false }
         guard view.settings.openPrimary != nil else { return view.settings.primary != nil && candidates(besides: []).isEmpty }
         return view.isPrimaryOverdue && reasonNotToReplace == nil && automaticCandidates.isEmpty
@@ -71,9 +74,11 @@ package struct FailoverDecision {
     /// Nil if no task is under way for the server.
     func waitForTask(of name: String) -> Action? { view[name].task.map { .wait(for: "\(name) to \($0.goal)") } }
 
-    // MARK: - The present primary
+    // MARK: - Replacing the primary
 
-    func replace(because cause: PrimaryStep.Cause, hasCrashed: Bool = false) -> Action? {
+    /// The first step of a failover; nil if the primary must not be replaced, or if there is no candidate. The limits of automatic failover
+    /// do not apply if an operator has requested the change.
+    func replace(because cause: PrimaryStep.Cause, hasCrashed: Bool = false) -> Action? {  // RENAME replace=replacePrimary
         let isPossible =
             cause == .request
             ? obstacleToOpening(nil) == nil && !candidates(besides: primaryName).isEmpty
@@ -81,7 +86,8 @@ package struct FailoverDecision {
         return isPossible ? .change(.close(cause, lossRisk: view.lossRisk, answeredAt: view.answeredAt, hasCrashed: hasCrashed)) : nil
     }
 
-    /// Why only a person may replace the primary; nil if Kingbus may do it. This does not depend on whether another server can take its place.
+    /// Why only an operator may replace the primary; nil if automatic failover is allowed. This does not depend on whether there is a
+    /// candidate.
     package var reasonNotToReplace: String? {
         if !view.settings.isAutomatic { return "automatic failover is disabled" }
         if let maintenance = view.settings.maintenanceOfPrimary(at: view.now) { return "\(maintenance.subject) is in maintenance" }
@@ -92,18 +98,19 @@ package struct FailoverDecision {
         return reasonOfLoss
     }
 
-    /// Why only `failover --force` may replace the primary while it does not answer; nil if no commit can be lost.
+    /// Why only `failover --force` may replace the primary while it is unreachable; nil if no commit can be lost.
     package var reasonOfLoss: String? {
         view.lossRisk.map { "commits that it confirmed to clients could be lost (\($0)), so an operator must decide" }
     }
 
-    /// The server of the present step, as a set.
+    /// The name in ``PrimaryStep/server``, as a set that callers can exclude from the candidates. It is empty if no server is registered.
     package var primaryName: Set<String> { Set([view.settings.primary?.server].compactMap(\.self)) }
 
     // MARK: - Only one server accepts writes
 
-    /// The replicas that accept writes, and may be taken for the primary. Former primaries are not among them: their commits wait, and Kingbus
-    /// closes them. Nor is a server with the priority 0 that still replicates, such as one for reports with tables of its own.
+    /// The writable replicas, which clients could use as a second primary. Two kinds of servers are left out:
+    /// - A former primary, because its commits block without an ACK, and Kingbus fences it.
+    /// - A server with priority 0 that still replicates, such as a reporting server with its own tables.
     func writableServers(besides excluded: Set<String>) -> [String] {
         view.settings.servers.filter { server in
             guard !excluded.contains(server.name), [.member, .held].contains(server.standing),
@@ -114,7 +121,8 @@ package struct FailoverDecision {
         .map(\.name)
     }
 
-    /// Whether clients may use a writable replica as their primary. Then it is not for Kingbus to end their writes.
+    /// Whether an operator seems to have promoted a replica manually: it is writable, and has stopped replicating or has errant
+    /// transactions that may change data. Clients may use it as their primary, so Kingbus must not make it read-only.
     package func isPromotedByHand(_ name: String) -> Bool {
         guard let facts = observed(name), !facts.isReadOnly else { return false }
         return !facts.isReplicating || !facts.executed.subtracting(view.log).isSubset(of: view[name].evidence.harmless)
@@ -125,19 +133,21 @@ package struct FailoverDecision {
     /// The writable replicas that have commits which the cluster does not have.
     var serversWithClients: [String] { writableServers(besides: []).filter { observed($0)?.executed.isSubset(of: view.log) != true } }
 
-    /// Why a server could not be opened after the primary is closed, as a clause; nil if nothing outside it prevents that. Every way to close a
-    /// primary asks this first.
+    /// Why a server could not be made writable after a failover or switchover, as a clause; nil if no other server prevents that. The
+    /// obstacle is another writable server that Kingbus must not make read-only. Callers check this before Kingbus stops acknowledging the
+    /// primary, because the cluster would otherwise be left without a primary.
     ///
-    /// - Parameter name: nil for any server.
-    package func obstacleToOpening(_ name: String?) -> String? {
+    /// - Parameter name: the server to promote; nil for any server.
+    package func obstacleToOpening(_ name: String?) -> String? {  // RENAME obstacleToOpening=obstacleToPromotion
         writableServers(besides: primaryName).first { $0 != name && staysWritable($0) }.map { "\($0) is writable" }
     }
 
-    /// What must happen before a server is opened; nil if no other one accepts writes.
-    func closeOthers(besides name: String) -> Action? {
-        // Going back only restores what was there seconds ago, unless clients have moved to the other server since.
-        let isBack = name == wayBack && serversWithClients.allSatisfy { $0 == name }
-        guard let other = writableServers(besides: [name]).first(where: { !isBack || !staysWritable($0) }) else { return nil }
+    /// The next step that must precede making a server writable; nil if no other replica is writable. This prevents two primaries.
+    func closeOthers(besides name: String) -> Action? {  // RENAME closeOthers=makeOthersReadOnly
+        // A switchover that reverts to the former primary only restores the state of a few seconds ago. So it does not wait for a server
+        // that stays writable, unless clients have committed on another server.
+        let isReverting = name == wayBack && serversWithClients.allSatisfy { $0 == name }
+        guard let other = writableServers(besides: [name]).first(where: { !isReverting || !staysWritable($0) }) else { return nil }
         guard staysWritable(other) || view[other].isBackingOff else {
             return waitForTask(of: other) ?? .perform(.makeReadOnly, on: other)
         }

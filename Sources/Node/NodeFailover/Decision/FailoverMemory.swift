@@ -3,23 +3,27 @@ import LogFormat
 import MySQLClient
 import NIOCore
 
-/// What a leader remembers from one decision to the next. It can be lost: the next leader begins with an empty one. A proof that is lost with it
-/// makes a server wait for a person.
+/// What a leader remembers from one failover decision to the next, apart from the cluster log: running tasks, their results, and timers.
+/// ``Failover`` records each decision and task here, and gets the view for the next decision.
+///
+/// Losing this memory is safe, and each new leader begins with an empty one. At worst a proof about errant transactions is lost, and a
+/// server is held until an operator acts.
 struct FailoverMemory: Sendable {
-    /// The pause between two attempts to enable events. The primary's answers show them only every five seconds.
+    /// The pause between two attempts to enable events. The primary's responses show them only every five seconds.
     private static let eventsBackoff = TimeAmount.seconds(10)
 
-    /// When this node began to lead. Earlier answers do not count, because they may be older than its log.
+    /// When this node began to lead. Earlier responses do not count, because they may be older than its log.
     private var beganAt: NIODeadline?
     private var step: PrimaryStep?
     private var stepSeenAt = NIODeadline.uptimeNanoseconds(0)
-    /// Whether the primary was read-only for a planned change at the last decision.
+    /// Whether the primary was read-only for a switchover at the last decision.
     private var wasLeaving = false
-    /// When this leader closed the primary in a planned change; nil if the last change was another one, or a person has redirected it.
-    private var plannedAt: NIODeadline?
+    /// When this leader stopped acknowledging the primary in a switchover; nil if the last change was a failover, or if an operator has
+    /// named another target since. Only while it is set can the switchover revert.
+    private var switchoverAt: NIODeadline?
     private var bypassProgress = BypassProgress()
-    /// See ``FailoverDecision/View/leavingWait``.
-    private var leavingWait = ""
+    /// See ``FailoverDecision/View/switchoverWait``.
+    private var switchoverWait = ""
     private var eventsRetryTime = NIODeadline.uptimeNanoseconds(0)
     private var servers: [String: ServerMemory] = [:]
 
@@ -28,7 +32,7 @@ struct FailoverMemory: Sendable {
         set { servers[name] = newValue }
     }
 
-    /// The leader's view.
+    /// The view for the leader's next decision: the observation, this memory, and what the hooks wait for.
     ///
     /// - Parameter ownStep: the last step that this leader has written.
     mutating func view(of seen: FailoverObservation, ownStep: PrimaryStep?, hooks: inout HookSchedule, at now: NIODeadline)
@@ -43,22 +47,23 @@ struct FailoverMemory: Sendable {
 
     /// Adds what is remembered to a view.
     ///
-    /// - Parameter answers: the answers from which the view's facts come.
-    mutating func complete(_ view: inout FailoverDecision.View, with answers: [String: ServerMonitor.Answer], at now: NIODeadline) {
+    /// - Parameter responses: the responses from which the view's facts come.
+    // RENAME complete=fillIn
+    mutating func complete(_ view: inout FailoverDecision.View, with responses: [String: ServerMonitor.Answer], at now: NIODeadline) {
         guard let step = view.settings.primary else { return }
         if self.step != step { begin(step, at: now) }
         let beganAt = beganAt ?? now
         self.beganAt = beganAt
         for name in Set(servers.keys).union(view.servers.keys) {
             self[name].follow(view.settings[name]?.standing, isInMaintenance: view.maintenance(of: name) != nil, at: now)
-            self[name].complete(&view[name], with: answers[name], notBefore: beganAt, at: now)
+            self[name].complete(&view[name], with: responses[name], notBefore: beganAt, at: now)
         }
         wasLeaving = step.step == .leaving && view[step.server].facts?.isSuperReadOnly == true
-        view.plannedAge = plannedAt.map { Double((now - $0).nanoseconds) / 1e9 }
+        view.plannedAge = switchoverAt.map { Double((now - $0).nanoseconds) / 1e9 }
         view.stepAge = Double((now - stepSeenAt).nanoseconds) / 1e9
         view.areEventsBackingOff = eventsRetryTime > now
-        view.leavingWait = leavingWait
-        bypassProgress.take(view, answers, at: now)
+        view.leavingWait = switchoverWait
+        bypassProgress.take(view, responses, at: now)
         view.bypassProgress = bypassProgress
     }
 
@@ -66,35 +71,39 @@ struct FailoverMemory: Sendable {
         let hasNewTarget = new.target != step?.target
         if new.epoch != step?.epoch {
             for name in servers.keys { self[name].beginEpoch() }
-            // It may have crashed since its last answer. If it counted as fenced, its binary log could neither be cut nor serve as a proof.
+            // Ignore the former primary's last response, because the server may have crashed since. An old response would get it recorded
+            // as fenced. Its binlog could then neither be trimmed nor serve as a proof that its last commits were unconfirmed.
             self[new.former].changedAt = now
-            plannedAt = wasLeaving && new.cause == .request ? now : nil
+            switchoverAt = wasLeaving && new.cause == .request ? now : nil
         } else if new.step == .leaving || new.step != .open && hasNewTarget {
-            plannedAt = nil
+            switchoverAt = nil
         }
-        // A person may want a candidate again that has failed.
+        // An operator may name a candidate at which a task has failed, and it then gets another try.
         if hasNewTarget { self[new.target].hasFailed = false }
-        (step, stepSeenAt, leavingWait) = (new, now, "")
+        step = new
+        stepSeenAt = now
+        switchoverWait = ""
     }
 
-    /// Notes the action of a decision.
-    mutating func decided(_ action: FailoverDecision.Action) {
+    /// Records what a switchover waits for, so that the history can give the cause if it times out. Two kinds of action are no such cause:
+    /// making the primary writable again, which is part of the abort, and waiting for the primary's next response.
+    mutating func decided(_ action: FailoverDecision.Action) {  // RENAME decided=recordDecision
         guard let step, step.step == .leaving, action != .perform(.open, on: step.server), self[step.server].task != .open,
             case let reason = action.waitsFor, !reason.isEmpty, reason != step.server
         else { return }
-        leavingWait = reason
+        switchoverWait = reason
     }
 
     /// See ``ServerMemory/goal(required:)``.
     mutating func goal(of name: String, required: GTIDSet) -> GTIDSet { self[name].goal(required: required) }
 
-    /// Notes that a task has begun.
+    /// Records that a task has begun.
     ///
     /// - Parameter name: the server for which it is done; see ``ServerTask/owner(at:)``.
-    mutating func began(_ task: ServerTask, for name: String) { self[name].began(task) }
+    mutating func began(_ task: ServerTask, for name: String) { self[name].began(task) }  // RENAME began=recordTaskStart
 
-    /// Notes that the task for a server has ended.
-    mutating func ended(for name: String, with outcome: ServerTask.Outcome, at now: NIODeadline) {
+    /// Records that the task for a server has ended.
+    mutating func ended(for name: String, with outcome: ServerTask.Outcome, at now: NIODeadline) {  // RENAME ended=recordTaskEnd
         if case .enableEvents = self[name].task, outcome.failure?.isOutdated != true { eventsRetryTime = now + Self.eventsBackoff }
         self[name].ended(with: outcome, isChosen: step?.server == name && step?.step == .chosen, at: now)
     }

@@ -2,16 +2,17 @@ import Common
 import LogFormat
 import MySQLClient
 
-/// All that one node sees at one moment. It is the only source of a ``FailoverDecision/View``, in the product and in the simulation.
+/// Everything that one node sees at one moment: its copy of the cluster log, its polls of the servers, and the other nodes' reports about
+/// the primary. It is the only source of a ``FailoverDecision/View``, in the product and in the simulation.
 ///
 /// No property has a default, so that the simulation cannot leave out a new one.
 struct FailoverObservation {
-    /// The node's dump from the primary.
+    /// The binlog dump with which this node replicates from the primary.
     struct Dump {
-        /// Whether it runs, and the cluster has space to store what it brings.
-        var isPulling: Bool
-        /// Whether it was ended from the primary's side, and no other one has begun.
-        var isCut: Bool
+        /// Whether the dump runs, and the cluster has disk space for its transactions.
+        var isPulling: Bool  // RENAME isPulling=isReading
+        /// Whether the primary's side has ended the dump, and no new dump has begun.
+        var isCut: Bool  // RENAME isCut=isBroken
         /// The time since its last transaction, in seconds.
         var quietSeconds: Double
     }
@@ -23,10 +24,10 @@ struct FailoverObservation {
     var purged: GTIDSet
     /// The responses of the last seconds, by the server's name. They must be read before the log. Otherwise a transaction that arrives in
     /// between would look errant.
-    var answers: [String: ServerMonitor.Answer]
+    var answers: [String: ServerMonitor.Answer]  // RENAME answers=responses
     /// The last response of each server, however old.
-    var lastAnswers: [String: ServerMonitor.Answer]
-    /// See the properties of ``ServerRecord``.
+    var lastAnswers: [String: ServerMonitor.Answer]  // RENAME lastAnswers=lastResponses
+    /// See ``ServerRecord/formerReaders``, ``ServerRecord/refusesLogin`` and ``ServerRecord/isRequested``.
     var formerReaders: [String: [DirectReader]]
     var refusingLogins: Set<String>
     var requested: Set<String>
@@ -49,21 +50,22 @@ extension FailoverDecision.View {
         address = seen.address
         now = seen.now
         isPulling = seen.dump.isPulling
-        for (name, answer) in seen.answers {
-            self[name].facts = answer.facts
-            self[name].progress = answer.progress
+        for (name, response) in seen.answers {
+            self[name].facts = response.facts
+            self[name].progress = response.progress
         }
-        for (name, answer) in seen.lastAnswers { self[name].serverID = answer.facts.serverID }
+        for (name, response) in seen.lastAnswers { self[name].serverID = response.facts.serverID }
         for (name, readers) in seen.formerReaders { self[name].formerReaders = readers }
         for name in seen.refusingLogins { self[name].refusesLogin = true }
         for name in seen.requested { self[name].isRequested = true }
         guard let step = settings.primary else { return }
-        if let primary = settings[step.server] { takeSigns(of: primary, from: seen) }
+        if let primary = settings[step.server] { setPrimaryHealth(of: primary, from: seen) }
+        // A bypass marker counts only if it comes from the registered server, and not from another server at its address.
         let marks = seen.lastAnswers.compactMap { settings[$0]?.serverUUID == $1.facts.serverUUID ? $1.facts.bypass : nil }
         take(marks: marks)
     }
 
-    private mutating func takeSigns(of primary: RegisteredServer, from seen: FailoverObservation) {
+    private mutating func setPrimaryHealth(of primary: RegisteredServer, from seen: FailoverObservation) {
         isDumpCut = seen.dump.isCut
         drainSeconds = seen.isPortClosed ? seen.dump.quietSeconds : nil
         isBarred = seen.settings.upstream.barsForLoss(primary.serverUUID)

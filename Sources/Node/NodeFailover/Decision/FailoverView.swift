@@ -4,19 +4,20 @@ import MySQLClient
 import NodeUpstream
 
 extension FailoverDecision {
-    /// What the leader knows. It is made from a ``FailoverObservation``.
+    /// The input of a ``FailoverDecision``: what a node knows about the cluster log, the registered servers and the primary at one moment.
+    /// It is made from a ``FailoverObservation``. At the leader, ``FailoverMemory`` adds the running tasks and the timers.
     package struct View: Sendable {
         // MARK: - The log
 
         package var settings: FailoverSettings { didSet { updateStates() } }
-        /// Every committed transaction.
+        /// Every transaction that is committed in the cluster log.
         package var log: GTIDSet
-        /// The transactions that the next primary must have. This leaves out transactions that the cluster never got, and those whose loss a person
-        /// has accepted.
+        /// The transactions that the next primary must have. This leaves out transactions that the cluster never got, and transactions
+        /// whose loss an operator has accepted.
         package var required: GTIDSet
         /// The transactions that the nodes can no longer serve.
         var purged = GTIDSet()
-        /// The bypasses that have not ended, the newest last; see ``take(marks:)``.
+        /// The bypasses that have not ended, the newest last; see ``setBypasses(marks:)``.
         package var bypasses: [BypassRecord] = []
         /// The ids of the bypasses that a leader has recorded.
         var recordedBypasses: Set<UInt64> = []
@@ -33,24 +34,26 @@ extension FailoverDecision {
 
         // MARK: - The primary, and the dump from it
 
-        /// Whether a majority of the voters gets no answer from the primary, and no voter that can be reached gets one.
-        package var isPrimarySilent = false
-        /// The time since the primary's last sign of life to any voter, in seconds.
+        /// Whether a quorum of the voters gets no response from the primary, and no reachable voter gets one.
+        package var isPrimarySilent = false  // RENAME isPrimarySilent=isPrimaryUnreachable
+        /// The time since any voter last had contact with the primary, in seconds.
         var primaryQuietSeconds = Double.infinity
-        /// Whether the primary's machine has refused the connections of a majority of the voters for ``FailoverPolicy/crashMilliseconds``, and
-        /// no voter that can be reached gets an answer.
+        /// Whether the primary's host has refused the connections of a quorum of the voters for ``FailoverPolicy/crashMilliseconds``, and
+        /// no reachable voter gets a response.
         var isPrimaryRefusing = false
-        /// Why a failover could lose confirmed commits; nil if it cannot. The source is the primary's last response to any node, which may be old.
+        /// Why a failover could lose confirmed commits; nil if it cannot. The source is the primary's last response to any node, which may
+        /// be old.
         package var lossRisk: String?
-        /// The time of that answer, in seconds since 1970 by the primary's clock.
-        package var answeredAt: UInt64?
-        /// Whether the cluster pulls from the primary at the moment, and has space to store what it gets.
-        package var isPulling = false
-        /// Whether this leader's dump was ended from the primary's side, and no other one has begun.
-        var isDumpCut = false
-        /// The time since the dump's last transaction, in seconds, if the primary's port is closed for this node; otherwise nil.
+        /// The time of the primary's last response, in seconds since 1970 by the primary's clock.
+        package var answeredAt: UInt64?  // RENAME answeredAt=respondedAt
+        /// Whether the cluster reads the primary's binlog at the moment, and has disk space for it.
+        package var isPulling = false  // RENAME isPulling=isReadingBinlog
+        /// Whether the primary's side has ended this leader's binlog dump, and no new dump has begun.
+        var isDumpCut = false  // RENAME isDumpCut=isDumpBroken
+        /// The time since the dump's last transaction, in seconds; nil unless the primary's port is closed for this node. A primary that
+        /// shuts down closes its port first, while its clients still commit.
         var drainSeconds: Double?
-        /// Whether the cluster refuses to pull from the primary, because the primary had lost transactions that it had committed itself.
+        /// Whether the cluster refuses to replicate from the primary, because the primary had lost its own transactions.
         package var isBarred = false
         var bypassProgress = BypassProgress()
         /// Whether Kingbus has tried to enable scheduled events just now.
@@ -62,10 +65,11 @@ extension FailoverDecision {
         var isOwnStep = false
         /// For how long this node has known the current step, in seconds.
         var stepAge = 0.0
-        /// The time since this leader closed the primary in a planned change, in seconds; nil if the last change was another one.
-        var plannedAge: Double?
-        /// What a planned change has last waited for; empty if that is not known.
-        var leavingWait = ""
+        /// The time since this leader stopped acknowledging the primary in a switchover, in seconds; nil if the last change was not such a
+        /// switchover.
+        var plannedAge: Double?  // RENAME plannedAge=switchoverAge
+        /// What a switchover has last waited for; empty if that is not known.
+        var leavingWait = ""  // RENAME leavingWait=switchoverWait
         /// Whether the hook has yet to allow the next step; see ``HookSchedule``.
         var waitsForHook = false
         /// See ``ProxyDrain/isAwaited(at:)``.
@@ -99,9 +103,11 @@ extension FailoverDecision {
 }
 
 extension FailoverDecision.View {
-    /// Whether the primary has been silent for as long as the settings demand. A silent one has been so for the shortest time that they allow.
+    /// Whether the primary has been unreachable for the time of `--detect-after`. ``isPrimaryUnreachable`` already implies the shortest
+    /// time that this setting allows.
     ///
-    /// A server that shuts down reports its waiting commits as done. So it keeps its ACKs for as long as its dump brings transactions.
+    /// A primary that shuts down has a closed port, and confirms its blocked commits if it loses the dump. So it is not overdue while its
+    /// dump still delivers transactions: Kingbus must keep storing and acknowledging them.
     package var isPrimaryOverdue: Bool {
         let seconds = settings.policy.detectSeconds
         guard isDumpCut || drainSeconds ?? .infinity >= Double(seconds) else { return false }

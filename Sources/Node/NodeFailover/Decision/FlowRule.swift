@@ -3,13 +3,14 @@ import MySQLClient
 import NIOCore
 import NodeUpstream
 
-/// Decides how fast the writers may commit, so that a candidate stays within ``FailoverPolicy/targetLagSeconds``. It is a value without IO or a
-/// clock.
+/// Decides how fast the primary's writers may commit, so that a failover candidate can catch up within ``FailoverPolicy/targetLagSeconds``.
+/// The leader's ``FlowControl`` enforces the limit by delaying semi-sync ACKs. It is a value without IO or a clock.
 ///
 ///     rule.update(decision, switchingTo: nil, delay: upstream.status.ackDelay(at: now), at: now)
 ///     upstream.limitCommits(to: rule.limit)
 ///
-/// The writers get a multiple of what the candidate applies. So its catch-up time settles at half of the target, and it is never idle:
+/// The limit is a multiple of the rate at which the best candidate applies transactions. So the candidate's catch-up time settles at half
+/// of the target, and its applier is never idle:
 ///
 ///     catch-up time / target    below 1/4    1/4    1/2    1 and more
 ///     multiple                  no limit     2      1      1/2
@@ -22,9 +23,10 @@ import NodeUpstream
 struct FlowRule {
     private typealias Reason = MissedTarget.Reason
 
-    /// A candidate that begins far behind, such as a new clone, must not stop the writers for hours.
+    /// The lowest multiple. A candidate with a large lag, such as a new clone, must not stop the writers for hours.
     private static let minShare: Double = 0.5
-    /// The target of a switchover settles at this catch-up time. Without any backlog it would show no rate, and the limit would end.
+    /// The target of a switchover settles at this catch-up time. Without any backlog, its apply rate could not be measured,
+    /// and the limit would end.
     private static let switchoverSeconds: Double = 0.4
     /// Each new attempt makes a few sessions wait for a moment, so attempts must be rare.
     private static let pauseAfterPileUp: TimeAmount = .seconds(60)
@@ -47,54 +49,65 @@ struct FlowRule {
     ///   - delay: the mean delay of the last ACKs.
     mutating func update(_ decision: FailoverDecision, switchingTo wanted: String?, delay: TimeAmount, at now: NIODeadline) {
         let view = decision.view
-        (limit, closelyPolled) = (nil, [])
-        // The hook before-change may take seconds, in which the backlog would grow again.
+        limit = nil
+        closelyPolled = []
+        // Keep throttling for the target after the switchover has begun. Its hook `before-change` may take seconds, in which the backlog
+        // would grow again.
         let leaving = view.settings.primary.flatMap { $0.step == .leaving ? $0.target : nil }
         guard decision.canThrottle, let primary = view.settings.openPrimary?.name,
             let target = view.settings.policy.targetLagSeconds.map({ Double($0) })
-        else { return (excess, sessionsBefore) = (ExcessPeriod(), nil) }
+        else {
+            excess = ExcessPeriod()
+            sessionsBefore = nil
+            return
+        }
         let successor = (leaving ?? wanted).flatMap { decision.switchoverTarget(named: $0.isEmpty ? nil : $0) }
         let candidates = successor.map { [$0] } ?? decision.automaticCandidates.filter { view[$0].state == .replica }
         guard let best = candidates.min(by: { view[$0].progress.catchUp.backlog < view[$1].progress.catchUp.backlog }) else {
             return excess = ExcessPeriod()
         }
-        let (progress, catchUp) = (view[best].progress, view[best].progress.catchUp)
-        let (seconds, isApplying) = (catchUp.seconds ?? (catchUp.isAtLimit ? .infinity : 0), view[best].facts?.channel?.isApplying == true)
+        let progress = view[best].progress
+        let catchUp = progress.catchUp
+        let seconds = catchUp.seconds ?? (catchUp.isAtLimit ? .infinity : 0)
+        let isApplying = view[best].facts?.channel?.isApplying == true
         if let known = catchUp.seconds { period.record(best, needing: known, of: target, delay: delay, at: now) }
         let isThrottling = delay > .zero || period.isActive(at: now)
         let sessions = view[primary].progress.sessions
-        watch(sessions, isThrottling: isThrottling, isDelaying: delay > .zero, at: now)
+        pauseIfPiledUp(sessions, isThrottling: isThrottling, isDelaying: delay > .zero, at: now)
 
-        let floor = candidates.map { view[$0].progress.usualRate.protectedCommitsPerSecond }.max() ?? 0
-        // Writes just below the apply rate keep the backlog as it is, so a switchover would wait forever.
-        let isGain = catchUp.isOverloaded || successor != nil && catchUp.writesExceed(share: Self.minShare)
+        let usualRate = candidates.map { view[$0].progress.usualRate.protectedCommitsPerSecond }.max() ?? 0
+        // A switchover needs throttling even without an overload. Writes just below the apply rate keep the backlog as it is, so the
+        // switchover would wait forever.
+        let wouldHelp = catchUp.isOverloaded || successor != nil && catchUp.writesExceed(share: Self.minShare)
+        // Why the writers must not be throttled now; nil if they may be.
         let obstacle: Reason? =
             if now < pausedUntil {
                 .pileUp
             } else if isThrottling {
-                // Throttled writers cannot show how much they would write.
+                // Throttled writers cannot show how much they would write, so the checks below apply only before throttling begins.
                 nil
-            } else if !isGain {
+            } else if !wouldHelp {
                 .noGain
             } else {
-                catchUp.writeRate.lasting.commits <= floor ? .usualTraffic : nil
+                catchUp.writeRate.lasting.commits <= usualRate ? .usualTraffic : nil
             }
         // Slower writers help only a replica that works at its limit.
         let rate = isApplying ? catchUp.fullRate : nil
         let allowed = rate.map { $0 * max(Self.minShare, (successor == nil ? target / 2 : Self.switchoverSeconds) / seconds) }
+        // Poll more often before the limit is needed, so that the rates are known by then.
         if successor != nil || seconds >= target / 8 {
             closelyPolled = Set(candidates.filter { view[$0].progress.catchUp.backlog <= 2 * catchUp.backlog })
             if obstacle == nil { closelyPolled.insert(primary) }
         }
         if let allowed, obstacle == nil, sessions != nil, successor != nil || seconds >= target / 4 {
-            limit = ACKPacer.Limit(workPerSecond: allowed, minCommitsPerSecond: floor, expiry: catchUp.advancedAt + CatchUp.stallTime)
+            limit = ACKPacer.Limit(workPerSecond: allowed, minCommitsPerSecond: usualRate, expiry: catchUp.advancedAt + CatchUp.stallTime)
         }
         guard successor == nil, isApplying else { return excess = ExcessPeriod() }
-        let reason = obstacle ?? limit.map { $0.workPerSecond < floor ? .usualTraffic : .overload }
+        let reason = obstacle ?? limit.map { $0.workPerSecond < usualRate ? .usualTraffic : .overload }
         excess.record(best, progress, target: target, reason: reason, isThrottling: isThrottling, at: now)
     }
 
-    private mutating func watch(_ sessions: SessionCounts?, isThrottling: Bool, isDelaying: Bool, at now: NIODeadline) {
+    private mutating func pauseIfPiledUp(_ sessions: SessionCounts?, isThrottling: Bool, isDelaying: Bool, at now: NIODeadline) {
         guard isThrottling, let before = sessionsBefore else { return sessionsBefore = sessions }
         if isDelaying, sessions?.hasPiledUp(since: before) == true { pausedUntil = now + Self.pauseAfterPileUp }
     }

@@ -3,37 +3,42 @@ import LogFormat
 import MySQLClient
 import NodeUpstream
 
-/// Decides whether load balancers should send clients to a registered server. A node uses its own log and the server's last answer, so this also
-/// works without a leader. If its log is old, it does not know of a later primary, so it must see at the servers that there is none.
+/// Decides whether load balancers should send writes or reads to a registered server. Each function returns the reason against that, as a
+/// clause, or nil if the server can be used.
+///
+/// A node uses its own copy of the log and its own polls, so the checks also work without a leader. If the node is partitioned, its log may
+/// be old, and may not show a later failover. The node then has to see in its polls that no other server has become the primary.
 package struct HealthCheck: Sendable {
     var settings: FailoverSettings
-    /// Every committed transaction.
+    /// Every transaction that is committed in the cluster log.
     var log: GTIDSet
-    /// The server's last answer; nil if it does not answer this node.
-    var answer: ServerMonitor.Answer?
+    /// The server's last response; nil if it does not respond to this node.
+    var answer: ServerMonitor.Answer?  // RENAME answer=response
     /// Seconds since 1970.
     var now: UInt64
-    /// The time since the log last had all that a majority had, in seconds.
+    /// The time since this node's log last had everything that a quorum had, in seconds.
     var logAgeSeconds = 0.0
-    /// The last answers of all servers that answer this node.
+    /// The last responses of all servers that respond to this node.
     var allFacts: [String: ObservedServer] = [:]
 
-    package init(settings: FailoverSettings, log: GTIDSet, answer: ServerMonitor.Answer? = nil, now: UInt64 = 0) {
+    // RENAME answer:=response:
+    package init(settings: FailoverSettings, log: GTIDSet, answer response: ServerMonitor.Answer? = nil, now: UInt64 = 0) {
         self.now = now
         self.settings = settings
         self.log = log
-        self.answer = answer
+        self.answer = response
     }
 
-    /// - Parameter isWritableForOthers: whether another node has just seen the primary accept writes. Perhaps only this node's network is broken.
+    /// - Parameter isWritableForOthers: whether another node has just seen the primary accept writes. Perhaps only this node's network is
+    ///   broken.
     package func reasonNotToWrite(to name: String, isWritableForOthers: @autoclosure () -> Bool = false) -> String? {
         guard let server = settings[name] else { return Self.unknown }
         guard settings.openPrimary?.name == name else { return "it is not the primary" }
         guard logAgeSeconds < Double(settings.policy.detectSeconds) || isPrimaryUnrivalled else {
             return "this node is cut off from the cluster, and another server may be the primary by now"
         }
-        guard let answer else { return isWritableForOthers() ? nil : "it does not respond" }
-        return server.reasonNotToWrite(answer)
+        guard let latest = answer else { return isWritableForOthers() ? nil : "it does not respond" }
+        return server.reasonNotToWrite(latest)
     }
 
     /// - Parameter maxLag: in seconds; nil for any.
@@ -42,31 +47,33 @@ package struct HealthCheck: Sendable {
         guard settings.openPrimary?.name != name else { return "it is the primary" }
         guard settings.maintenance(of: name, at: now) == nil else { return "it is in maintenance" }
         if let reason = server.reasonToSuspect(answer?.facts) { return reason }
-        // Its tables may have rows that no other server has. A replica with a filter is held, too, and its clients may rely on it.
+        // A former primary or a held server may have rows that no other server has. The exception is a replica that is held for its
+        // replication filter, because its clients may rely on that filter.
         guard server.standing == .member || server.standing == .held && answer?.facts.filters.isEmpty == false else {
             return server.standing == .held
                 ? "it is held until an operator acts" : "it is a former primary and has not rejoined as a replica yet"
         }
-        guard let answer else { return "it does not respond" }
-        return server.reasonToLeaveAlone(answer.facts) ?? server.reasonToCheck(answer.facts) ?? reasonInReplication(answer)
-            ?? maxLag.flatMap { reasonInLag(answer, maxLag: $0) }
+        guard let latest = answer else { return "it does not respond" }
+        return server.reasonToLeaveAlone(latest.facts) ?? server.reasonToCheck(latest.facts) ?? reasonInReplication(latest)
+            ?? maxLag.flatMap { reasonInLag(latest, maxLag: $0) }
     }
 
-    private func reasonInReplication(_ answer: ServerMonitor.Answer) -> String? {
-        let facts = answer.facts
+    private func reasonInReplication(_ response: ServerMonitor.Answer) -> String? {
+        let facts = response.facts
         guard !facts.isOffline else { return "it has offline_mode=ON" }
         guard facts.isReadOnly else { return "it is writable" }
         guard facts.executed.committed(at: facts.serverUUID).isSubset(of: log) else {
             return "it has errant transactions"
         }
         guard facts.channel?.isApplying == true else { return "its replication SQL thread is not running" }
-        return answer.progress.gap.isEmpty ? nil : "it has skipped transactions"
+        return response.progress.gap.isEmpty ? nil : "it has skipped transactions"
     }
 
-    private func reasonInLag(_ answer: ServerMonitor.Answer, maxLag: UInt64) -> String? {
+    private func reasonInLag(_ response: ServerMonitor.Answer, maxLag: UInt64) -> String? {
         guard !settings.isAhead(of: log, allFacts) else { return "its lag is unknown because the primary commits without the cluster" }
-        guard let lag = answer.progress.lagSeconds(of: answer.facts, behind: log) else { return "its lag is unknown" }
+        guard let lag = response.progress.lagSeconds(of: response.facts, behind: log) else { return "its lag is unknown" }
         guard lag <= maxLag else { return "it lags by \(lag) s" }
+        // Lag is measured against this node's log. If that log is old, the result counts only if the primary has committed nothing since.
         guard logAgeSeconds >= max(LogMoment.currentSeconds, Double(maxLag)) else { return nil }
         let isLogComplete = isPrimaryUnrivalled && settings.openPrimary.flatMap { allFacts[$0.name] }?.executed.isSubset(of: log) == true
         return isLogComplete ? nil : "its lag is unknown because this node is cut off from the cluster"
@@ -88,7 +95,7 @@ package struct HealthCheck: Sendable {
 extension FailoverSettings {
     /// Whether clients may have seen commits that the log lacks, as in a bypass. Lag is measured against the log, so it is not known then.
     ///
-    /// - Parameter allFacts: the last answers of the servers that answer, by name.
+    /// - Parameter allFacts: the last responses of the servers that respond, by name.
     package func isAhead(of log: GTIDSet, _ allFacts: [String: ObservedServer]) -> Bool {
         let ended = Set(bypasses.filter { $0.step == .ended }.map(\.id))
         let isBypassed =
@@ -100,10 +107,10 @@ extension FailoverSettings {
 
 extension RegisteredServer {
     /// Why clients cannot commit there, if it is the primary; nil if they can.
-    func reasonNotToWrite(_ answer: ServerMonitor.Answer) -> String? {
-        guard answer.facts.serverUUID == serverUUID else { return reasonToLeaveAlone(answer.facts) }
-        if answer.facts.isReadOnly { return "it is read-only" }
-        if isOpenedUnduly(answer.facts) { return reasonToSuspect(answer.facts) }
-        return answer.facts.isOffline ? "it has offline_mode=ON" : answer.progress.reasonForWaiting
+    func reasonNotToWrite(_ response: ServerMonitor.Answer) -> String? {
+        guard response.facts.serverUUID == serverUUID else { return reasonToLeaveAlone(response.facts) }
+        if response.facts.isReadOnly { return "it is read-only" }
+        if isOpenedUnduly(response.facts) { return reasonToSuspect(response.facts) }
+        return response.facts.isOffline ? "it has offline_mode=ON" : response.progress.reasonForWaiting
     }
 }

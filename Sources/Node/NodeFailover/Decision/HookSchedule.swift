@@ -1,23 +1,30 @@
 import LogFormat
 import NIOCore
 
-/// Decides for which events a leader runs its hook, and when a change of the primary waits for it. It is a value without IO or a clock.
+/// Decides for which history events the leader runs the operator's `--failover-hook`, and when a failover or switchover waits for it. It is
+/// a value without IO or a clock; ``HookRunner`` runs the program.
 ///
-///     schedule.complete(&view, settings, at: .now())  // before each decision
-///     schedule.wanted                                 // the calls that should be under way
-///     schedule.ended(call, failure: nil, at: .now())
-///     schedule.record(in: &settings, at: now)         // one entry of the log, if it returns true
+///     schedule.update(&view, settings, at: .now())  // before each decision
+///     schedule.wanted                               // the calls that should be running
+///     schedule.recordEnd(call, failure: nil, at: .now())
+///     schedule.record(in: &settings, at: now)       // one entry of the log, if it returns true
 ///
-/// A change waits for `before-change` and `closed`. A planned change first waits for all earlier calls, while the primary still works. `closed` begins
-/// at once, so that no earlier call delays a failover. A `promoted` of an earlier epoch is ended before that, because it would send clients to the
-/// closed server. The other events follow each other in the order of the history. The log has the end of each, so the next leader repeats only those that have not ended.
+/// A primary change waits for two calls:
 ///
-/// A required `closed` that fails in an automatic failover has not ended: it stays due in the log, and this leader or the next one repeats it.
+/// - `before-change` precedes a switchover, and can cancel it. It starts after all earlier calls have ended, while the primary still works.
+/// - `closed` starts as soon as Kingbus has stopped acknowledging the primary, so that no earlier call delays a failover. A `promoted` call
+///   of an earlier epoch is stopped first, because it would send clients to the former primary.
+///
+/// The other calls run one at a time, in the order of the history. The log records the end of each call, so the next leader repeats only
+/// the calls that have not ended.
+///
+/// If the hook is required, and `closed` fails in an automatic failover, the call does not count as ended. It stays due in the log, and
+/// this leader or the next one repeats it.
 struct HookSchedule: Sendable {
     /// The call that the current step waits for.
     private struct Gate {
         var call: HookCall
-        /// Whether it may begin. A later event must not end it again.
+        /// Whether the call may start. Once true, it stays true, so that a later event cannot stop the call.
         var isDue = true
         var endedAt: NIODeadline?
         var failure: String?
@@ -34,39 +41,43 @@ struct HookSchedule: Sendable {
 
     private let hasHook: Bool
     private let isRequired: Bool
-    /// The epoch in which a person has allowed the change to go on although the required call fails.
+    /// The epoch in which an operator has allowed the change to go on although the required call fails.
     var waivedEpoch: UInt64?
     private var gate: Gate?
-    /// The calls after which no step waits, the oldest first.
+    /// The calls for which no step waits, the oldest first.
     private var queue: [HookCall] = []
     /// The calls that have ended, by the numbers of their events, with their failures. They are kept until the log has them.
     private var ends: [UInt64: String?] = [:]
 
-    init(for hook: FailoverHook?) { (hasHook, isRequired) = (hook != nil, hook?.isRequired == true) }
+    init(for hook: FailoverHook?) {
+        hasHook = hook != nil
+        isRequired = hook?.isRequired == true
+    }
 
     var wanted: [HookCall] {
         guard let gate, gate.isDue, gate.endedAt == nil, gate.repeatsAt == nil else { return Array(queue.prefix(1)) }
         return [gate.call] + queue.prefix(1)
     }
 
-    /// Takes note of new events, and tells the decision whether to wait.
+    /// Queues the calls for new events, and sets in the view whether the decision must wait for the hook.
     ///
     /// - Parameter settings: not older than those of the view.
+    // RENAME complete=update
     mutating func complete(_ view: inout FailoverDecision.View, _ settings: ClusterSettings, at now: NIODeadline) {
         guard hasHook else { return }
-        takeEvents(settings)
+        queueNewEvents(settings)
         updateGate(view, settings, at: now)
         if let step = view.settings.primary { updateRequirement(step, at: now) }
         if queue.isEmpty { gate?.isDue = true }
         guard let gate else { return }
         view.waitsForHook = gate.endedAt == nil || gate.isCancelling
         view.hookFailure = gate.mustSucceed ? gate.failure : nil
-        // The time that a planned change may take begins after its hook.
+        // A switchover's timeout begins only after its hook has ended.
         guard gate.call.name == HookCall.beforeChange else { return }
         view.stepAge = min(view.stepAge, Double((now - (gate.endedAt ?? now)).nanoseconds) / 1e9)
     }
 
-    private mutating func takeEvents(_ settings: ClusterSettings) {
+    private mutating func queueNewEvents(_ settings: ClusterSettings) {
         let due = settings.history.awaitingHook
         ends = ends.filter { number, _ in due.contains { $0.number == number } }
         let new = due.filter { event in !ends.keys.contains(event.number) && !queue.contains { $0.number == event.number } }
@@ -75,7 +86,7 @@ struct HookSchedule: Sendable {
     }
 
     private mutating func updateGate(_ view: FailoverDecision.View, _ settings: ClusterSettings, at now: NIODeadline) {
-        // A planned change that another leader began is given up.
+        // No call is awaited without a primary change, or in a switchover that another leader began, because that one is aborted.
         guard let step = view.settings.primary, step.step != .open, step.step != .leaving || view.isOwnStep else { return gate = nil }
         let name = step.step == .leaving ? HookCall.beforeChange : HistoryEvent.Kind.closed.rawValue
         guard gate?.call.name != name || gate?.call.epoch != step.epoch else { return }
@@ -90,10 +101,13 @@ struct HookSchedule: Sendable {
                         .closed, "Kingbus no longer acknowledges commits from \(step.former): \(step.cause.text)", subject: step.former,
                         from: step.former, to: step.target, cause: step.cause)
             }
+        // An earlier leader may have run this call already.
         let hasEnded = event.kind == .closed && event.hook != .due
         gate = Gate(call: HookCall(name, for: event, in: settings), isDue: step.step != .leaving, endedAt: hasEnded ? now : nil)
     }
 
+    /// Decides whether the awaited call must succeed. A failed call is repeated after its pause, or counts as ended if an operator has
+    /// waived it.
     private mutating func updateRequirement(_ step: PrimaryStep, at now: NIODeadline) {
         let mustSucceed = isRequired && step.step != .leaving && step.cause.isAutomatic && waivedEpoch != step.epoch
         gate?.mustSucceed = mustSucceed
@@ -102,8 +116,10 @@ struct HookSchedule: Sendable {
         if now >= repeatsAt { gate?.repeatsAt = nil }
     }
 
+    /// Records that a call has ended.
+    ///
     /// - Parameter failure: completes "the hook …"; nil if it has succeeded.
-    mutating func ended(_ call: HookCall, failure: String?, at now: NIODeadline) {
+    mutating func ended(_ call: HookCall, failure: String?, at now: NIODeadline) {  // RENAME ended=recordEnd
         if gate?.call == call, gate?.mustSucceed == true, failure != nil {
             return gate = Gate(call: call, failure: failure, mustSucceed: true, repeatsAt: now + Self.repeatPause)
         }
@@ -112,12 +128,12 @@ struct HookSchedule: Sendable {
         if let number = call.number { ends[number] = .some(failure) }
     }
 
-    /// Why the planned change is to be given up; nil if it is not.
+    /// Why the hook has canceled the switchover; nil if it has not.
     var cancellation: String? {
         gate.flatMap { $0.isCancelling ? $0.failure : nil }.map { "the hook '\(HookCall.beforeChange)' canceled the switchover: it \($0)" }
     }
 
-    /// Notes the ends of calls, and gives up a change that the hook has cancelled.
+    /// Writes the ends of calls into the settings, and aborts a switchover that the hook has canceled.
     ///
     /// - Parameter now: seconds since 1970.
     /// - Returns: whether anything was changed.
@@ -125,7 +141,8 @@ struct HookSchedule: Sendable {
         var isChanged = false
         let step = settings.failover.primary
         for event in settings.history.awaitingHook {
-            // Such a hook may power off a server, which may be the primary again by now.
+            // Drop a `closed` or `promoted` call that a later step has overtaken. Such a hook may power off a server, which may be the
+            // primary again by now.
             let isLate =
                 [.closed, .promoted].contains(event.kind) && event.epoch != step?.epoch
                 || event.kind == .closed && settings.failover.openPrimary != nil

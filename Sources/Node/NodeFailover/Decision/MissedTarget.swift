@@ -1,6 +1,7 @@
 import NIOCore
 
-/// Even the best candidate needs longer to catch up than the target lag.
+/// The leader's report that even the best failover candidate needs longer to catch up than `--target-lag` allows. ``FlowRule`` produces it,
+/// and the nodes show it to the operator.
 package struct MissedTarget: Codable, Hashable, Sendable {
     /// Why flow control does not prevent that.
     package enum Reason: String, Codable, Hashable, Sendable {
@@ -20,7 +21,8 @@ package struct MissedTarget: Codable, Hashable, Sendable {
     package var seconds: UInt64
 }
 
-/// For how long the best candidate has exceeded the target lag, whether commits are delayed or not. It is a value without a clock.
+/// Tracks for how long the best candidate has exceeded the target lag, whether commits are delayed or not. ``FlowRule`` updates it after
+/// each poll. It is a value without a clock.
 struct ExcessPeriod {
     private var since: NIODeadline?
     private var reason: MissedTarget.Reason = .noGain
@@ -29,17 +31,19 @@ struct ExcessPeriod {
 
     /// - Parameters:
     ///   - target: the target lag, in seconds.
-    ///   - reason: nil keeps the last one, as in a short stall.
+    ///   - reason: nil keeps the last reason, as in a short stall.
     mutating func record(
         _ server: String, _ progress: ServerProgress, target: Double, reason: MissedTarget.Reason?, isThrottling: Bool, at now: NIODeadline
     ) {
         let age = progress.catchUp.age.inSeconds
-        // A server that is stalled for so long has an alert of its own.
+        // Without an estimate of the catch-up time, the age of the backlog can begin a period, and a period that has begun continues. A
+        // long stall ends the period, because it has its own alert.
         guard progress.catchUp.seconds ?? (since == nil ? age : .infinity) > target,
             progress.stalledSeconds < 2 * ServerProgress.stuckSeconds
         else { return self = ExcessPeriod() }
         let first = since ?? now
-        (since, self.reason) = (first, reason ?? self.reason)
+        since = first
+        self.reason = reason ?? self.reason
         let isCertain = age > target || progress.reliableCatchUpSeconds(isThrottled: isThrottling) != nil
         report = isCertain ? MissedTarget(server: server, reason: self.reason, seconds: UInt64((now - first).inSeconds)) : nil
     }

@@ -2,23 +2,26 @@ import Common
 import LogFormat
 import MySQLClient
 
-/// The rules for a primary that responds, while no change is under way.
+/// The rules for the current primary while it responds and no failover or switchover is under way. ``StepRules`` call them.
+///
+/// A primary is read-only after its promotion and after each restart. These rules replace or repair it if it has lost data, and otherwise
+/// make it writable. Afterwards they restore the settings that somebody has changed.
 struct PrimaryRules: ServerRuleList {
     static let rules: [Rule<Self>] = [
         Rule("let the primary's last task end") { $0.record.isReady ? nil : .idle },
         Rule("replace a primary whose GTIDs were reset", \.replaceAfterReset),
-        Rule("make a suspect primary read-only", \.closeSuspect),
+        Rule("make a suspect primary read-only", \.makeSuspectReadOnly),
         Rule("replace a suspect primary", \.replaceSuspect),
         Rule("replace a primary that has lost transactions", \.replaceAfterLoss),
         Rule("recover the primary's lost transactions", \.recoverLoss),
         Rule("stop replication at the primary", \.stopReplication),
-        Rule("trust the primary again", \.trust),
-        Rule("tend the primary of a bypass", \.tendBypassed),
-        Rule("make the primary writable", \.open),
+        Rule("unbar the primary", \.unbar),
+        Rule("reconcile the primary of a bypass", \.reconcileBypassed),
+        Rule("make the primary writable", \.makeWritable),
         Rule("let a restored setting take effect") { $0.record.wasRestored ? .idle : nil },
-        Rule("restore semi-synchronous replication", \.restoreWaiting),
-        Rule("restore the primary's saved settings", \.restoreStart),
-        Rule("remove the primary's mark of a bypass", \.removeMark),
+        Rule("restore semi-sync", \.restoreSemiSync),
+        Rule("restore the primary's saved settings", \.restoreStartupSettings),
+        Rule("remove the primary's bypass marker", \.removeMark),
         Rule("reset the primary's old channel", \.resetChannel),
     ]
 
@@ -26,20 +29,24 @@ struct PrimaryRules: ServerRuleList {
     let server: RegisteredServer
     let facts: ObservedServer
 
-    /// Whether Kingbus has not made it writable yet, or it has restarted.
-    private var isClosed: Bool { facts.isYetToBeOpened }
-    private var hasLostTransactions: Bool { isClosed && !view.required.isSubset(of: facts.executed) }
+    /// Whether Kingbus has not made the server writable since its promotion or its last restart. This is false if an operator has made it
+    /// read-only afterwards.
+    private var isNotYetWritable: Bool { facts.isYetToBeOpened }
+    private var hasLostTransactions: Bool { isNotYetWritable && !view.required.isSubset(of: facts.executed) }
+    /// Whether the cluster log has all committed transactions of the server's binlog.
     private var isStored: Bool { facts.isStored(in: view.log) }
 
     /// Somebody has run RESET BINARY LOGS AND GTIDS. The server now gives the GTIDs of old transactions to new ones.
     private var replaceAfterReset: Action? { record.progress.forgotten.isEmpty ? nil : decision.replace(because: .loss) ?? .idle }
 
-    /// The primary has crashed without syncs, so it may lack rows, and a playbook has switched `read_only` off.
-    private var closeSuspect: Action? { server.isOpenedUnduly(facts) ? perform(.makeReadOnly) : nil }
+    /// The primary ran with non-durable settings and may have crashed, so it may lack rows. A playbook has switched `read_only` off
+    /// nevertheless.
+    private var makeSuspectReadOnly: Action? { server.isOpenedUnduly(facts) ? perform(.makeReadOnly) : nil }
 
-    /// The primary has restarted after a run without syncs. It stays read-only until the leader knows whether that run has crashed.
+    /// The primary has restarted after running with non-durable settings. It stays read-only until the leader knows whether it had crashed.
+    /// If it had, it is suspect, and another server takes over if possible.
     private var replaceSuspect: Action? {
-        guard isClosed, server.mayLackRows(facts) else { return nil }
+        guard isNotYetWritable, server.mayLackRows(facts) else { return nil }
         guard server.durability == .suspect else { return .idle }
         return decision.replace(because: .loss) ?? decision.reconcileReplicas()
             ?? .wait(for: "an operator to replace or accept \(name), which may be missing rows")
@@ -49,53 +56,56 @@ struct PrimaryRules: ServerRuleList {
     /// become the primary at once.
     private var replaceAfterLoss: Action? { hasLostTransactions ? decision.replace(because: .loss) : nil }
 
-    /// The same, but no other server can take its place. So the primary gets the transactions back from the cluster.
+    /// The primary has lost transactions in a crash, and no failover is possible. So the primary replicates the lost transactions back from
+    /// the cluster.
     private var recoverLoss: Action? {
         guard hasLostTransactions else { return nil }
-        // It would wait for an ACK after the first of them.
+        // With semi-sync enabled, the applier would block at the first of these transactions, waiting for an ACK. The fence disables
+        // semi-sync.
         if facts.waitsForACK { return perform(.fence) }
         let lost = decision.lostTransactions(of: server, facts)
         if facts.canGetBack(lost) { return perform(.replicate(recovering: lost)) }
         return decision.reconcileReplicas() ?? .wait(for: "an operator to promote another server: \(name) has lost transactions")
     }
 
-    /// After a restart, the primary may begin as a replica.
+    /// After a restart, the primary may have started its old replication channel.
     private var stopReplication: Action? { facts.isReplicating ? perform(.endReplication) : nil }
 
-    /// The cluster has refused the primary for lost transactions, and the primary has them again. If it has accepted writes that Kingbus had
-    /// not allowed, it may have used the lost GTIDs for other transactions. Then it stays refused.
-    private var trust: Action? {
+    /// The cluster has barred the primary as its upstream because it had lost transactions, and the primary has them again. It stays barred
+    /// if it is writable without semi-sync: clients may then have committed other transactions under the lost GTIDs.
+    private var unbar: Action? {
         guard view.isBarred, facts.isReadOnly || facts.waitsForACK else { return nil }
         guard view.required.isSubset(of: facts.executed), facts.executed.isSubset(of: view.log) else { return nil }
         return .change(.trust(serverUUID: facts.serverUUID))
     }
 
-    private var tendBypassed: Action? {
+    private var reconcileBypassed: Action? {
         view.bypasses.isEmpty ? nil : BypassedPrimaryRules(decision: decision, server: server, facts: facts).action ?? .idle
     }
 
-    /// The log names a new primary, or the primary has restarted. Its earlier transactions must be in the log before clients read them.
-    private var open: Action? {
-        guard isClosed else { return nil }
+    /// The server has just been promoted, or has restarted. The log must have all its earlier transactions before clients read them.
+    private var makeWritable: Action? {
+        guard isNotYetWritable else { return nil }
         guard isStored else { return .wait(for: "the last transactions of \(name)") }
         return decision.closeOthers(besides: name) ?? perform(.open)
     }
 
-    /// Somebody has switched semi-synchronous replication off, or has weakened it. Without a dump, commits would then wait for an ACK that
-    /// nobody sends. With a backlog, they would wait until all of it is stored.
-    private var restoreWaiting: Action? {
+    /// Somebody has disabled semi-sync, or has weakened its settings. Kingbus restores them only while it reads the binlog, because commits
+    /// would otherwise wait for an ACK that nobody sends. It enables semi-sync only after the log has caught up, because commits would
+    /// otherwise block until the whole backlog is stored.
+    private var restoreSemiSync: Action? {
         guard view.isPulling else { return nil }
         let isDue = facts.waitsForACK ? !facts.wrongSemiSyncSettings.isEmpty : isStored
         return isDue ? perform(.restoreWaiting) : nil
     }
 
     /// Somebody has run RESET PERSIST. After a crash and a failover, the server would start as a second writable primary.
-    private var restoreStart: Action? { facts.startsClosed ? nil : perform(.restorePrimary) }
+    private var restoreStartupSettings: Action? { facts.startsClosed ? nil : perform(.restorePrimary) }
 
-    /// A bypass has ended, commits wait again, and the log has all earlier ones.
+    /// A bypass has ended. Its marker is removed once commits wait for an ACK again, and the log has all earlier commits.
     private var removeMark: Action? { facts.waitsWithoutLimit && isStored ? decision.removeMark(at: name, facts) : nil }
 
-    /// The primary was a replica, and still shows its position there. Tools such as gh-ost take it for a broken replica.
+    /// The primary was a replica, and still shows its position there. Tools such as gh-ost mistake it for a broken replica.
     private var resetChannel: Action? {
         facts.channel?.hasPosition == true && facts.grants?.has("RELOAD") == true && !facts.hasLock ? perform(.resetChannel) : nil
     }

@@ -1,24 +1,25 @@
 import Common
 
-/// What the members of the cluster have seen of the primary. The leader does not rely on its own connection alone.
+/// What all nodes have seen of the primary, from their reports to each other. The failover decision uses this instead of the leader's own
+/// connection alone, so that one broken link causes no failover.
 package protocol PrimaryWitnesses: Sendable {
-    /// Whether a majority of the voters gets no sign of life from a server, and no voter that could lead gets one.
-    func isSilent(_ server: String) -> Bool
+    /// Whether a quorum of the voters has no contact with a server, and no voter that could become the leader has any.
+    func isSilent(_ server: String) -> Bool  // RENAME isSilent=isUnreachable
 
-    /// Whether a server's machine refuses the connections of a majority of the voters, and no voter that can be reached gets a sign of life.
+    /// Whether a server's host refuses the connections of a quorum of the voters, and no reachable voter has contact with the server.
     func isRefusing(_ server: String) -> Bool
 
-    /// The time since a server's last sign of life to any voter, in seconds.
+    /// The time since any voter last had contact with a server, in seconds.
     func quietSeconds(of server: String) -> Double
 
     /// Which nodes can serve replicas.
     var sources: ReplicaSources { get }
 
-    /// Why the cluster may lack commits that the primary has reported; nil if its last answer to any member shows no reason.
+    /// Why the cluster may lack commits that the primary has confirmed; nil if its last response to any member shows no reason.
     ///
     /// - Parameter log: every committed transaction.
     func lossRisk(about primary: String, log: GTIDSet) -> String?
 
-    /// The time of that answer, in seconds since 1970 by the primary's clock; nil if there is none.
-    func timeOfLastAnswer(of primary: String) -> UInt64?
+    /// The time of the primary's last response, in seconds since 1970 by the primary's clock; nil if there is none.
+    func timeOfLastAnswer(of primary: String) -> UInt64?  // RENAME timeOfLastAnswer=timeOfLastResponse
 }

@@ -2,20 +2,23 @@ import Common
 import LogFormat
 import MySQLClient
 
-/// The rules that make the chosen server the primary. ``PrimaryRules`` then make it writable.
+/// The rules that prepare the chosen server of a failover or switchover, and then name it as the primary in the log. ``ChoiceRules`` call
+/// them while that server responds and can be promoted. ``PrimaryRules`` make it writable afterwards.
+///
+/// The server must be free of blocking locks, have all required transactions, and stop replicating. No other replica may be writable.
 struct PromotionRules: ServerRuleList {
     static let rules: [Rule<Self>] = [
         Rule("wait for the chosen server's task") { $0.decision.waitForTask(of: $0.name) },
         Rule("avoid a backup at the chosen server", \.avoidBackup),
-        Rule("kill the sessions that block the chosen server", \.endLocks),
+        Rule("kill the sessions that block the chosen server", \.killLockHolders),
         Rule("wait for a lock at the chosen server", \.waitForLock),
         Rule("let the chosen server catch up", \.catchUp),
         Rule("make the other servers read-only") { $0.decision.closeOthers(besides: $0.name) },
         Rule("make the chosen server read-only", \.makeReadOnly),
-        Rule("stop replication at the chosen server", \.endReplication),
-        Rule("switch semi-synchronous replication off at the chosen server", \.endWaiting),
+        Rule("stop replication at the chosen server", \.stopReplication),
+        Rule("disable semi-sync at the chosen server", \.disableSemiSync),
         Rule("wait for the hook closed", \.waitForHook),
-        Rule("note that the reset of a binlog begins", \.beginReset),
+        Rule("record that the reset of a binlog begins", \.beginReset),
         Rule("name the chosen server as the primary") { .change(.open($0.name)) },
     ]
 
@@ -26,12 +29,16 @@ struct PromotionRules: ServerRuleList {
     /// The other candidates that have not failed, the best one first.
     let others: [String]
 
-    /// A switchover ends no session at its target. It goes back to the former primary instead.
-    private var canGoBack: Bool { view.plannedAge ?? .infinity < FailoverDecision.returnTimeout }
-    /// A lock can also keep a replica that a playbook has made writable from becoming read-only.
-    private var mayEndLocks: Bool { !decision.isPromotedByHand(name) && !canGoBack && !record.wasRestored }
+    /// Whether this is a switchover that can still revert to the former primary.
+    private var canRevert: Bool { view.plannedAge ?? .infinity < FailoverDecision.returnTimeout }
+    /// Whether Kingbus may kill sessions that block the server. A switchover kills none, and reverts instead. A manually promoted server
+    /// keeps its clients, but a replica that a playbook has only made writable does not: a lock can keep it from becoming read-only. After
+    /// each attempt there is a pause.
+    private var mayKillSessions: Bool { !decision.isPromotedByHand(name) && !canRevert && !record.wasRestored }
 
-    /// The other candidates to which it is worth changing. A full server may have caught up sooner, but would not end the outage.
+    /// The other candidates that are worth changing to. A server that the application could not use, for example at `max_connections`, may
+    /// have caught up sooner, but would not end the outage. Such a server counts only if the chosen server is unusable, too, or lags far
+    /// behind.
     private var alternatives: [String] {
         guard decision.reasonForNoClients(at: name) == nil, decision.isNear(name) else { return others }
         return others.filter { decision.reasonForNoClients(at: $0) == nil }
@@ -39,22 +46,25 @@ struct PromotionRules: ServerRuleList {
 
     /// The primary fails during the nightly backup of its replica, and another replica can take over at once.
     private var avoidBackup: Action? {
-        guard facts.hasLock, mayEndLocks, name != primary.target else { return nil }
+        guard facts.hasLock, mayKillSessions, name != primary.target else { return nil }
         return alternatives.first { decision.hasEverything($0) && decision.changeable($0)?.hasLock == false }.map { .change(.choose($0)) }
     }
 
-    /// A backup or a report blocks the only server that can take over. Writers would wait until it ends.
-    private var endLocks: Action? {
+    /// A backup or a report blocks the chosen server, and writers would wait until it ends. Kingbus kills the blocking sessions if a global
+    /// read lock or a backup lock has lasted for some seconds. It also kills them if the applier runs but is stalled, and no alternative
+    /// has caught up.
+    private var killLockHolders: Action? {
         let isLocked = facts.hasLock && record.progress.lockSeconds >= FailoverDecision.blockedSeconds
         let isStalled =
             decision.isStalled(name) && facts.channel?.isApplying == true && !alternatives.contains(where: decision.hasEverything)
-        return mayEndLocks && (isLocked || isStalled) ? perform(.endLocks) : nil
+        return mayKillSessions && (isLocked || isStalled) ? perform(.endLocks) : nil
     }
 
-    /// A backup has begun just now. A switchover goes back if the lock lasts, and a failover kills its holder then.
+    /// A backup has just taken its lock, and may release it at once. If the lock lasts, a switchover reverts to the former primary, and a
+    /// failover kills the holder. A failover waits here only after the server has caught up.
     private var waitForLock: Action? {
-        let isInSwitchover = facts.isLocked && facts.isReadOnly && canGoBack && name != decision.wayBack
-        guard isInSwitchover || facts.hasLock && mayEndLocks && decision.hasEverything(name) else { return nil }
+        let isInSwitchover = facts.isLocked && facts.isReadOnly && canRevert && name != decision.wayBack
+        guard isInSwitchover || facts.hasLock && mayKillSessions && decision.hasEverything(name) else { return nil }
         return .wait(for: "the \(facts.isLocked ? "global read lock" : "backup lock") on \(name) to be released")
     }
 
@@ -63,28 +73,33 @@ struct PromotionRules: ServerRuleList {
         return CatchUpRules(decision: decision, server: server, facts: facts, others: others, alternatives: alternatives).action
     }
 
-    /// If performance_schema hides a backup lock, only the failure of STOP REPLICA shows it. No other candidate is left if this is tried again.
-    private var endReplication: Action? {
+    /// If performance_schema hides a backup lock, only the failure of STOP REPLICA shows the lock. A server with a failed task stays chosen
+    /// only if no other candidate is left. So the next attempt may kill the clients.
+    private var stopReplication: Action? {
         guard facts.isReplicating else { return nil }
-        let isBlocked = mayEndLocks && record.hasFailed && view.stepAge >= Double(FailoverDecision.blockedSeconds)
+        let isBlocked = mayKillSessions && record.hasFailed && view.stepAge >= Double(FailoverDecision.blockedSeconds)
         return perform(isBlocked ? .endBackupAndReplication : .endReplication)
     }
 
-    /// A playbook has switched `read_only` off. Clients would write there before its commits wait for an ACK. An adopted server keeps its clients.
+    /// A playbook has switched `read_only` off. Clients would write there before its commits wait for an ACK. An adopted server, which an
+    /// operator has promoted manually, keeps its clients.
     private var makeReadOnly: Action? {
         let isAdopted = name == primary.target && decision.isPromotedByHand(name)
         return facts.isReadOnly || isAdopted ? nil : perform(.makeReadOnly)
     }
 
-    /// Somebody has switched it on at this replica. As the primary, it would look as if an operator had made it read-only, and stay so.
-    private var endWaiting: Action? {
+    /// Somebody has enabled semi-sync at this replica. A read-only primary with semi-sync enabled looks as if an operator had made it
+    /// read-only, so Kingbus would never make it writable after the promotion.
+    private var disableSemiSync: Action? {
         guard facts.isReadOnly, !facts.isYetToBeOpened, server.standing == .member else { return nil }
         guard record.wasRestored else { return perform(.restoreReplica) }
-        // The last task may have been another one. If this one has no effect, an operator must open the server.
+        // The optional task that has just ended may have been a different one, so wait and try again. If disabling semi-sync has no effect
+        // for too long, the server is promoted anyway, and an operator must make it writable.
         return view.stepAge < FailoverDecision.returnTimeout ? .wait(for: "\(name) to stop waiting for ACKs") : nil
     }
 
-    /// The last other server was lost before it could cover the GTIDs that this one has rolled back, and an operator has named this one.
+    /// This server has rolled back transactions, and the last primary was lost before it could commit empty transactions with their GTIDs.
+    /// An operator has named this server with `--force`, so its binlog is reset; see ``FailoverDecision/needsReset(_:)``.
     private var beginReset: Action? {
         decision.needsReset(server) ? .change(.beginReset(of: name, keeping: facts.executed.subtracting(server.surplus))) : nil
     }
@@ -98,17 +113,18 @@ struct PromotionRules: ServerRuleList {
     }
 }
 
-/// The rules for a chosen server that lacks transactions of the log. It may need a long time to get them, or never get them.
+/// The rules for a chosen server that lacks transactions of the log. ``PromotionRules`` call them. The server may need a long time to catch
+/// up, or never do so. These rules remove what blocks its replication, or choose a faster candidate.
 struct CatchUpRules: ServerRuleList {
     static let rules: [Rule<Self>] = [
-        Rule("end the chosen server's wait for ACKs", \.endWaiting),
+        Rule("stop the chosen server's wait for ACKs", \.disableSemiSync),
         Rule("fetch the chosen server's relay log again", \.refetchRelayLog),
         Rule("choose a server that catches up sooner", \.chooseFaster),
         Rule("connect the chosen server to the leader", \.connect),
         Rule("wait for the chosen server to catch up") { .wait(for: "\($0.name) to catch up") },
     ]
 
-    /// After this time the server is connected to this node, in seconds.
+    /// If the server still lacks transactions after this time, it is pointed at the leader, in seconds.
     private static let receivingTimeout = 1.0
 
     let decision: FailoverDecision
@@ -116,31 +132,34 @@ struct CatchUpRules: ServerRuleList {
     let facts: ObservedServer
     /// See ``PromotionRules/others``.
     let others: [String]
-    /// Those of them that the application could use, unless the chosen server is unusable too, or lags.
+    /// The ``others`` that the application could use. If the chosen server is unusable, too, or lags far behind, these are all of the
+    /// ``others``.
     let alternatives: [String]
 
     private var channel: ReplicationChannel { facts.channel ?? ReplicationChannel() }
-    /// The best other candidate that has everything.
-    private var complete: String? { alternatives.first(where: decision.hasEverything) }
+    /// The best other candidate that has all required transactions.
+    private var caughtUp: String? { alternatives.first(where: decision.hasEverything) }
 
-    /// Somebody has switched semi-synchronous replication on at this replica. Its applier then waits for ACKs that nobody sends.
-    private var endWaiting: Action? { facts.waitsForACK ? perform(.fence) : nil }
+    /// Somebody has enabled semi-sync at this replica. Its applier then waits for ACKs that nobody sends. The fence ends that wait.
+    private var disableSemiSync: Action? { facts.waitsForACK ? perform(.fence) : nil }
 
-    /// A power cut has hit the primary and this replica, and has torn the relay log.
-    private var refetchRelayLog: Action? { complete == nil ? decision.refetchRelayLog(at: name, facts) : nil }
+    /// A power failure has hit the primary and this replica, and has corrupted the relay log. It is repaired now only if no other candidate
+    /// has caught up.
+    private var refetchRelayLog: Action? { caughtUp == nil ? decision.refetchRelayLog(at: name, facts) : nil }
 
-    /// Another candidate has caught up meanwhile. If this applier has an error or waits for a lock, even one that lacks transactions is
-    /// better: it may only need another source, or a start.
+    /// The chosen server has not caught up in time, and another candidate has. If the chosen server's applier has stopped with an error or
+    /// waits for a global read lock, even a candidate that still lacks transactions is better. That candidate may only need another source,
+    /// or START REPLICA.
     private var chooseFaster: Action? {
         guard view.stepAge >= ChoiceRules.timeout else { return nil }
-        if let complete { return .change(.choose(complete)) }
+        if let caughtUp { return .change(.choose(caughtUp)) }
         if !channel.isApplying, !channel.error.isEmpty { return others.first.map { .change(.choose($0)) } }
         guard facts.isLocked else { return nil }
         return alternatives.first { decision.changeable($0)?.isLocked == false }.map { .change(.choose($0)) }
     }
 
-    /// The server's node has failed together with the primary. Or a leader has died while it changed the source, so that the server does not
-    /// receive at all.
+    /// The node from which the server replicates has failed together with the primary. Or an earlier leader died while it changed the
+    /// server's source, and left replication stopped. In both cases the server is pointed at this node.
     private var connect: Action? {
         guard let address = view.address, view.stepAge >= Self.receivingTimeout || view.sources.lost.contains(channel.source) else {
             return nil

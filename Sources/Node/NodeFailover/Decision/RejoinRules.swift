@@ -5,32 +5,43 @@ import MySQLWire
 import NodeBase
 import NodeUpstream
 
-/// The rules that make a former primary a replica: left → fenced → undoing → undone → replica.
+/// The rules that turn a former primary into a replica after a failover or switchover. They run while the server responds and has no task.
+///
+/// The server may have errant transactions: commits that it wrote to its binlog, but that the cluster never acknowledged. The log records
+/// each stage as the server's ``RegisteredServer/Standing``, so that the next leader can continue:
+///
+/// 1. `left`: the server may still be writable, and its commits block without an ACK.
+/// 2. `fenced`: it is made read-only, and its sessions are killed. A server that has restarted can skip this stage.
+/// 3. `undoing`: its errant transactions are rolled back, after a proof that no client saw them commit.
+/// 4. `undone`: the primary commits empty transactions with the rolled-back GTIDs, and the server starts to replicate.
+/// 5. `member`: it is a replica.
+///
+/// If a stage is not safe, the server is `held` until an operator acts.
 struct RejoinRules: ServerRuleList {
     static let rules: [Rule<Self>] = [
         Rule("leave the server of a bypass to its clients", \.leaveBypassed),
         Rule("keep clients out of a former primary that has restarted", \.goOffline),
         Rule("leave a fenced suspect server alone", \.leaveSuspect),
-        Rule("reserve the GTIDs of a trimmed binlog", \.reserveCutGTIDs),
+        Rule("reserve the GTIDs of a trimmed binlog", \.reserveTrimmedGTIDs),
         Rule("hold a former primary whose GTIDs were reset", \.holdAfterReset),
         Rule("leave a held server alone") { $0.state == .held ? .idle : nil },
         // Fencing
-        Rule("note that the fence begins", \.beginFence),
+        Rule("record that the fence begins", \.beginFence),
         Rule("fence a former primary", \.fence),
         // The rollback
-        Rule("roll nothing back at a server that may return", \.keepSurplus),
+        Rule("roll nothing back at a server that may be promoted again", \.keepErrant),
         Rule("prove that no client saw the errant commits", \.prove),
-        Rule("note that the rollback begins", \.beginUndoing),
-        Rule("note that a trimmed server needs no rollback", \.endAfterTrim),
-        Rule("note that the rollback has ended", \.endUndoing),
-        Rule("roll back the errant transactions", \.undo),
+        Rule("record that the rollback begins", \.beginRollback),
+        Rule("record that a trimmed server needs no rollback", \.endAfterTrim),
+        Rule("record that the rollback has ended", \.endRollback),
+        Rule("roll back the errant transactions", \.rollBack),
         Rule("start again after writes during the rollback", \.beginAgain),
         // Replication
         Rule("cover the GTIDs that were rolled back", \.cover),
         Rule("hold a former primary that cannot recover its loss", \.holdAfterLoss),
         Rule("wait for a unique server_id", \.waitForServerID),
         Rule("start replication at a former primary", \.replicate),
-        Rule("note that a former primary is a replica") { .change(.standing(.member, of: $0.name)) },
+        Rule("record that a former primary is a replica") { .change(.standing(.member, of: $0.name)) },
     ]
 
     /// An applier's errors if a database, table, column, index, row or account is not as the transaction expects.
@@ -40,80 +51,87 @@ struct RejoinRules: ServerRuleList {
     let server: RegisteredServer
     let facts: ObservedServer
     private let state: RegisteredServer.Standing
-    /// See ``FailoverDecision/undone(at:_:)``.
-    private let undone: GTIDSet
-    /// The transactions that only this server has, without those that are undone already.
-    private let surplus: GTIDSet
+    /// See ``FailoverDecision/rolledBackGTIDs(at:_:)``.
+    private let rolledBack: GTIDSet
+    /// The transactions that only this server has, without those that are rolled back already.
+    private let errant: GTIDSet
 
     init(_ decision: FailoverDecision, _ server: RegisteredServer, _ facts: ObservedServer) {
         self.decision = decision
         self.server = server
         self.facts = facts
         state = server.standing
-        undone = decision.undone(at: server, facts)
-        surplus = server.errant(in: facts.executed, log: decision.view.log).subtracting(undone)
+        rolledBack = decision.undone(at: server, facts)
+        errant = server.errant(in: facts.executed, log: decision.view.log).subtracting(rolledBack)
     }
 
-    private var isBeforeUndoing: Bool { state == .left || state == .fenced }
-    private var needsUndoing: Bool { isBeforeUndoing && !surplus.isEmpty }
+    private var isBeforeRollback: Bool { state == .left || state == .fenced }
+    private var needsRollback: Bool { isBeforeRollback && !errant.isEmpty }
+    /// The transactions that the server committed itself, and that the log has but the server no longer has.
     private var lost: GTIDSet { decision.lostTransactions(of: server, facts) }
 
     private func become(_ standing: RegisteredServer.Standing, reason: String = "") -> Action {
-        .change(.standing(standing, of: name, surplus: undone, reason: reason))
+        .change(.standing(standing, of: name, surplus: rolledBack, reason: reason))
     }
 
-    /// A bypass has come after the failover began. The server keeps its clients unless another primary is writable.
+    /// An operator has started a bypass on this server after the failover began. The server keeps its clients, unless a new primary is
+    /// writable already.
     private var leaveBypassed: Action? {
         let isReplaced = view.settings.openPrimary.flatMap { decision.observed($0.name) }?.isReadOnly == false
         return decision.isBypassed(facts) && !isReplaced ? .idle : nil
     }
 
-    /// A restart ends the offline mode of the fence, and commits what had waited for an ACK. Clients would read these rows. A held replica
-    /// keeps its clients: only a primary has `skip_replica_start` saved.
+    /// A restart switches `offline_mode` off, and crash recovery commits the transactions that had waited for an ACK. Clients would read
+    /// these rows, so the mode is set again. The exception is a server that replicates and has no errant transactions.
     private var goOffline: Action? {
-        guard !facts.isOffline, !facts.isOpen, !record.wasRestored, facts.channel?.isReceiving != true || !surplus.isEmpty else {
+        guard !facts.isOffline, !facts.isOpen, !record.wasRestored, facts.channel?.isReceiving != true || !errant.isEmpty else {
             return nil
         }
+        // A held server that was only ever a replica keeps its clients. Only a former primary has `skip_replica_start` persisted.
         return state != .held || facts.persisted?["skip_replica_start"] == "ON" && !facts.isReplicating ? perform(.goOffline) : nil
     }
 
-    /// The server has crashed without syncs. It may lack the rows that would be rolled back.
+    /// The server ran with non-durable settings and may have crashed. It may lack the rows that a rollback would change, so it is only
+    /// fenced.
     private var leaveSuspect: Action? { !facts.isOpen && server.mayLackRows(facts) ? .idle : nil }
 
-    /// `servers trim` has cut transactions from the binlog, so a write there would get one of their GTIDs. In each later state, that write
-    /// would count as rolled back.
-    private var reserveCutGTIDs: Action? {
-        let cut = undone.subtracting(facts.executed)
-        return state == .left && !cut.isEmpty ? perform(.skip(cut)) : nil
+    /// `servers trim` has removed transactions from the binlog, so the next write on the server would get one of their GTIDs. In each later
+    /// stage, that write would count as rolled back. So the server gets these GTIDs first.
+    private var reserveTrimmedGTIDs: Action? {
+        let trimmed = rolledBack.subtracting(facts.executed)
+        return state == .left && !trimmed.isEmpty ? perform(.skip(trimmed)) : nil
     }
 
     /// The server was replaced because somebody had run RESET BINARY LOGS AND GTIDS there. It would apply transactions a second time.
     private var holdAfterReset: Action? {
         let forgotten = record.progress.forgotten
-        guard isBeforeUndoing, !facts.isOpen, !forgotten.isEmpty else { return nil }
+        guard isBeforeRollback, !facts.isOpen, !forgotten.isEmpty else { return nil }
         return holdForCopy("its GTIDs were reset, so gtid_executed no longer reflects its data: \(forgotten.brief)")
     }
 
-    /// The former primary was only cut off, and its commits still wait. The fence lets them reach its tables, so the log notes that first.
+    /// The former primary was only partitioned, and its commits are still blocked. Killing their sessions makes their rows visible in its
+    /// tables, so the log records the new stage before the fence begins.
     private var beginFence: Action? { state == .left && facts.isOpen ? become(.fenced) : nil }
 
-    /// After the first fence, the server waits for ACKs again only if a task has died during its ``ExclusiveWrites``.
+    /// Once the rollback has begun, a writable server needs no fence, because the rollback itself makes it writable. It needs one only if
+    /// semi-sync is still enabled, which a task that died during its ``ExclusiveWrites`` leaves behind.
     private var fence: Action? {
-        let isOpen = isBeforeUndoing ? facts.isOpen : facts.waitsForACK
-        return isOpen ? perform(.fence) : nil
+        let needsFence = isBeforeRollback ? facts.isOpen : facts.waitsForACK
+        return needsFence ? perform(.fence) : nil
     }
 
-    /// The chosen server may fail, too. Then this one has to become the primary again, with all that it has. It cannot if the log has
-    /// transactions of a later primary.
-    private var keepSurplus: Action? { needsUndoing && decision.mayReturn(server, facts) ? .idle : nil }
+    /// There is no new primary yet, and the chosen server may fail, too. This server would then have to become the primary again with all
+    /// its transactions, so they are not rolled back yet. That is impossible once the log has transactions of a later primary.
+    private var keepErrant: Action? { needsRollback && decision.mayReturn(server, facts) ? .idle : nil }
 
-    /// Commits that still waited for their ACK at the crash or the fence were never confirmed. For all others, an operator has to decide;
-    /// `servers rejoin` gives a fenced server the reason that says so.
+    /// A commit that still waited for its ACK at the crash or the fence was never confirmed to its client, so it may be rolled back. If
+    /// that cannot be proved, the server is held, and an operator decides. A fenced server with a ``RegisteredServer/reason`` needs no
+    /// proof: an operator has accepted the rollback with `servers rejoin`.
     private var prove: Action? {
-        guard needsUndoing else { return nil }
-        guard state == .fenced else { return decision.prove(surplus, at: server, unprovedReason: reasonToDoubtCrash) }
+        guard needsRollback else { return nil }
+        guard state == .fenced else { return decision.prove(errant, at: server, unprovedReason: reasonToDoubtCrash) }
         guard server.reason.isEmpty else { return nil }
-        return decision.prove(surplus, at: server, unprovedReason: "Kingbus did not see these commits waiting for an ACK")
+        return decision.prove(errant, at: server, unprovedReason: "Kingbus did not see these commits waiting for an ACK")
     }
 
     /// Why the last commits before a restart may have been confirmed; nil if only the binlog can show that.
@@ -124,31 +142,35 @@ struct RejoinRules: ServerRuleList {
             ? "it was shut down while commits waited for an ACK, or it confirmed commits without waiting for an ACK" : nil
     }
 
-    /// The proof is only in this leader's memory. The log gets the set that may be rolled back.
-    private var beginUndoing: Action? { needsUndoing ? become(.undoing, reason: "\(surplus)") : nil }
+    /// The proof is only in this leader's memory. So the log records the set of transactions that may be rolled back.
+    private var beginRollback: Action? { needsRollback ? become(.undoing, reason: "\(errant)") : nil }
 
     /// `servers trim` has removed the errant transactions before the server started.
-    private var endAfterTrim: Action? { state == .left && !undone.isEmpty ? become(.undone) : nil }
+    private var endAfterTrim: Action? { state == .left && !rolledBack.isEmpty ? become(.undone) : nil }
 
-    private var endUndoing: Action? {
+    private var endRollback: Action? {
         guard state == .undoing, let done = record.evidence.undone else { return nil }
-        return .change(.standing(.undone, of: name, surplus: undone.union(done)))
+        return .change(.standing(.undone, of: name, surplus: rolledBack.union(done)))
     }
 
-    /// Only the set in the log is rolled back. Whatever was written since then needs its own proof.
-    private var undo: Action? { state == .undoing ? perform(.undo(server.undoing.map(surplus.intersection) ?? surplus)) : nil }
+    /// Only the set in the log is rolled back. A transaction that was committed later needs its own proof.
+    private var rollBack: Action? { state == .undoing ? perform(.undo(server.undoing.map(errant.intersection) ?? errant)) : nil }
 
     /// An administrator has committed something while the server was writable for the rollback.
-    private var beginAgain: Action? { state == .undone && !surplus.isEmpty ? become(.fenced) : nil }
+    private var beginAgain: Action? { state == .undone && !errant.isEmpty ? become(.fenced) : nil }
 
-    /// The server keeps these GTIDs, and its source must have them, too. Otherwise they would be errant forever.
+    /// A rollback reverts the rows, but the GTIDs stay in `gtid_executed`. They would be errant forever, so the primary commits empty
+    /// transactions with them.
     private var cover: Action? {
         let unused = server.surplus.subtracting(view.log)
         return unused.isEmpty ? nil : decision.cover(unused, of: server) ?? .idle
     }
 
-    /// A crash has taken transactions from the middle of its history, or an operator has accepted their loss. Or its GTIDs were reset
-    /// before a restart of all nodes: it still has the rows, and its applier fails at the first of them.
+    /// The server lacks transactions that it committed itself, and cannot replicate them back safely. There are three cases:
+    /// - Its GTIDs were reset, and no node remembers that, because all nodes have restarted. The server still has the rows, so its applier
+    ///   fails with a conflict.
+    /// - It also has later transactions, whose rows the lost ones would overwrite.
+    /// - An operator has accepted the loss of these transactions.
     private var holdAfterLoss: Action? {
         if !lost.isEmpty, let channel = facts.channel, Self.conflicts.contains(channel.applierErrorCode?.rawValue ?? 0) {
             return holdForCopy("it failed to reapply its own earlier transactions, so its GTIDs may have been reset: \(channel.error)")
@@ -157,10 +179,11 @@ struct RejoinRules: ServerRuleList {
         return holdForCopy("it has lost transactions that it committed itself, and may have later ones: \(lost.brief)")
     }
 
-    /// With the `server_id` of another server, it would skip the transactions of that one, and apply later ones.
+    /// The server has the `server_id` of another server. As a replica, it would skip the transactions of that server, and apply later ones.
     private var waitForServerID: Action? { decision.twin(of: name) != nil && !facts.isReplicating ? .idle : nil }
 
-    /// If the cluster has refused the server for its errant transactions, its applier still runs, but its receiver does not.
+    /// The server counts as a replica only if its I/O thread runs. If a node has refused it for its errant transactions, only its SQL
+    /// thread runs.
     private var replicate: Action? {
         let isReplica = facts.channel?.isReceiving == true && !facts.isOffline && server.surplus.isSubset(of: facts.executed)
         return isReplica && lost.isEmpty ? nil : perform(.replicate(recovering: lost))

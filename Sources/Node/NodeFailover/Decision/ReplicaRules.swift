@@ -4,12 +4,14 @@ import MySQLClient
 import NodeBase
 import NodeUpstream
 
-/// The rules for each server beside the primary that responds and has no task. They select the rules for its ``ServerRecord/State``.
+/// The entry point for a server other than the primary that responds and has no running task. ``FailoverDecision/reconcileReplicas()``
+/// calls these rules for each such server. They lead to ``ReplicaRules`` for a replica, and to ``RejoinRules`` for a former primary or a
+/// held server.
 struct ServerRules: ServerRuleList {
     static let rules: [Rule<Self>] = [
         Rule("hold a server whose task needs an operator", \.hold),
         Rule("back off after a failed task") { $0.record.isBackingOff ? .idle : nil },
-        Rule("tend a replica", \.tendReplica),
+        Rule("reconcile a replica", \.reconcileReplica),
         Rule("let a former primary rejoin", \.rejoin),
     ]
 
@@ -25,25 +27,25 @@ struct ServerRules: ServerRuleList {
         return decision.hold(server, facts, reason, cause: record.evidence.holdCause)
     }
 
-    private var tendReplica: Action? {
+    private var reconcileReplica: Action? {
         server.standing == .member ? ReplicaRules(decision: decision, server: server, facts: facts).action : nil
     }
 
     private var rejoin: Action? { server.standing == .member ? nil : RejoinRules(decision, server, facts).action }
 }
 
-/// The rules for a replica.
+/// The rules for a replica. They hold it if its data may have diverged, and otherwise keep it read-only and replicating from a node.
 struct ReplicaRules: ServerRuleList {
     static let rules: [Rule<Self>] = [
         Rule("hold a replica that has skipped transactions", \.holdForGap),
         Rule("hold a replica with a filter", \.holdForFilter),
         Rule("examine and cover a replica's errant transactions", \.coverErrant),
-        Rule("examine a candidate's own transactions", \.examine),
+        Rule("examine a candidate's errant transactions", \.examine),
         Rule("make a replica read-only", \.makeReadOnly),
         Rule("fetch a replica's relay log again", \.refetchRelayLog),
         Rule("move a replica to another node") { $0.decision.move($0.server, $0.facts) },
         Rule("renew a replica's password") { $0.decision.renewLogin($0.server, $0.facts) },
-        Rule("remove a replica's mark of a bypass") { $0.decision.removeMark(at: $0.name, $0.facts) },
+        Rule("remove a replica's bypass marker") { $0.decision.removeMark(at: $0.name, $0.facts) },
         Rule("restore a replica's settings", \.restore),
     ]
 
@@ -63,7 +65,9 @@ struct ReplicaRules: ServerRuleList {
         return decision.hold(server, facts, "it may have filtered out changes because \(filters.problems). \(filters.hint(at: name))")
     }
 
-    /// Cron has run FLUSH PRIVILEGES, which gets a GTID in spite of `super_read_only`. Or somebody has written rows, and the replica is held.
+    /// The replica has errant transactions, and a task examines them in its binlog. If they change no data, the primary covers them with
+    /// empty transactions. An example is a cron job's FLUSH PRIVILEGES, which gets a GTID in spite of `super_read_only`. If somebody has
+    /// written rows, the task fails, and the replica is held.
     private var coverErrant: Action? {
         guard let primary = view.settings.openPrimary.flatMap({ decision.changeable($0.name) }) else { return nil }
         // After a restore of the cluster, replicas have transactions of the primary that the log has yet to get again.
@@ -75,20 +79,22 @@ struct ReplicaRules: ServerRuleList {
             ?? .idle
     }
 
-    /// The primary has failed before it could cover such a FLUSH. The replica can become the primary if these transactions change no data.
+    /// The primary has failed before it could cover a replica's errant transactions. The replica can still be promoted if they change no
+    /// data.
     private var examine: Action? {
         view.settings.openPrimary == nil || view.isPrimarySilent ? decision.examineOwnTransactions(of: server) : nil
     }
 
-    /// A playbook has set `read_only` by an inventory in which this server is still the primary.
+    /// A playbook has switched `read_only` off, because its inventory still lists this server as the primary.
     private var makeReadOnly: Action? {
         !facts.isReadOnly && server.priority > 0 && !decision.isPromotedByHand(name) ? perform(.makeReadOnly) : nil
     }
 
-    /// A power cut has torn the relay log. A replica that may lack rows keeps it, because it must not apply anything.
+    /// A power failure has corrupted the relay log. A suspect replica is not repaired, because it must not apply anything.
     private var refetchRelayLog: Action? { server.mayLackRows(facts) ? nil : decision.refetchRelayLog(at: name, facts) }
 
-    /// Somebody has run RESET PERSIST, so that the replica would start writable. Or its applier would wait for ACKs that nobody sends.
+    /// Somebody has run RESET PERSIST, so that the replica would start writable. Or somebody has enabled semi-sync, so
+    /// that its applier would wait for ACKs that nobody sends.
     private var restore: Action? {
         guard facts.isReadOnly, !record.wasRestored else { return nil }
         return !facts.startsReadOnly || facts.waitsForACK ? perform(.restoreReplica) : nil

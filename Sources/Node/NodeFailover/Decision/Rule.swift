@@ -1,11 +1,11 @@
 import LogFormat
 import MySQLClient
 
-/// One named rule of the failover decision.
+/// One named rule of the ``FailoverDecision``. The subject is the ``RuleList`` that the rule belongs to.
 struct Rule<Subject>: Sendable {
     /// What the leader does, for the node's log and the tests.
     let name: String
-    /// Nil if the rule does not apply. ``FailoverDecision/Action/idle`` ends the rule's list without an action.
+    /// The action, or nil if the rule does not apply; see ``RuleList``.
     let action: @Sendable (Subject) -> FailoverDecision.Action?
 
     init(_ name: String, _ action: @escaping @Sendable (Subject) -> FailoverDecision.Action?) {
@@ -14,7 +14,17 @@ struct Rule<Subject>: Sendable {
     }
 }
 
-/// The rules for one situation, in the order of their priority. Each rule can assume that no earlier one applies.
+/// The rules for one situation, in the order of their priority. The first rule that does not return nil decides, so each rule can assume
+/// that no earlier rule of its list applies. A rule returns one of four things:
+///
+/// - `nil`: the rule does not apply, and the next rule is tried.
+/// - `.idle`: the rule applies, and the later rules of this list must not run. The list's ``action`` is then nil, so the calling list
+///   continues with its own next rule. For example, a server that backs off after a failed task gets no new task, but other servers do.
+/// - `.wait`: the whole decision ends without a step, and the status shows what the leader waits for.
+/// - `.change` or `.perform`: the whole decision ends with this step.
+///
+/// A rule can call another list by returning that list's ``action``. With `action ?? .idle`, the rule also ends its own list if the other
+/// list has nothing to do.
 protocol RuleList {
     typealias Action = FailoverDecision.Action
 
@@ -25,7 +35,7 @@ protocol RuleList {
 extension RuleList {
     var view: FailoverDecision.View { decision.view }
 
-    /// The action of the first rule that applies; nil if there is nothing to do.
+    /// The action of the first rule that applies; nil if no rule applies, or if that rule returns `.idle`.
     var action: Action? {
         for rule in Self.rules {
             guard let action = rule.action(self) else { continue }
@@ -36,7 +46,7 @@ extension RuleList {
     }
 }
 
-/// The rules for one server that responds.
+/// The rules for one server that responds to polls. The ``facts`` are its last response.
 protocol ServerRuleList: RuleList {
     var server: RegisteredServer { get }
     var facts: ObservedServer { get }
@@ -48,10 +58,11 @@ extension ServerRuleList {
 
     func perform(_ task: ServerTask) -> Action { .perform(task, on: name) }
 
-    func holdForCopy(_ problem: String) -> Action { decision.holdForCopy(server, facts, problem) }
+    func holdForCopy(_ problem: String) -> Action { decision.holdForCopy(server, facts, problem) }  // RENAME holdForCopy=holdForReclone
 }
 
-/// The rules that have applied in a decision. A rule that leads to another list comes after that list's rule.
+/// Records which rules have applied in one decision, for the debug log and the tests. If a rule calls another list, the rule of that inner
+/// list is recorded first.
 final class RuleTrace {
     fileprivate(set) var applied: [(rule: String, action: FailoverDecision.Action)] = []
 

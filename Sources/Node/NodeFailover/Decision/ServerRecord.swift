@@ -2,13 +2,14 @@ import Common
 import LogFormat
 import MySQLClient
 
-/// Everything that the leader knows about one registered server, apart from its registration in the log.
+/// Everything that the leader knows about one registered server, apart from its registration in the log: its last response, and
+/// the state of its tasks. The ``FailoverDecision/View`` has one record for each server, and the rules read it.
 package struct ServerRecord: Sendable {
     /// The states of the drawing in docs/guides/rejoin.md. The state selects the rules for a server.
     enum State: Hashable, Sendable {
         /// ``PrimaryRules``, or ``SwitchoverRules`` during a switchover.
         case primary
-        /// It is to become the primary: ``ChoiceRules``, ``CatchUpRules`` and ``PromotionRules``.
+        /// The server is to be promoted: ``ChoiceRules``, ``CatchUpRules`` and ``PromotionRules``.
         case chosen
         /// ``ReplicaRules``.
         case replica
@@ -17,33 +18,34 @@ package struct ServerRecord: Sendable {
     }
 
     /// The server's response to the last poll.
-    enum Answer: Sendable {
+    enum Answer: Sendable {  // RENAME Answer=Response
         /// The server does not respond.
         case none
         /// It responds, but has not been polled since its last task, or since this node began to lead.
         case outdated
-        /// A session that is not a running task holds the ``TaskLock``. These facts can show a danger, but never prove that something is safe.
+        /// The ``TaskLock`` is held by a session other than this leader's running task, such as a former leader's. That session may still
+        /// change the server. So these facts can show a danger, but never prove that something is safe.
         case unsettled(ObservedServer)
-        /// In ``PrimaryStep/Step/closed`` and later steps the log no longer grows, so these facts can be compared with it.
+        /// The rules can rely on these facts. Between two primaries the log does not grow, so the facts can be compared with it.
         case current(ObservedServer)
     }
 
-    /// What tasks have shown about the transactions that only this server has.
+    /// What tasks have shown about this server, mostly about its errant transactions.
     struct Evidence: Hashable, Sendable {
-        /// Transactions that no client can miss: no client was told that they are committed, or they change no data.
+        /// Transactions that no client can miss: they were never confirmed to a client, or they change no data.
         var expendable = GTIDSet()
-        /// The transactions that the last task has undone; nil if it was another task.
-        var undone: GTIDSet?
+        /// The transactions that the last task has rolled back; nil if it was another task.
+        var undone: GTIDSet?  // RENAME undone=rolledBack
         /// The GTIDs that the server has from ``ServerTask/skip(_:)``.
         var skipped = GTIDSet()
         /// Whether the last task was a ``BinlogReset``, and has succeeded.
         var isReset = false
-        /// The run of the last ``ServerTask/refetchRelayLog(inRun:)`` that has succeeded.
+        /// The server's start time at the last ``ServerTask/refetchRelayLog(inRun:)`` that has succeeded.
         var refetchedRun: UInt64?
-        /// The transactions that ``ServerTask/findHarmless(_:)`` has looked for, and those of them that change no data.
+        /// The transactions that ``ServerTask/findHarmless(_:)`` has searched for, and the subset that changes no data.
         var inspected: GTIDSet = GTIDSet()
         var harmless: GTIDSet = GTIDSet()
-        /// Why the last task cannot succeed before a person has done something.
+        /// Why the last task cannot succeed until an operator acts.
         var reasonToHold: String?
         var holdCause = RegisteredServer.HoldCause.other
     }
@@ -54,21 +56,21 @@ package struct ServerRecord: Sendable {
         var hasCrashed: Bool
     }
 
-    /// It follows from ``FailoverDecision/View/settings``.
+    /// The state follows from ``FailoverDecision/View/settings``.
     var state = State.replica
 
     // MARK: - From the polls
 
-    var answer = Answer.none
+    var answer = Answer.none  // RENAME answer=response
     /// What its responses have shown over time.
     package var progress: ServerProgress = ServerProgress()
     /// The `server_id` in its last response, however old.
     package var serverID: UInt32?
-    /// Its readers when it last accepted writes, apart from the nodes and the registered servers.
+    /// The binlog clients that read directly from it when it was last writable, apart from the nodes and the registered servers.
     var formerReaders: [DirectReader] = []
     /// Whether it responds, but a new login fails. Every task needs one.
     var refusesLogin = false
-    /// See ``RequestedChanges/servers(in:)``.
+    /// Whether an operator's request is changing the server; see ``RequestedChanges/servers(in:)``.
     var isRequested = false
 
     // MARK: - From the leader's tasks
@@ -78,25 +80,25 @@ package struct ServerRecord: Sendable {
     /// Whether a task has failed, and must not be repeated yet.
     var isBackingOff = false
     /// Whether a task that ``ServerTask/isOptional`` has ended just now. If that had no effect, it must not be repeated at once.
-    var wasRestored = false
+    var wasRestored = false  // RENAME wasRestored=justRanOptionalTask
     /// Whether a task has failed in this epoch while the server was chosen.
     var hasFailed = false
-    /// Whether its source could not be changed. Kingbus may have left its receiver stopped.
-    var isUnmoved = false
+    /// Whether a change of its replication source has failed or was interrupted. Kingbus may have left its I/O thread stopped.
+    var isUnmoved = false  // RENAME isUnmoved=isMoveIncomplete
     var evidence = Evidence()
     var crashCheck: CrashCheck?
 
-    /// The facts of a current ``answer``; nil for any other one.
+    /// The facts of a current ``response``; nil for any other one.
     package var facts: ObservedServer? {
         get { if case .current(let facts) = answer { facts } else { nil } }
         set { answer = newValue.map(Answer.current) ?? .none }
     }
 
-    /// The facts of an unsettled ``answer``; nil for any other one.
+    /// The facts of an unsettled ``response``; nil for any other one.
     var unsettledFacts: ObservedServer? { if case .unsettled(let facts) = answer { facts } else { nil } }
 
-    /// Whether the server responds, and a current ``answer`` is on its way.
-    var awaitsAnswer: Bool {
+    /// Whether the server responds, and a current ``response`` is on its way.
+    var awaitsAnswer: Bool {  // RENAME awaitsAnswer=awaitsResponse
         switch answer {
         case .outdated, .unsettled: true
         case .none, .current: false
@@ -122,7 +124,7 @@ extension FailoverSettings {
 }
 
 extension RegisteredServer {
-    /// Why Kingbus must change nothing at the server that has given this answer, as a clause; nil if it may.
+    /// Why Kingbus must change nothing at the server that has reported these facts, as a clause; nil if it may.
     package func reasonToLeaveAlone(_ facts: ObservedServer) -> String? {
         guard facts.serverUUID == serverUUID else {
             return "its server_uuid is \(facts.serverUUID), but it was registered with \(serverUUID)"

@@ -3,59 +3,60 @@ import LogFormat
 import Logging
 import MySQLClient
 
-/// A change at one server, or a question that takes long. Each one can be repeated, also after only a part of it was done.
+/// A change at one MySQL server, or a check there that takes long. The ``FailoverDecision`` selects a task, and ``Failover`` runs it on its
+/// own thread. Each task can be repeated, even if it was interrupted, so a new leader can simply run it again.
 enum ServerTask: Hashable, Sendable {
-    /// End the session that holds the ``TaskLock``: that of an earlier leader, or of a task that has failed.
-    case endEarlierTask
-    /// Accept writes whose commits wait for an ACK.
-    case open
-    /// Accept writes whose commits do not wait, after a restart during a bypass.
-    case openWithoutWaiting
+    /// Kill the session that holds the ``TaskLock``: that of an earlier leader, or of a task that has failed.
+    case endEarlierTask  // RENAME endEarlierTask=killEarlierTask
+    /// Make the primary writable, with semi-sync enabled.
+    case open  // RENAME open=makeWritable
+    /// Make the primary writable with semi-sync disabled, after a restart during a bypass.
+    case openWithoutWaiting  // RENAME openWithoutWaiting=makeWritableWithoutSemiSync
     /// Remove the ``BypassMark``.
     case removeMark
     /// Make the primary's commits wait for an ACK again, without a time limit.
-    case restoreWaiting
+    case restoreWaiting  // RENAME restoreWaiting=restoreSemiSync
     /// Make the primary start read-only and without replication.
     case restorePrimary
-    /// Make the primary forget where it has last replicated. Tools such as gh-ost would take it for a broken replica.
+    /// Make the primary forget where it has last replicated. Tools such as gh-ost would mistake it for a broken replica.
     case resetChannel
     /// Make a replica start read-only, and not wait for ACKs.
     case restoreReplica
-    /// End all writes, within seconds.
+    /// Stop all writes, within seconds.
     case makeReadOnly
-    /// End the sessions whose locks keep the server from becoming the primary.
-    case endLocks
-    /// Make the server receive from a node. The one that it uses now may be gone or cut off, and MySQL notices that late.
+    /// Kill the sessions whose locks keep the server from becoming the primary.
+    case endLocks  // RENAME endLocks=killLockHolders
+    /// Make the server replicate from this node. Its present source may be down or partitioned, and MySQL notices that late.
     case receive(from: HostPort)
-    /// Give a replica the present password for the nodes.
+    /// Give a replica the current password for the nodes.
     case renewLogin
-    /// Delete a replica's torn relay log, so that it asks for these transactions again. It has the time of the server's start.
+    /// Delete a replica's corrupt relay log, so that it fetches these transactions again. The value is the server's start time.
     case refetchRelayLog(inRun: UInt64)
-    /// Find out from the binary log whether the server has crashed between a run and the start at this time.
+    /// Find out from the binlog whether the server has crashed between a run and the start at this time.
     case findCrash(after: ServerRun, before: UInt64)
-    /// Give a trimmed server the GTIDs that were cut from its binary log, so that a write there cannot get one of them.
+    /// Give a trimmed server the GTIDs that were removed from its binlog, so that a write there cannot get one of them.
     case skip(GTIDSet)
     /// Stop replicating, and keep the settings for it. After its next start the server accepts no writes and receives nothing.
-    case endReplication
-    /// The same, but kill all clients if a backup lock prevents it.
-    case endBackupAndReplication
+    case endReplication  // RENAME endReplication=stopReplication
+    /// Stop replicating as ``stopReplication`` does, but kill all clients if a backup lock prevents it.
+    case endBackupAndReplication  // RENAME endBackupAndReplication=killBackupAndStopReplication
     /// Keep ordinary clients out of a former primary that is read-only already.
     case goOffline
-    /// Find out from the binary log which of these transactions change no data.
+    /// Find out from the binlog which of these transactions change no data.
     case findHarmless(GTIDSet)
-    /// Disconnect all clients of a former primary and end their waiting commits without reporting success, and make it read-only. See ``Fence``.
+    /// Kill all client sessions of a former primary without confirming their blocked commits, and make it read-only. See ``Fence``.
     case fence
-    /// Find out from the binary log whether a client can miss these transactions. See ``SurplusExamination``.
+    /// Find out from the binlog whether a client can miss these transactions. See ``SurplusExamination``.
     case examine(GTIDSet, unprovedReason: String?)
-    /// Save these transactions in a file, and undo their row changes. The set lists the transactions to undo, not those to keep. An earlier leader
-    /// may run this task late, when the server has newer transactions of the cluster, which must stay.
-    case undo(GTIDSet)
+    /// Save these transactions in a file, and roll back their row changes. The set lists the transactions to roll back, and not those to
+    /// keep. An earlier leader may run this task late, when the server has newer transactions of the cluster, which must stay.
+    case undo(GTIDSet)  // RENAME undo=rollBack
     /// Commit an empty transaction under each of these GTIDs, which another server has. If there are many, it commits some of them.
     case cover(GTIDSet, of: String)
-    /// Replicate from the cluster again, first the transactions that the server committed itself and has lost, and let clients connect as soon
-    /// as it has ``ServerTarget/required``.
+    /// Make a server replicate from the cluster again. It first recovers these transactions, which it committed itself and has lost.
+    /// Clients may connect as soon as it has ``ServerTarget/required``.
     case replicate(recovering: GTIDSet)
-    /// Delete the binary log, and commit empty transactions for those that were undone. See ``BinlogReset``.
+    /// Delete the binlog, and commit empty transactions for the rolled-back GTIDs. See ``BinlogReset``.
     case resetBinlog(from: GTIDSet, keeping: GTIDSet, emptying: GTIDSet)
     /// Enable these scheduled events at the primary, with their definers. If there are many, it enables some of them.
     case enableEvents([ScheduledEvents.Name])
@@ -74,24 +75,25 @@ enum ServerTask: Hashable, Sendable {
 }
 
 extension ServerTask {
-    /// The server for which it is done. A server has one task at a time, and waits after a failure. That must not hold up the primary.
+    /// The server whose record tracks this task. A server has one task at a time, and pauses after a failure. A ``cover(_:of:)`` runs at
+    /// the primary, but belongs to the server with the errant GTIDs, so that it never delays the primary's own tasks.
     ///
-    /// - Parameter name: the server at which it runs.
+    /// - Parameter name: the server at which the task runs.
     func owner(at name: String) -> String {
         if case .cover(_, let owner) = self { return owner }
         return name
     }
 
-    /// Whether it only sets again what somebody has changed.
+    /// Whether the task only restores settings that somebody has changed.
     var isRestoring: Bool { [.restoreWaiting, .restorePrimary, .restoreReplica].contains(self) }
 
-    /// Whether it may have no effect, so that other tasks must get their turn before it is repeated.
+    /// Whether the task may have no effect, so that other tasks must get their turn before it is repeated.
     var isOptional: Bool {
         if case .refetchRelayLog = self { return true }
         return isRestoring || [.endLocks, .goOffline, .resetChannel, .removeMark, .renewLogin].contains(self)
     }
 
-    /// For the log.
+    /// The task's name in the node's log messages.
     var name: String {
         switch self {
         case .endEarlierTask: "end earlier task"
@@ -140,8 +142,8 @@ extension ServerTask {
         case .goOffline: "enter offline mode"
         case .findHarmless: "be checked for transactions that were rolled back on another server"
         case .fence: "be fenced"
-        case .examine(let surplus, _): "send \(surplus.errantCount) for inspection"
-        case .undo(let surplus): "roll back \(surplus.errantCount)"
+        case .examine(let errant, _): "send \(errant.errantCount) for inspection"
+        case .undo(let errant): "roll back \(errant.errantCount)"
         case .cover: "inject empty transactions for errant GTIDs"
         case .resetBinlog: "reset its binlog"
         case .replicate: "start replicating"
@@ -158,14 +160,15 @@ extension ServerTask {
 
     private func perform(at target: ServerTarget, _ outcome: inout Outcome) throws(ServerTaskError) {
         switch self {
-        case .examine(let surplus, let unprovedReason):
-            try SurplusExamination.run(surplus, unprovedReason: unprovedReason, at: target)
-            outcome.expendable = surplus
+        case .examine(let errant, let unprovedReason):
+            try SurplusExamination.run(errant, unprovedReason: unprovedReason, at: target)
+            outcome.expendable = errant
         case .findCrash(let last, _): outcome.hasCrashed = try ServerSession(at: target).hasCrashed(since: last)
         case .findHarmless(let gtids): outcome.harmless = try ErrantTransactions.harmless(among: gtids, at: target)
-        case .undo(let surplus): try SurplusUndoing(surplus, at: target).run()
+        case .undo(let errant): try SurplusUndoing(errant, at: target).run()
         case .fence: try Fence.run(at: target, unreported: &outcome.expendable)
-        case .resetBinlog(let seen, let kept, let undone): try BinlogReset.run(at: target, from: seen, keeping: kept, emptying: undone)
+        case .resetBinlog(let seen, let kept, let rolledBack):
+            try BinlogReset.run(at: target, from: seen, keeping: kept, emptying: rolledBack)
         case .cover(let gtids, _):
             let session = try ServerSession(at: target)
             try target.confirm()
@@ -195,7 +198,7 @@ extension ServerTask {
             }
             try session.createChannel(target.login)
             try session.receive(from: address, target.login)
-            // It may give up again at once. Only a failure makes the leader pause before the next attempt.
+            // The I/O thread may give up again at once. Only a failure makes the leader pause before the next attempt.
             if channel.hasGivenUp { try session.waitUntilConnected() }
         case .renewLogin: try session.renew(target.login)
         case .refetchRelayLog: try session.refetchRelayLog()

@@ -2,29 +2,35 @@ import Common
 import LogFormat
 import MySQLClient
 
-/// The course of a change of the primary. The log has its step:
+/// The main list of the ``FailoverDecision``. It takes a failover or switchover through the steps that the cluster log stores in
+/// ``PrimaryStep``, and manages the other servers in between.
 ///
 ///     open ── failover ──────────────────▶ closed ──▶ chosen ──▶ open
 ///       └──── switchover ──▶ leaving ──────▶┘
+///
+/// - `open`: there is a current primary, and Kingbus acknowledges its commits.
+/// - `leaving`: a switchover makes the primary read-only, and waits for a replica to catch up.
+/// - `closed`: Kingbus has stopped acknowledging the former primary, so the log no longer grows.
+/// - `chosen`: a candidate catches up, and is prepared for its promotion.
 struct StepRules: RuleList {
     static let rules: [Rule<Self>] = [
         Rule("follow a bypass", \.followBypass),
         Rule("wait for a poll of the named server", \.waitForNamed),
         // open
-        Rule("replace a stalled primary", \.replaceStuck),
-        Rule("replace an unreachable primary", \.replaceSilent),
+        Rule("replace a primary that cannot commit", \.replaceStuck),
+        Rule("replace an unreachable primary", \.replaceUnreachable),
         Rule("replace a crashed primary", \.replaceCrashed),
-        Rule("tend the primary", \.tendPrimary),
+        Rule("reconcile the primary", \.reconcilePrimary),
         // leaving
         Rule("switch over", \.switchOver),
-        Rule("switch over without the primary", \.switchOverInSilence),
+        Rule("switch over without the primary", \.switchOverWithoutPrimary),
         // closed and chosen
-        Rule("go back to the former primary", \.goBack),
+        Rule("revert to the former primary", \.revert),
         Rule("choose the best candidate", \.choose),
         Rule("prepare the chosen server", \.prepare),
         // open and closed
-        Rule("tend the other servers") { $0.decision.reconcileReplicas() },
-        Rule("keep the scheduled events") { $0.decision.reconcileEvents() },
+        Rule("reconcile the other servers") { $0.decision.reconcileReplicas() },
+        Rule("reconcile the scheduled events") { $0.decision.reconcileEvents() },
         Rule("wait for a task", \.waitForTask),
         Rule("wait for a candidate", \.waitForCandidate),
     ]
@@ -34,11 +40,11 @@ struct StepRules: RuleList {
 
     private var facts: ObservedServer? { decision.changeable(primary.server) }
 
-    /// An operator has let the primary commit without the cluster.
+    /// An operator has started a bypass, in which the primary commits without waiting for the cluster.
     private var followBypass: Action? { view.bypasses.isEmpty ? nil : BypassRules(decision: decision, primary: primary).action }
 
-    /// An operator has named a server, and a task has just ended there. The server may have clients already, so it must not look as if it
-    /// were gone.
+    /// An operator has named the next primary, and a task has just ended there, so its last response is outdated. The server may have
+    /// clients already. Without this rule it would count as unreachable, and another server could be chosen.
     private var waitForNamed: Action? {
         view.settings.openPrimary == nil && view[primary.target].awaitsAnswer ? .wait(for: primary.target) : nil
     }
@@ -47,7 +53,7 @@ struct StepRules: RuleList {
     private var replaceStuck: Action? { primary.step == .open && decision.isPrimaryStuck ? decision.replace(because: .stuck) : nil }
 
     /// The primary's host has lost its power or its network.
-    private var replaceSilent: Action? {
+    private var replaceUnreachable: Action? {
         primary.step == .open && facts == nil && view.isPrimaryOverdue ? decision.replace(because: .silence) : nil
     }
 
@@ -61,7 +67,7 @@ struct StepRules: RuleList {
         return decision.replace(because: .silence, hasCrashed: true)
     }
 
-    private var tendPrimary: Action? {
+    private var reconcilePrimary: Action? {
         guard primary.step == .open, let server = view.settings[primary.server], let facts else { return nil }
         return PrimaryRules(decision: decision, server: server, facts: facts).action
     }
@@ -71,16 +77,21 @@ struct StepRules: RuleList {
         return SwitchoverRules(decision: decision, primary: primary, server: server, facts: facts).action
     }
 
-    /// The primary fails during a switchover. If the hook has not allowed the switchover, only the rules of an automatic failover can replace
-    /// it. Only an operator who adds `--force` accepts a loss.
-    private var switchOverInSilence: Action? {
+    /// The primary becomes unreachable during a switchover. The switchover continues only if no confirmed commit can be lost; an operator
+    /// accepts a loss with `failover --force`.
+    ///
+    /// If the hook `before-change` has not allowed the switchover yet, the operator's request does not count. The primary is then replaced
+    /// only under the conditions of an automatic failover.
+    private var switchOverWithoutPrimary: Action? {
         guard primary.step == .leaving else { return nil }
         let isDue = view.waitsForHook ? view.isPrimaryOverdue : view.isPrimarySilent && view.lossRisk == nil
         return (isDue ? decision.replace(because: view.waitsForHook ? .silence : .request) : nil) ?? .wait(for: primary.server)
     }
 
-    /// A switchover has closed a sound primary, and the chosen server then fails. Writers must not wait for it, so the former primary returns.
-    private var goBack: Action? {
+    /// Kingbus has stopped acknowledging a healthy primary for a switchover, and the promotion then makes no progress, for example because
+    /// the chosen server has failed. Writers must not wait for that server, so the former primary is chosen again. If it is not a candidate
+    /// yet, it is fenced first. The rule does not apply if clients have committed on a replica.
+    private var revert: Action? {
         guard primary.step != .open, let name = decision.wayBack, let former = view.settings[name] else { return nil }
         guard !view[name].hasFailed, !view.waitsForHook, isOnlyWaiting, decision.serversWithClients.isEmpty else { return nil }
         // A chosen server that accepts writes may have clients.
@@ -88,6 +99,7 @@ struct StepRules: RuleList {
         return decision.reasonNotToChoose(former) == nil ? .change(.choose(name)) : decision.fenceFormerPrimary
     }
 
+    /// Whether the other rules could only wait now.
     private var isOnlyWaiting: Bool {
         switch choose ?? prepare ?? decision.reconcileReplicas() {
         case nil, .wait: true
@@ -95,8 +107,8 @@ struct StepRules: RuleList {
         }
     }
 
-    /// The log no longer accepts transactions of the former primary. If all candidates have failed, they are tried again. If no other server
-    /// is left, a former primary may become the primary again.
+    /// The log no longer accepts transactions of the former primary, so the candidates can be compared. If a task has failed at each
+    /// candidate, they are all tried again. A former primary can be a candidate, too.
     private var choose: Action? {
         guard primary.step == .closed else { return nil }
         let best = decision.candidates(besides: decision.failedCandidates).first ?? decision.candidates(besides: []).first
@@ -105,6 +117,7 @@ struct StepRules: RuleList {
 
     private var prepare: Action? { primary.step == .chosen ? ChoiceRules(decision, primary).action : nil }
 
+    /// Shows a running task, such as a rollback, in the status.
     private var waitForTask: Action? {
         primary.step == .open ? view.names { $0.task != nil }.min().flatMap(decision.waitForTask) : nil
     }

@@ -2,18 +2,22 @@ import Common
 import LogFormat
 import MySQLClient
 
-/// The rules for a primary that responds, and that an operator wants to replace. It is closed only if another server can be promoted at once.
+/// The rules for the first half of a switchover, the step ``PrimaryStep/Step/leaving``. ``StepRules`` call them while the old primary
+/// responds.
+///
+/// They make the old primary read-only, and wait until the log and a target have all its transactions. Only then does Kingbus stop
+/// acknowledging the old primary. Until that step, the switchover can be aborted at any time.
 struct SwitchoverRules: ServerRuleList {
     static let rules: [Rule<Self>] = [
         Rule("wait for the old primary's task") { $0.decision.waitForTask(of: $0.name) },
-        Rule("give up the switchover", \.giveUp),
+        Rule("abort the switchover", \.abort),
         Rule("wait for the hook before-change") { $0.view.waitsForHook ? .wait(for: "the hook 'before-change'") : nil },
         Rule("wait for a target of the switchover", \.waitForTarget),
         Rule("drain the proxies") { $0.view.waitsForProxies && !$0.facts.isSuperReadOnly ? waitForProxies : nil },
         Rule("make the old primary read-only") { $0.facts.isSuperReadOnly ? nil : $0.perform(.makeReadOnly) },
         Rule("wait for the old primary's last transactions", \.waitForLog),
         Rule("wait for a target to catch up", \.waitForCatchUp),
-        Rule("close the old primary", \.close),
+        Rule("stop acknowledging the old primary", \.stopAcknowledging),
     ]
 
     /// See ``ProxyDrain``.
@@ -29,16 +33,17 @@ struct SwitchoverRules: ServerRuleList {
         view.settings.servers.filter { $0.name != name && (primary.target.isEmpty || $0.name == primary.target) }
     }
 
+    /// The ``wanted`` servers that can be promoted now, the best one first.
     private var targets: [String] { decision.ordered(wanted.filter { decision.reasonNotToSwitch(to: $0) == nil }) }
 
-    /// Writers have waited too long, or a long statement keeps the primary from becoming read-only. A switchover that another leader began
-    /// may be old, so it is given up, too. The operator can request it again.
-    private var giveUp: Action? {
+    /// Writers have waited too long, or a task has failed, for example because a long statement keeps the primary from becoming read-only.
+    /// A switchover that another leader began may be old, so it is aborted, too. The operator can request it again.
+    private var abort: Action? {
         let isInTime = view.isOwnStep && view.stepAge < FailoverDecision.leavingTimeout
         return isInTime && !record.isBackingOff ? nil : decision.giveUp(at: name, facts)
     }
 
-    /// A backup has begun at the target since the request, or its replication has stopped. Writers go on meanwhile.
+    /// A backup has begun at the target since the request, or its replication has stopped. The primary is not made read-only meanwhile.
     private var waitForTarget: Action? {
         guard targets.isEmpty else { return nil }
         let reason = wanted.count == 1 ? decision.reasonNotToSwitch(to: wanted[0]) : decision.obstacleToOpening(nil)
@@ -46,14 +51,14 @@ struct SwitchoverRules: ServerRuleList {
         return .wait(for: subject + (reason.map { " (\($0))" } ?? ""))
     }
 
-    /// The log accepts no transaction of a closed primary, so these would be errant.
+    /// The log accepts no transactions of a former primary. Any transaction that the log still lacks would become errant.
     private var waitForLog: Action? { facts.executed.isSubset(of: view.log) ? nil : .wait(for: "the last transactions of \(name)") }
 
-    /// While the target lags, the switchover can still be given up at once.
+    /// While the target lags, the switchover can still be aborted at once.
     private var waitForCatchUp: Action? {
         targets.contains(where: decision.hasEverything) ? nil : .wait(for: "\(targets.joined(separator: " or ")) to catch up")
     }
 
-    /// An operator may have disabled a scheduled event just before, so the log gets their list first.
-    private var close: Action? { decision.rememberEvents() ?? .change(.close(.request, answeredAt: view.answeredAt)) }
+    /// An operator may have disabled a scheduled event just before, so the list of enabled events in the log is updated first.
+    private var stopAcknowledging: Action? { decision.rememberEvents() ?? .change(.close(.request, answeredAt: view.answeredAt)) }
 }

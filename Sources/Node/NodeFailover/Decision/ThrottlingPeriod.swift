@@ -1,6 +1,7 @@
 import NIOCore
 
-/// For how long flow control has delayed commits. It is a value without a clock.
+/// Tracks for how long flow control has delayed the primary's commits, and for which candidate. ``FlowRule`` updates it after each poll,
+/// and the leader reports it in the status. It is a value without a clock.
 struct ThrottlingPeriod {
     /// A shorter time without a delay does not end the period.
     private static let maxGap = TimeAmount.seconds(5)
@@ -11,13 +12,15 @@ struct ThrottlingPeriod {
     private(set) var aboveTargetSince: NIODeadline?
 
     /// - Parameters:
-    ///   - server: the one that sets the rate.
+    ///   - server: the candidate whose apply rate sets the limit.
     ///   - seconds: its catch-up time.
     ///   - target: the target lag, in seconds.
     mutating func record(_ server: String, needing seconds: Double, of target: Double, delay: TimeAmount, at now: NIODeadline) {
         guard delay > .zero else { return }
         if !isActive(at: now) { self = ThrottlingPeriod() }
-        (self.server, catchUpSeconds, times) = (server, seconds, (times?.first ?? now, now))
+        self.server = server
+        catchUpSeconds = seconds
+        times = (times?.first ?? now, now)
         aboveTargetSince = seconds > target ? aboveTargetSince ?? now : nil
     }
 
