@@ -95,6 +95,8 @@ extension IntegrationTests {
             try await Command.succeed("/bin/mv", [snapshot, data])
             try await db1.start()
             try await site.waitToHold("db1", because: "restored to a time before its errant transactions were rolled back")
+            let rejoining = try await site.cluster.tryControl(["servers", "rejoin", "db1", "--yes"])
+            #expect(rejoining.status == .code(1) && rejoining.errors.contains("it was restored to a time"), "\(rejoining.errors)")
         }
 
         @Test("a replica without a binlog that was only down rejoins by itself")

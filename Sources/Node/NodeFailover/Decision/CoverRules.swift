@@ -56,24 +56,11 @@ struct CoverRules: ServerRuleList {
 }
 
 extension FailoverDecision {
-    /// Holds a former primary that was restored from a snapshot taken between its failure and its rollback. It has the errant rows again,
-    /// although the log lists it as a replica.
-    ///
-    /// The rollback is not in the binlog, so GTIDs cannot show this. But the server has the persisted settings of a primary and no
-    /// replication position, and a rejoin changes both. In addition, the last transaction that it committed itself is one that was rolled
-    /// back.
+    /// Holds a former primary that has its errant rows again, although the log lists it as a replica.
     private var holdSnapshot: Action? {
-        func end(of gtids: GTIDSet) -> UInt64? { gtids.entries.flatMap(\.ranges).map { UInt64($0.upperBound) }.max() }
         for server in view.settings.servers where view[server.name].state == .replica && view[server.name].task == nil {
-            guard let facts = observed(server.name), !facts.isReplicating, facts.channel?.hasPosition != true,
-                facts.persisted?["skip_replica_start"] == "ON"
-            else { continue }
-            // A re-cloned server has these GTIDs, too, but in `gtid_purged`.
-            let own = facts.executed.committed(at: facts.serverUUID)
-            let rolledBack = own.intersection(view.settings.undone).subtracting(facts.purged)
-            guard !rolledBack.isEmpty, end(of: rolledBack) == end(of: own) else { continue }
-            return holdForCopy(
-                server, facts, "it was restored to a time before its errant transactions were rolled back: \(rolledBack.brief)")
+            guard let facts = observed(server.name), let reason = view.settings.restoredBeforeRollback(facts) else { continue }
+            return holdForCopy(server, facts, reason)
         }
         return nil
     }
@@ -87,6 +74,25 @@ extension FailoverDecision {
             return action
         }
         return holdSnapshot
+    }
+}
+
+extension FailoverSettings {
+    /// Recognises a former primary that was restored from a snapshot taken between its failure and its rollback.
+    ///
+    /// The rollback is not in the binlog, so GTIDs cannot show this. But the server has the persisted settings of a primary and no
+    /// replication position, and a rejoin changes both. In addition, the last transaction that it committed itself is one that was rolled
+    /// back.
+    ///
+    /// - Returns: the finding as a clause; nil for any other server.
+    package func restoredBeforeRollback(_ facts: ObservedServer) -> String? {
+        func end(of gtids: GTIDSet) -> UInt64? { gtids.entries.flatMap(\.ranges).map { UInt64($0.upperBound) }.max() }
+        guard !facts.isReplicating, facts.channel?.hasPosition != true, facts.persisted?["skip_replica_start"] == "ON" else { return nil }
+        // A re-cloned server has these GTIDs, too, but in `gtid_purged`.
+        let own = facts.executed.committed(at: facts.serverUUID)
+        let rolledBack = own.intersection(undone).subtracting(facts.purged)
+        guard !rolledBack.isEmpty, end(of: rolledBack) == end(of: own) else { return nil }
+        return "it was restored to a time before its errant transactions were rolled back: \(rolledBack.brief)"
     }
 }
 

@@ -105,9 +105,9 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
         }
     }
 
-    /// Whether the server answers that it shuts down. This uses up one connection, if possible one that a fence can do without.
+    /// Whether the server reports that it is shutting down. This uses up one connection, if possible one that a fence can do without.
     ///
-    /// - Parameter mayAsk: if false, only the late answer to an earlier ping counts.
+    /// - Parameter mayAsk: if false, only the late response to an earlier ping counts.
     func reportsShutdown(mayAsk: Bool) -> Bool {
         monitor.locked {
             let spare = mayAsk ? kept.firstIndex { !$0.hasRole } ?? kept.indices.first : nil

@@ -274,17 +274,20 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             return (isUrgent ? Self.hurriedInterval : isClose ? Self.closeInterval : Self.interval, hasNews)
         } catch {
             let wasConnected = session != nil
-            (session, isLockedOut) = (nil, !wasConnected && error.code != .unreachable)
+            session = nil
+            isLockedOut = !wasConnected && error.code != .unreachable
             // If a shutdown begins during a poll, MySQL closes the connection without an error, as at a crash. An idle connection still gets
             // the error. Do not wait for a refused connection: a TCP proxy in front of the server accepts each one, and then closes it.
             let mayHaveStopped = shutdownAt == nil && (error.isPortClosed || error.code == .closed)
             let isShutdown = error.isShutdown || mayHaveStopped && reserve.reportsShutdown(mayAsk: !isPortClosed)
-            let hasSign = monitor.locked {
+            let hadContact = monitor.locked {
                 if isShutdown { shared.shutdownAt = shared.shutdownAt ?? .now() }
                 if case .server = error.code { shared.see() }
                 if error.code == .unreachable { shared.outages.lost(at: .now()) }
                 if error.isPortClosed { shared.closedPort.refused(at: .now()) } else { shared.closedPort.end() }
-                (shared.connectedAt, shared.isLoggingIn, shared.digest.own) = (nil, !login.isDue, nil)
+                shared.connectedAt = nil
+                shared.isLoggingIn = !login.isDue
+                shared.digest.own = nil
                 if !wasConnected { shared.failure = shared.seenAt >= begin ? error : nil }
                 return shared.seenAt >= begin
             }
@@ -294,7 +297,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             problem = error.reason
             // Only a new connection shows whether the primary is gone.
             if wasConnected, error.code == .closed, monitor.locked({ shared.isPrimary }) { return (0, isShutdown) }
-            if hasSign, error.code != .unreachable { return (Self.interval, isShutdown) }
+            if hadContact, error.code != .unreachable { return (Self.interval, isShutdown) }
             return (min(Self.retryInterval, monitor.locked { shared.closedPort.missingMilliseconds } ?? .max), false)
         }
     }

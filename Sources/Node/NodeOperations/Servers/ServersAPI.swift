@@ -119,6 +119,12 @@ struct ServersAPI: ServersBackend {
         if let purged = failover.watch.answers[name]?.facts.purged.intersection(server.unchecked), !purged.isEmpty {
             throw .notUndoable(server, "its binlog no longer has \(purged.brief)")
         }
+        // The log has these GTIDs, so the rejoin would roll nothing back, and the server would keep the rows.
+        if server.standing == .held, !server.isHeldForOwnTransactions, let facts = failover.watch.lastAnswers[name]?.facts,
+            let reason = committed.snapshot.state.settings.failover.restoredBeforeRollback(facts)
+        {
+            throw .notUndoable(server, reason)
+        }
         if server.durability == .suspect { try await accept(suspect: server) }
         if server.standing == .held {
             try await proposer.commitStep(of: failover) { settings in
