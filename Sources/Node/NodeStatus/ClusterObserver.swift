@@ -162,21 +162,19 @@ package struct ClusterObserver: Sendable {
                 named.subject = alert.subject ?? identity.name
                 return named
             },
-            replicas: replicaStatuses(state), needs: logNeeds(state))
+            replicas: replicaStatuses(state), needs: logNeeds(state), secret: secret)
         report.clock = UnixTime.now.seconds
         let pull = upstream.status
         report.canPull = pull.hasStandby && !pull.fullDisks.contains(.own)
         report.standbyProblem = pull.standbyProblem
         report.failover = failover.report
         report.diskStalledSeconds = Double(log.stalledNanoseconds / 1_000_000) / 1000
-        report.takesOrigin = true
         report.zone = zone
         report.proxies = proxies.sightings()
         report.registered = mysql.registeredReplicas
         let heard = reports.all
         report.unheard = state.membership.members.filter { $0.name != identity.name && heard[memberID($0)]?.isFresh(.now()) != true }.map(
             \.name)
-        report.secret = secret
         report.fingerprints = sharedFiles.value.reduce(into: [:]) { $0[$1.key.rawValue] = sealer.fingerprint(of: $1.value) }
         report.diskMinimumBytes = diskGuard.space.minimumBytes
         report.logRoomBytes = logRoom(diskGuard.space).byteCount

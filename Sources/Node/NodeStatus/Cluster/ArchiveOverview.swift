@@ -125,7 +125,7 @@ struct ArchiveOverview {
     /// The member whose free space first falls to a multiple of its `--min-free`, and the seconds until then. Nil if the log does not grow.
     private func firstFullDisk(_ writer: ReportedArchive.Writer, minimums: Double) -> (name: String, seconds: Double)? {
         guard let rate = writer.bytesPerSecond, rate > 0 else { return nil }
-        return view.freshReports.map { ($0.name, max(0, Double($0.diskFreeBytes) - minimums * Double($0.diskMinimumBytes ?? 0)) / rate) }
+        return view.freshReports.map { ($0.name, max(0, Double($0.diskFreeBytes) - minimums * Double($0.diskMinimumBytes)) / rate) }
             .min { $0.1 < $1.1 }
     }
 

@@ -55,7 +55,7 @@ extension ClusterView {
     /// The most bytes that a member lacks to have twice its `--min-free`. Below that, `--when-full purge` gives up unarchived segments.
     package var lackingBytes: UInt64 {
         freshReports.map { report in
-            let wanted = min(report.diskMinimumBytes ?? 0, .max / 2) * 2
+            let wanted = min(report.diskMinimumBytes, .max / 2) * 2
             return wanted - min(wanted, report.diskFreeBytes)
         }.max() ?? 0
     }

@@ -34,10 +34,9 @@ extension ClusterView {
     /// All members must have the same first line. Otherwise a member could not decrypt the passwords any more, or the next leader would change the
     /// secret back. If the cluster's secret is lost, a majority is enough, because no member loses a password that it can decrypt now.
     package var agreesOnSecret: Bool {
-        guard let secret = own.secret else { return false }
         let reports = membership.members.compactMap(current)
-        guard reports.allSatisfy({ $0.secret?.first == secret.first }) else { return false }
-        return reports.count == membership.members.count || secret.lacksClusterSecret && 2 * reports.count > membership.members.count
+        guard reports.allSatisfy({ $0.secret.first == own.secret.first }) else { return false }
+        return reports.count == membership.members.count || own.secret.lacksClusterSecret && 2 * reports.count > membership.members.count
     }
 
     // MARK: - Alerts
@@ -50,7 +49,7 @@ extension ClusterView {
 
     /// What is wrong with the secret files, or whether the secret or a ``SharedFile`` is being changed.
     package var secretAlerts: [AlertAnswer] {
-        let holders: [Holder] = membership.members.compactMap { member in current(member)?.secret.map { (member.name, $0) } }
+        let holders: [Holder] = membership.members.compactMap { member in current(member).map { (member.name, $0.secret) } }
         // Without a leader, nothing can be done about it.
         guard let check = holders.first(where: { $0.name == leader })?.secret.check else { return [] }
         let settled = holders.filter { $0.secret.check == check }
@@ -94,8 +93,7 @@ extension ClusterView {
     private func changeAlert(_ holders: [Holder], _ check: String) -> AlertAnswer? {
         guard let next = holders.first(where: \.secret.needsOther)?.secret else { return nil }
         let reasons = membership.members.compactMap { member -> String? in
-            guard let report = current(member) else { return "\(member.name) is not reachable" }
-            guard let secret = report.secret else { return "\(member.name) runs \(report.version), which cannot rotate the secret" }
+            guard let secret = current(member)?.secret else { return "\(member.name) is not reachable" }
             guard secret.first == next.first else { return "\(member.name) has a different first line" }
             return secret.check == check ? nil : "\(member.name) has not received the change yet"
         }
@@ -109,7 +107,7 @@ extension ClusterView {
     /// Nil if the members that report a ``SharedFile`` agree on it. They cannot know which content is the newer one.
     private var differenceAlert: AlertAnswer? {
         // Fingerprints depend on the secret.
-        let reports = membership.members.compactMap(current).filter { $0.secret?.first == own.secret?.first }
+        let reports = membership.members.compactMap(current).filter { $0.secret.first == own.secret.first }
         var differences: [(few: [String], most: [String], nouns: [String])] = []
         for file in SharedFile.allCases {
             let holders = reports.compactMap { report in report.fingerprints?[file.rawValue].map { (name: report.name, print: $0) } }

@@ -21,7 +21,7 @@ extension ClusterView: PrimaryWitnesses {
     package func isRefusing(_ server: String) -> Bool {
         let voters = membership.members.filter { $0.role != .learner }
         let asking = voters.filter { isReachable($0) && report(of: $0)?.cannotAsk(server) != true }
-        let others = asking.filter { report(of: $0)?.failover?.refusing?.contains(server) != true }
+        let others = asking.filter { report(of: $0)?.failover.refusing?.contains(server) != true }
         return !own.cannotAsk(server) && 2 * (asking.count - others.count) > voters.count && others.allSatisfy { isSilent(server, for: $0) }
     }
 
@@ -31,7 +31,7 @@ extension ClusterView: PrimaryWitnesses {
         return 2 * voters.count { isReachable($0) && isSilent(server, for: $0) } > voters.count
     }
 
-    private func isSilent(_ server: String, for member: Member) -> Bool { report(of: member)?.failover?.silent.contains(server) == true }
+    private func isSilent(_ server: String, for member: Member) -> Bool { report(of: member)?.failover.silent.contains(server) == true }
 
     /// Only such a member gets leadership.
     private func isSteady(_ member: Member) -> Bool { heard[memberID(member)]?.isSteady(now) ?? false }
@@ -67,14 +67,14 @@ extension ClusterView: PrimaryWitnesses {
     /// The time since a server's last sign of life to any voter, in seconds. The old report of a voter that cannot be reached counts, too.
     package func quietSeconds(of server: String) -> Double {
         membership.members.filter { $0.role != .learner && (!isReachable($0) || couldLead($0)) }.compactMap { member in
-            report(of: member)?.failover?.quietSeconds?[server].map { $0 + (silentSeconds(member) ?? 0) }
+            report(of: member)?.failover.quietSeconds?[server].map { $0 + (silentSeconds(member) ?? 0) }
         }.min() ?? 0
     }
 
     /// What the members have last seen at the primary, the newest answer first.
     private func sightings(of primary: String) -> [FailoverReport.Primary] {
         membership.members.compactMap { member in
-            guard var seen = report(of: member)?.failover?.primary, seen.name == primary else { return nil }
+            guard var seen = report(of: member)?.failover.primary, seen.name == primary else { return nil }
             seen.ageSeconds += silentSeconds(member) ?? 0
             seen.shutdown?.ageSeconds += silentSeconds(member) ?? 0
             seen.isWritable = seen.isWritable && isReachable(member)
@@ -114,8 +114,8 @@ extension ClusterView: PrimaryWitnesses {
     /// The members that get a sign of life from a server.
     func members(reaching server: String) -> [String] {
         membership.members.filter { member in
-            guard isReachable(member), let report = report(of: member), let failover = report.failover else { return false }
-            return !failover.silent.contains(server) && !report.cannotAsk(server)
+            guard isReachable(member), let report = report(of: member) else { return false }
+            return !report.failover.silent.contains(server) && !report.cannotAsk(server)
         }.map(\.name)
     }
 
@@ -124,11 +124,10 @@ extension ClusterView: PrimaryWitnesses {
 
     /// Other voters that have got a sign of life from a server after this node's last one. Those that could pull from it at once come first.
     package func voters(reaching server: String) -> [Member] {
-        guard let own = own.failover?.quietSeconds?[server] else { return [] }
+        guard let own = own.failover.quietSeconds?[server] else { return [] }
         let voters = membership.members.filter { member in
             guard member.role == .voter, !isSelf(member), couldLead(member), isSteady(member), let heard = heard[memberID(member)],
-                let failover = heard.report.failover, !failover.silent.contains(server),
-                let quiet = failover.quietSeconds?[server]
+                !heard.report.failover.silent.contains(server), let quiet = heard.report.failover.quietSeconds?[server]
             else { return false }
             return quiet + Double((now - heard.at).nanoseconds) / 1e9 < own - Self.maxSignDifference
         }
@@ -141,7 +140,7 @@ extension ClusterView: PrimaryWitnesses {
     /// Whether the cluster may have another primary than the open one in this node's log.
     func mayHaveMissedChange(from primary: String?) -> Bool {
         guard let leaderReport else { return true }
-        guard leader == own.name else { return leaderReport.failover?.primary?.name != primary }
+        guard leader == own.name else { return leaderReport.failover.primary?.name != primary }
         // A leader that was paused believes that it still leads.
         let voters = membership.members.filter { $0.role != .learner }
         return 2 * voters.count { isReachable($0) && report(of: $0)?.term ?? 0 <= own.term } <= voters.count
@@ -162,14 +161,14 @@ extension ClusterView: PrimaryWitnesses {
     ///
     /// - Parameter primaryZone: empty if it is not known.
     package func preferredLeader(primaryZone: String = "") -> Member? {
-        let silent = own.failover?.silent ?? []
+        let silent = own.failover.silent
         let reachingMore = silent.flatMap(voters).map(\.name)
         func rank(_ report: ClusterReport) -> (Int, Int, Int) {
             (reachingMore.contains(report.name) && report.priority > 0 ? 1 : 0, report.priority, report.zone == primaryZone ? 1 : 0)
         }
         let better = membership.members.compactMap { member -> (member: Member, rank: (Int, Int, Int))? in
             guard member.role == .voter, !isSelf(member), isReachable(member), isSteady(member), let report = report(of: member),
-                !own.upstream.semiSync || report.canPull == true, Set(report.failover?.silent ?? []).isSubset(of: silent),
+                !own.upstream.semiSync || report.canPull, Set(report.failover.silent).isSubset(of: silent),
                 rank(report) > rank(own)
             else { return nil }
             return (member, rank(report))

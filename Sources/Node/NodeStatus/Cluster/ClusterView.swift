@@ -34,7 +34,7 @@ package struct ClusterView: Sendable {
                 name: member.name, role: role(of: member), reachable: isReachable(member), matchIndex: matches[member.name],
                 appliedIndex: report?.appliedIndex, peer: report?.peer ?? member.peerAddress, mysql: report?.mysql ?? member.mysqlAddress,
                 admin: report?.admin ?? member.adminAddress, diskFreeBytes: report?.diskFreeBytes, version: report?.version,
-                featureLevel: report.map { $0.featureLevel ?? FeatureLevel.one.rawValue }, silentSeconds: silentSeconds(member),
+                featureLevel: report?.featureLevel, silentSeconds: silentSeconds(member),
                 diskStalledSeconds: report?.diskStalledSeconds)
             status.zone = report?.zone
             return status
@@ -47,7 +47,7 @@ package struct ClusterView: Sendable {
 
     package var membersAnswer: MembersAnswer { MembersAnswer(members: members, featureLevel: featureLevel.rawValue) }
 
-    /// Why not all members support a level, as phrases: "n3 runs 0.1.0".
+    /// Why not all members support a level, as phrases: "n3 runs 0.8.0".
     package func obstacles(to level: FeatureLevel) -> [String] {
         membership.members.compactMap { member in
             if let report = report(of: member), report.supportedLevel < level { return "\(member.name) runs \(report.version)" }
@@ -167,7 +167,7 @@ package struct ClusterView: Sendable {
                 + "If their data is lost, kingbus-ctl recover --help shows how to continue without them."
         // A node keeps such a connection only to a primary whose commits wait for the cluster.
         // Without it, the node may only not know yet that they do.
-        let likely = own.canPull == true ? "the primary" : needed > 0 ? "a semi-synchronous primary" : nil
+        let likely = own.canPull ? "the primary" : needed > 0 ? "a semi-synchronous primary" : nil
         let primary = state == .waiting ? "the primary" : state == .unregistered ? likely : nil
         let effect = primary.map { ", so commits on \($0) block until a quorum of nodes is running" } ?? ""
         return [
@@ -211,7 +211,7 @@ package struct ClusterView: Sendable {
             return now - heard.at < .milliseconds(1500) && heard.since.map { now - $0 > ClusterReports.maxSilence * 2 } != false
         }
         return steady.flatMap { member in
-            steady.filter { report(of: member)?.unheard?.contains($0.name) == true }.map { other in
+            steady.filter { report(of: member)?.unheard.contains($0.name) == true }.map { other in
                 AlertAnswer(
                     code: .memberLink, subject: member.name,
                     message: "member \(member.name) receives no reports from \(other.name), although both are running",

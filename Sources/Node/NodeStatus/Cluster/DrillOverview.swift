@@ -11,7 +11,6 @@ struct DrillOverview {
 
     private let drill: DrillRecord
     private let isInArchive: Bool
-    private let view: ClusterView
     /// The worst first. There is at least one.
     private let selections: [SelectionOverview]
 
@@ -20,7 +19,8 @@ struct DrillOverview {
     ///   - lost: the transactions that the log never had.
     ///   - now: seconds since 1970.
     init(_ settings: ClusterSettings, first: LogPart, lost: GTIDSet, _ view: ClusterView, at now: UInt64) {
-        (drill, isInArchive, self.view) = (settings.drill, settings.isBackupInArchive, view)
+        drill = settings.drill
+        isInArchive = settings.isBackupInArchive
         func rank(_ selection: SelectionOverview) -> (Int, UInt64) {
             (Self.states.firstIndex(of: selection.state) ?? 0, selection.drill.passed?.time ?? 0)
         }
@@ -41,11 +41,6 @@ struct DrillOverview {
         answer.failed = worst.failed.map { FailedDrill(time: UnixTime.text($0.time), backup: $0.backup, reason: $0.reason) }
         (answer.everySeconds, answer.heldUntil) = (worst.everySeconds, drill.heldUntil.map(UnixTime.text))
         if selections.contains(where: { !$0.drill.name.isEmpty }) { answer.selections = selections.map(\.answer) }
-        // Without obstacles, the level rises before a report is refused.
-        if view.featureLevel < .six, case let obstacles = view.obstacles(to: .six), !obstacles.isEmpty {
-            let need = "recording a restore drill requires all members to run \(FeatureLevel.six.release) or newer"
-            answer.refusal = ([need] + obstacles).joined(separator: "; ")
-        }
         return answer
     }
 

@@ -16,8 +16,8 @@ package struct ClusterReport: Codable, Hashable, Sendable {
     /// Identifies the node's data directory.
     var incarnation: UInt64
     var version: String
-    /// The number of the highest ``FeatureLevel`` that the node supports. Release 0.1.0 does not report it.
-    var featureLevel: UInt64?
+    /// The number of the highest ``FeatureLevel`` that the node supports.
+    var featureLevel: UInt64
     var term: UInt64
     var role: MemberStatus.Role
     /// `--leader-priority`.
@@ -39,48 +39,45 @@ package struct ClusterReport: Codable, Hashable, Sendable {
     var alerts: [AlertAnswer]
     package var replicas: [ReplicaStatus]
     var needs: LogNeeds
-    /// Seconds since 1970 by the node's clock. Release 0.1.0 does not report it.
-    var clock: UInt64?
-    /// Release 0.1.0 does not report them.
+    /// Seconds since 1970 by the node's clock.
+    var clock: UInt64 = 0
+    /// Nil if the list did not fit into the report.
     var refused: [RefusedReader]?
-    /// Whether the node is connected to a semi-synchronous primary, and could pull from it at once if it led.
-    var canPull: Bool?
-    /// See ``Upstream/Status/standbyProblem``. Releases before 0.7.0 do not report it.
+    /// Whether the node has a standby connection and disk space, so that it could replicate from the primary immediately as the leader.
+    var canPull: Bool = false
+    /// Why the node has no standby connection. See ``Upstream/Status/standbyProblem``.
     var standbyProblem: String?
-    /// What the node knows about the registered MySQL servers. Releases before 0.4.0 do not report it.
-    package var failover: FailoverReport?
-    /// How long the disk has not finished a write.
-    var diskStalledSeconds: Double?
-    /// Whether a change that is passed on to this node may contain its origin: see ``ForwardedChange``.
-    package var takesOrigin: Bool?
-    /// Releases that cannot change the secret do not report it.
-    var secret: SecretReport?
-    /// The ``Sealer/fingerprint(of:)`` of each ``SharedFile`` that the node has, by its raw value. Releases before 0.8.0 do not report them.
+    /// What the node knows about the registered MySQL servers.
+    package var failover: FailoverReport = FailoverReport()
+    /// How long a disk write has been stalled.
+    var diskStalledSeconds: Double = 0
+    var secret: SecretReport
+    /// The ``Sealer/fingerprint(of:)`` of each ``SharedFile`` that the node has, by its raw value. It is optional so that a report of 0.7.0
+    /// is decoded, and `member_outdated` can name that release.
     var fingerprints: [String: String]?
-    /// The free space that `--min-free` requires. Releases before 0.5.0 do not report it.
-    var diskMinimumBytes: UInt64?
-    /// See `LogRoom`. Releases before 0.9.0 do not report it.
+    /// The free space that `--min-free` requires.
+    var diskMinimumBytes: UInt64 = 0
+    /// See `LogRoom`. Release 0.8.0 does not report it.
     var logRoomBytes: UInt64?
     /// Nil if the node knows no archive.
     var archive: ReportedArchive?
     /// `--zone`; nil if it is not set.
     var zone: String?
-    /// The members from which the node gets no reports. Releases before 0.6.0 do not report them.
-    var unheard: [String]?
-    /// The node's rows of SHOW REPLICAS. Releases before 0.6.0 do not report them.
-    var registered: [ReplicaFacts]?
-    /// Releases before 0.7.0 do not report them.
-    package var proxies: [KnownProxies.Sighting]?
+    /// The members from which the node gets no reports.
+    var unheard: [String] = []
+    /// The node's rows of SHOW REPLICAS.
+    var registered: [ReplicaFacts] = []
+    package var proxies: [KnownProxies.Sighting] = []
 
     /// Whether the node does not ask a registered server about itself, because its secret file lacks the secret for the server's password.
     func cannotAsk(_ server: String) -> Bool {
-        guard secret?.isWrong == true, let asked = failover?.quietSeconds else { return false }
+        guard secret.isWrong, let asked = failover.quietSeconds else { return false }
         return asked[server] == nil
     }
 
     /// The highest level that both the node and this build support.
     package var supportedLevel: FeatureLevel {
-        FeatureLevel(rawValue: min(featureLevel ?? 1, FeatureLevel.supported.rawValue)) ?? .one
+        FeatureLevel(rawValue: min(featureLevel, FeatureLevel.supported.rawValue)) ?? .one
     }
 
     /// The report as JSON. If it is longer than ``maxBytes``, it is sent without refused readers, then without the archived set, then with
@@ -95,8 +92,8 @@ package struct ClusterReport: Codable, Hashable, Sendable {
             } else if report.archive?.writer?.archivedGTIDSet != nil || report.archive?.writer?.lostGTIDSet != nil {
                 report.archive?.writer?.archivedGTIDSet = nil
                 report.archive?.writer?.lostGTIDSet = nil
-            } else if let count = report.registered?.count, count > 0 {
-                report.registered?.removeLast((count + 1) / 2)
+            } else if !report.registered.isEmpty {
+                report.registered.removeLast((report.registered.count + 1) / 2)
             } else if !report.replicas.isEmpty {
                 report.replicas.removeLast((report.replicas.count + 1) / 2)
             } else if !report.upstream.missingGTIDSet.isEmpty || !report.upstream.errantGTIDSet.isEmpty || !report.alerts.isEmpty {
@@ -120,10 +117,10 @@ package struct ClusterReport: Codable, Hashable, Sendable {
 
 extension ClusterReport {
     init(
-        name: String, incarnation: UInt64, version: String, featureLevel: UInt64?, term: UInt64, role: MemberStatus.Role, priority: Int,
+        name: String, incarnation: UInt64, version: String, featureLevel: UInt64, term: UInt64, role: MemberStatus.Role, priority: Int,
         appliedIndex: UInt64, commitIndex: UInt64, diskFreeBytes: UInt64, kept: (ballot: UInt64, index: UInt64),
         addresses: (peer: String, mysql: String, admin: String), matches: [String: UInt64],
-        upstream: UpstreamStatusAnswer, alerts: [AlertAnswer], replicas: [ReplicaStatus], needs: LogNeeds
+        upstream: UpstreamStatusAnswer, alerts: [AlertAnswer], replicas: [ReplicaStatus], needs: LogNeeds, secret: SecretReport
     ) {
         self.name = name
         self.incarnation = incarnation
@@ -142,5 +139,6 @@ extension ClusterReport {
         self.alerts = alerts
         self.replicas = replicas
         self.needs = needs
+        self.secret = secret
     }
 }

@@ -107,7 +107,7 @@ package final class ClusterReports: Sendable {
     /// The median of the clocks of this node and the reachable members, in seconds since 1970. With one wrong clock, the leader would purge too
     /// much, which cannot be undone.
     package var medianClock: UInt64 {
-        let clocks = (all.values.filter { $0.isFresh(.now()) }.compactMap(\.report.clock) + [UnixTime.now.seconds]).sorted()
+        let clocks = (all.values.filter { $0.isFresh(.now()) }.map(\.report.clock) + [UnixTime.now.seconds]).sorted()
         return clocks[(clocks.count - 1) / 2]
     }
 

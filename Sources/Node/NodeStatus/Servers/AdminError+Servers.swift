@@ -43,11 +43,6 @@ extension AdminError {
                 message: "\(name) may be missing commits that the former primary confirmed to clients: \(reason)",
                 hint: "Make the former primary read-only, apply its last transactions on \(name), and try again. "
                     + "Or accept their loss with kingbus-ctl failover --to \(name) --force.")
-        case .membersTooOld:
-            self.init(
-                .conflict, code: .membersTooOld,
-                message: "adopting \(name) requires all members to run \(FeatureLevel.five.release) or newer",
-                hint: "Upgrade the other members, and try again.")
         }
     }
 }

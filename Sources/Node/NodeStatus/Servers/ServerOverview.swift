@@ -168,7 +168,6 @@ package struct ServerOverview: Sendable {
         var wanted = settings.servers.filter { $0.name != primary.server }
         if let name = request.to {
             guard let server = settings[name] else { throw .unknownServer(name) }
-            if decision.wouldAdopt(name), view.featureLevel < .five { throw AdminError(Adoption.Refusal.membersTooOld, at: name) }
             try checkReset(of: server, request)
             wanted = [server]
         }
