@@ -11,7 +11,7 @@ extension IntegrationTests.Traffic {
         let servers = try Site.current
         try await servers.settle()
         let replica = servers.replicas[1]
-        let transactions = try await servers.sent("transactions", to: replica)
+        let transactions = try await servers.sentTransactions(to: replica)
         // If the machine is so busy that a heartbeat comes too late, the replica connects again.
         try await eventually("\(Self.idleSeconds) s on one connection", within: .seconds(Self.idleSeconds * 5 + 120)) {
             let connection = try await servers.connectionID(of: replica)
@@ -23,7 +23,7 @@ extension IntegrationTests.Traffic {
             return try await servers.connectionID(of: replica) == connection
         }
         #expect(try await replica.heartbeats().state == "ON")
-        #expect(try await servers.sent("transactions", to: replica) == transactions)
+        #expect(try await servers.sentTransactions(to: replica) == transactions)
     }
 }
 
@@ -54,11 +54,12 @@ extension Site {
         try #require(try await node.report().replicas.first { $0.serverID == replica.serverID }).id
     }
 
-    /// A counter of the node's metrics.
-    fileprivate func sent(_ what: String, to replica: MySQLServer) async throws -> Substring {
+    /// The number of transactions that the node has sent to a replica, according to its metrics.
+    fileprivate func sentTransactions(to replica: MySQLServer) async throws -> Substring {
+        let uuid = try await replica.value("SELECT @@server_uuid")
         let text = String(decoding: try await node.get("/metrics").body, as: UTF8.self)
         let line = text.split(separator: "\n").first {
-            $0.hasPrefix("kingbus_replica_sent_\(what)_total{") && $0.contains("server_id=\"\(replica.serverID)\"")
+            $0.hasPrefix("kingbus_replica_transactions_total{") && $0.contains("server_uuid=\"\(uuid)\"")
         }
         return try #require(line?.split(separator: " ").last)
     }

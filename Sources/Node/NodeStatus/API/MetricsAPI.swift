@@ -209,15 +209,6 @@ package struct MetricsAPI: MetricsBackend {
 
     private func writeReaders(_ state: LogState, _ metrics: inout MetricsWriter) {
         metrics.gauge("kingbus_connections", "Connections to the MySQL port.", mysql.registry.count)
-        for replica in mysql.registry.connections where replica.isDumping {
-            let label = "\(replica.id)"
-            metrics.counter(
-                "kingbus_replica_sent_bytes_total", "Bytes sent to a replica.",
-                labels: ["connection": label, "server_id": "\(replica.serverID)"], replica.sentBytes)
-            metrics.counter(
-                "kingbus_replica_sent_transactions_total", "Transactions sent to a replica.",
-                labels: ["connection": label, "server_id": "\(replica.serverID)"], replica.sentTransactions)
-        }
         metrics.writeReaders(mysql.registry.readers, observer.replicaStatuses(state))
         let held = heldBytes(state)
         for consumer in observer.consumersAnswer().consumers {
