@@ -14,7 +14,10 @@ import NodeResources
 import NodeServing
 import NodeUpstream
 
-/// Collects the state of this node's parts, and combines it with the other members' reports. Any thread may use it.
+/// The source of this node's status. Any thread may use it.
+///
+/// It builds the ``ClusterReport`` that this node sends to the other members once a second. It also combines that report with the other
+/// members' reports into a ``ClusterView``, which the admin API, the metrics, the failover and the purge of the log read.
 package struct ClusterObserver: Sendable {
     /// Where others reach this node's ports, as `host:port`.
     package typealias Addresses = (peer: String, mysql: String, admin: String)
@@ -35,21 +38,21 @@ package struct ClusterObserver: Sendable {
     let repairStatus: @Sendable () -> RepairStatus
     /// Whether another node has confirmed that this one was removed from the cluster.
     package let isRemoved: @Sendable () -> Bool
-    /// The certificates that the options name.
+    /// The certificates that the node's TLS options name.
     package let certificates = Reloadable<[CertificateDates]>([])
-    /// The other certificates on which links depend; the one that ends first is the first.
+    /// The other certificates on which the node's connections depend, in the order of their expiry.
     package let linkCertificates: Reloadable<[LinkCertificate]> = Reloadable([])
     /// A SHA-256 digest of each ``SharedFile`` that the node has.
     package let sharedFiles: Reloadable<[SharedFile: [UInt8]]> = Reloadable([:])
     /// Set while the node refuses a changed certificate, token or secret file.
     package let reloadAlert = Reloadable<AlertAnswer?>(nil)
-    /// It is created later, because its retention depends on the members' reports.
+    /// The archiver is created after the observer, because its retention depends on the members' reports.
     package let archiver = Reloadable<Archiver?>(nil)
     /// The last reports of the other members.
     package let reports: ClusterReports
     /// The proxies that follow the cluster.
     package let proxies: KnownProxies = KnownProxies()
-    /// Announces each change of the settings, and each answer of a registered server that differs from its last one.
+    /// Announces each change of the settings, and each response of a registered server that differs from its previous one.
     package let serverChanges: ChangeSignal = ChangeSignal()
 
     /// - Parameters:
@@ -101,11 +104,13 @@ package struct ClusterObserver: Sendable {
             history: state.settings.history,
             hasServerLogin: !state.settings.sealedServerLogin.isEmpty)
         overview.readers = overview.view.allFacts.mapValues { $0.readers.besides(state) }
-        (overview.openRun, overview.isUpstreamStarted) = (state.openRun, state.settings.upstream.isStarted)
+        overview.openRun = state.openRun
+        overview.isUpstreamStarted = state.settings.upstream.isStarted
         overview.tls = state.settings.tls
         return overview
     }
 
+    /// The cluster's TLS settings, and whether this node's MySQL and admin ports use the same certificate.
     package var tlsAnswer: TLSAnswer {
         let files = certificates.value.filter { ["mysql-tls-cert", "admin-tls-cert"].contains($0.option) }.map(\.file)
         return TLSAnswer(committed.snapshot.state.settings.tls, sharedCertificate: files.count == 2 && files[0] == files[1])
@@ -149,6 +154,7 @@ package struct ClusterObserver: Sendable {
         var report = ClusterReport(
             name: identity.name, incarnation: identity.incarnation, version: kingbusVersion,
             featureLevel: FeatureLevel.supported.rawValue, term: role.term, role: ownRole(role, state.membership),
+            // A node with a damaged log or a wrong secret must not be preferred as the leader.
             priority: repairStatus().damaged.isEmpty && !secret.isWrong ? priority : 0,
             appliedIndex: state.index,
             commitIndex: max(role.commitIndex, state.index),
@@ -164,17 +170,17 @@ package struct ClusterObserver: Sendable {
             },
             replicas: replicaStatuses(state), needs: logNeeds(state), secret: secret)
         report.clock = UnixTime.now.seconds
-        let pull = upstream.status
-        report.canPull = pull.hasStandby && !pull.fullDisks.contains(.own)
-        report.standbyProblem = pull.standbyProblem
+        let status = upstream.status
+        report.canPull = status.hasStandby && !status.fullDisks.contains(.own)
+        report.standbyProblem = status.standbyProblem
         report.failover = failover.report
         report.diskStalledSeconds = Double(log.stalledNanoseconds / 1_000_000) / 1000
         report.zone = zone
         report.proxies = proxies.sightings()
         report.registered = mysql.registeredReplicas
-        let heard = reports.all
-        report.unheard = state.membership.members.filter { $0.name != identity.name && heard[memberID($0)]?.isFresh(.now()) != true }.map(
-            \.name)
+        let received = reports.all
+        let others = state.membership.members.filter { $0.name != identity.name }
+        report.unheard = others.filter { received[memberID($0)]?.isFresh(.now()) != true }.map(\.name)
         report.fingerprints = sharedFiles.value.reduce(into: [:]) { $0[$1.key.rawValue] = sealer.fingerprint(of: $1.value) }
         report.diskMinimumBytes = diskGuard.space.minimumBytes
         report.logRoomBytes = logRoom(diskGuard.space).byteCount
@@ -193,7 +199,7 @@ package struct ClusterObserver: Sendable {
         return membership.members.contains { $0.name == identity.name && $0.role == .learner } ? .learner : .follower
     }
 
-    /// The last entry of each member's log, its own too, that the leader knows to be durable. Empty if this node is not the leader.
+    /// Raft's match index of each member, including this node, by name. Empty if this node is not the leader.
     private func matches(_ role: Consensus.Role, _ membership: Membership) -> [String: UInt64] {
         guard role.isLeader else { return [:] }
         var matches = [identity.name: role.durableIndex]
@@ -201,9 +207,11 @@ package struct ClusterObserver: Sendable {
         return matches
     }
 
+    /// The binlog clients that this node is serving, with their lag.
     func replicaStatuses(_ state: LogState) -> [ReplicaStatus] {
         mysql.registry.connections.filter(\.isDumping).map { connection in
-            // A connection may wait although an entry was committed just now: it has not been woken up yet.
+            // A waiting connection has not always caught up: an entry may have been committed just now, or the replica may still owe an
+            // ACK.
             let isWaiting = connection.activity == .waiting && connection.sentIndex >= state.visibleIndex && !connection.owesACK
             var status = ReplicaStatus(
                 id: UInt64(connection.id), node: identity.name, user: connection.boundedName ?? connection.user,
@@ -220,8 +228,10 @@ package struct ClusterObserver: Sendable {
             let registered = state.settings.failover.servers.first { $0.serverUUID == connection.serverUUID }
             status.name = registered?.name ?? (connection.reportedHost.isEmpty ? nil : connection.reportedHost)
             if connection.boundedName != nil {
-                // It is not meant to have the whole log.
-                (status.bounded, status.lagTransactions, status.lagSeconds) = (true, nil, nil)
+                // A bounded reader is not meant to get the whole log, so it has no lag.
+                status.bounded = true
+                status.lagTransactions = nil
+                status.lagSeconds = nil
                 if connection.activity == .waiting { status.state = .waiting }
             }
             return status
@@ -244,6 +254,7 @@ package struct ClusterObserver: Sendable {
 
     // MARK: - This node's alerts
 
+    /// The alerts for this node's report. The leader adds those about the upstream, the consumers and its connections to the members.
     private func alerts(_ state: LogState) -> [AlertAnswer] {
         var alerts: [AlertAnswer] = []
         let isLeader = consensus.currentRole.isLeader
@@ -257,7 +268,7 @@ package struct ClusterObserver: Sendable {
                         ? "Free up space on that disk; reading then resumes automatically. \(Self.spaceHint(state))"
                         : "Free up space on that disk. Once it is full, this node stops storing events, and its replicas stop receiving."))
         }
-        if let alert = smallDisk(state.settings, space) { alerts.append(alert) }
+        if let alert = smallDiskAlert(state.settings, space) { alerts.append(alert) }
         if log.stalledNanoseconds > DiskGuard.alertNanoseconds {
             alerts.append(
                 AlertAnswer(
@@ -290,14 +301,15 @@ package struct ClusterObserver: Sendable {
         }
         alerts += oneWayAlerts(state)
         alerts += consumerAlerts(state)
-        let (status, primary) = (upstream.status, state.settings.failover.primary?.server)
-        // Ignore failures from an earlier time as the leader.
+        let status = upstream.status
+        let primary = state.settings.failover.primary?.server
+        // While the upstream is stopped, any failures are left over from an earlier time as the leader.
         let failures = state.settings.upstream.isStarted ? status.failures : []
         alerts += (failures + status.warnings).map { AlertAnswer($0, primary: primary) }
         return alerts
     }
 
-    /// What else ends a pause for space.
+    /// The hint on how to end a pause for lack of disk space, apart from deleting other files.
     private static func spaceHint(_ state: LogState) -> String {
         "If the cluster log uses the space, shrink it with kingbus-ctl purge or retention set; consumers list shows who still needs it."
             + (state.settings.failover.primary == nil ? "" : " \(AlertAnswer.bypassHint)")
@@ -307,8 +319,8 @@ package struct ClusterObserver: Sendable {
         LogRoom(space, storedBytes: log.catalog.segments().reduce(0) { $0 + $1.byteCount })
     }
 
-    /// The alert if the log cannot grow to its limit.
-    private func smallDisk(_ settings: ClusterSettings, _ space: DiskGuard.Space) -> AlertAnswer? {
+    /// The alert if the disk would be full before the log reaches its retention limit. A disk that is already low has `disk_space` instead.
+    private func smallDiskAlert(_ settings: ClusterSettings, _ space: DiskGuard.Space) -> AlertAnswer? {
         guard let limit = settings.sizeLimit, space.freeBytes > 0, !space.isLow, case let room = logRoom(space), limit > room.byteCount
         else { return nil }
         let effect = settings.archive == nil ? "" : ", unless the oldest segments are already archived"
@@ -320,12 +332,12 @@ package struct ClusterObserver: Sendable {
             hint: "\(room.advice) Or give the node a larger disk.")
     }
 
-    /// Members that this leader hears but cannot reach. They look healthy, but get no events.
+    /// Alerts for members whose reports arrive, but to which this leader cannot connect. They look healthy, but get no events.
     private func oneWayAlerts(_ state: LogState) -> [AlertAnswer] {
         let now = NIODeadline.now()
-        let heard = reports.all
+        let received = reports.all
         return peers.unreached.compactMap { unreached in
-            guard now - unreached.since > ClusterReports.maxSilence, heard[unreached.id]?.isFresh(now) == true,
+            guard now - unreached.since > ClusterReports.maxSilence, received[unreached.id]?.isFresh(now) == true,
                 let member = state.membership.members.first(where: { memberID($0) == unreached.id })
             else { return nil }
             return AlertAnswer(
@@ -368,7 +380,7 @@ extension UpstreamStatusAnswer {
     /// - Parameter time: seconds since 1970.
     init(_ status: Upstream.Status, _ settings: UpstreamSettings, at now: NIODeadline, time: UInt64) {
         let isRunning = status.state == .running
-        // While nothing is pulled, show the address of the first candidate. The reason names all of them.
+        // While the leader does not replicate, show the address of the first candidate. The reason names all of them.
         let server =
             status.server ?? settings.urls.first.flatMap { try? MySQLURL(parsing: $0) }.map { HostPort(host: $0.host, port: $0.port) }
         let isTakingOver = status.state == .stopped && settings.isStarted && !settings.urls.isEmpty

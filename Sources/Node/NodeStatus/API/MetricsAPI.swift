@@ -14,7 +14,7 @@ import NodeServing
 import NodeUpstream
 import ObjectStore
 
-/// `GET /metrics`.
+/// `GET /metrics`: this node's metrics in the Prometheus text format. They are computed again for each request.
 package struct MetricsAPI: MetricsBackend {
     private let log: Log
     private let consensus: Consensus
@@ -55,6 +55,7 @@ package struct MetricsAPI: MetricsBackend {
         writeArchive(state, view, &metrics)
         writeDrill(state.settings.drill, view, &metrics)
         writeUpstream(state, &metrics)
+        writeServers(state, &metrics)
         if state.settings.failover.primary != nil { writeLag(observer.serverOverview(view), &metrics) }
         writeReaders(state, &metrics)
         writeBudgets(&metrics)
@@ -137,7 +138,7 @@ package struct MetricsAPI: MetricsBackend {
         metrics.gauge(
             "kingbus_drill_recoverable", "1 if the last restore drill passed, and all binlogs since its backup are available.",
             state == .recoverable ? 1 : 0)
-        // The selection whose proof is the oldest stands for all.
+        // If drills cover several selections of tables, the metrics show the selection that was verified longest ago.
         guard let passed = drill.selections.compactMap(\.passed).min(by: { $0.time < $1.time }) else { return }
         metrics.gauge("kingbus_drill_passed_timestamp_seconds", "Time of the last successful restore drill.", passed.time)
         metrics.gauge("kingbus_drill_restore_seconds", "How long the restore of that drill took.", passed.seconds)
@@ -148,12 +149,12 @@ package struct MetricsAPI: MetricsBackend {
 
     private func writeUpstream(_ state: LogState, _ metrics: inout MetricsWriter) {
         let status = upstream.status
-        let answer = UpstreamStatusAnswer(status, state.settings.upstream, at: .now(), time: UnixTime.now.seconds)
+        let summary = UpstreamStatusAnswer(status, state.settings.upstream, at: .now(), time: UnixTime.now.seconds)
         metrics.gauge("kingbus_upstream_running", "1 while events are read from the upstream.", status.state == .running ? 1 : 0)
         metrics.gauge(
             "kingbus_upstream_semi_sync", "1 if each commit is stored on a quorum of nodes before the primary confirms it to the client.",
             status.isSemiSync ? 1 : 0)
-        if let seconds = answer.lagSeconds {
+        if let seconds = summary.lagSeconds {
             metrics.gauge("kingbus_upstream_lag_seconds", "Age of the newest received event while more are pending, otherwise 0.", seconds)
             metrics.gauge(
                 "kingbus_upstream_lag_transactions", "Transactions that the upstream had at the last poll and that are not stored yet.",
@@ -165,7 +166,12 @@ package struct MetricsAPI: MetricsBackend {
         metrics.counter("kingbus_upstream_transactions_total", "Transactions received from upstreams.", status.transactions)
         metrics.counter("kingbus_upstream_events_total", "Events received from upstreams and stored.", status.events)
         metrics.counter("kingbus_upstream_bytes_total", "Bytes of the events received from upstreams and stored.", status.bytes)
-        let (registered, answers, now) = (state.settings.failover, failover.watch.answers, UnixTime.now.seconds)
+    }
+
+    private func writeServers(_ state: LogState, _ metrics: inout MetricsWriter) {
+        let registered = state.settings.failover
+        let responses = failover.watch.answers
+        let now = UnixTime.now.seconds
         if let primary = registered.primary {
             metrics.gauge("kingbus_primary_epoch", "Increases with each failover or switchover.", primary.epoch)
             metrics.gauge("kingbus_failover_automatic", "1 if automatic failover is enabled.", registered.isAutomatic ? 1 : 0)
@@ -182,19 +188,19 @@ package struct MetricsAPI: MetricsBackend {
                 registered.maintenance(of: server.name, at: now) == nil ? 0 : 1)
             metrics.gauge(
                 "kingbus_server_up", "1 if a registered MySQL server responds to this node.", labels: ["server": server.name],
-                answers[server.name] == nil ? 0 : 1)
+                responses[server.name] == nil ? 0 : 1)
             metrics.gauge(
                 "kingbus_server_primary", "1 if a registered MySQL server is the primary.", labels: ["server": server.name],
                 registered.openPrimary?.name == server.name ? 1 : 0)
-            guard registered.openPrimary?.name != server.name, let answer = answers[server.name] else { continue }
-            let channel = answer.facts.channel
+            guard registered.openPrimary?.name != server.name, let response = responses[server.name] else { continue }
+            let channel = response.facts.channel
             metrics.gauge(
                 "kingbus_server_replicating", "1 if a registered replica receives and applies transactions.",
                 labels: ["server": server.name],
                 channel?.isConnected == true && channel?.isApplying == true ? 1 : 0)
             metrics.gauge(
                 "kingbus_server_lag_seconds", "Replication lag of a registered replica (a lower bound).", labels: ["server": server.name],
-                answer.progress.lagSeconds(of: answer.facts, behind: state.executed) ?? answer.progress.behindSeconds)
+                response.progress.lagSeconds(of: response.facts, behind: state.executed) ?? response.progress.behindSeconds)
             metrics.gauge(
                 "kingbus_server_delay_seconds", "The SOURCE_DELAY of a registered replica.", labels: ["server": server.name],
                 channel?.delaySeconds ?? 0)
@@ -255,8 +261,8 @@ package struct MetricsAPI: MetricsBackend {
 extension MetricsWriter {
     /// The readers of this node's MySQL port, by names that stay the same when they connect again.
     ///
-    /// Several tools may log in as the same user. Two samples with the same labels would make the whole answer invalid, so they are joined:
-    /// the slowest one counts.
+    /// Several tools may log in as the same user. Two samples with the same labels would make the whole response invalid, so their
+    /// connections are combined, with the highest lag.
     mutating func writeReaders(_ readers: [ReplicaRegistry.Reader: ReplicaRegistry.Sent], _ replicas: [ReplicaStatus]) {
         let statuses = Dictionary(grouping: replicas) { ReplicaRegistry.Reader(user: $0.user, serverUUID: $0.serverUUID ?? "") }
         for (reader, sent) in readers.sorted(by: { ($0.key.user, $0.key.serverUUID) < ($1.key.user, $1.key.serverUUID) }) {

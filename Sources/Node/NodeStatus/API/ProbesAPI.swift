@@ -6,7 +6,7 @@ import NodeConsensus
 import NodeServing
 import Raft
 
-/// Decides whether this node is ready for replicas.
+/// `GET /readyz`: whether this node is ready to serve replicas. Load balancers and Kubernetes poll it.
 package struct ProbesAPI: ProbesBackend {
     private let consensus: Consensus
     private let mysql: MySQLService
@@ -24,14 +24,16 @@ package struct ProbesAPI: ProbesBackend {
     }
 
     package func reasonNotReady() -> String? {
-        let (state, identity) = (consensus.committed.snapshot.state, observer.identity)
+        let state = consensus.committed.snapshot.state
+        let identity = observer.identity
         if observer.isRemoved() { return "this node is not a member of the cluster: it was removed" }
         guard consensus.hasLeader else {
             let isMember = state.membership.members.contains { memberID($0) == memberID(identity) }
             return isMember
                 ? "there is no leader yet" : "this node is not a member of the cluster: it was removed, or has not been added yet"
         }
-        // Whatever starts such nodes takes a ready one for a part of the majority, and may stop another one.
+        // An orchestrator counts a ready node as part of the quorum, and may stop the next node. So a rejoining node is ready only as a
+        // voter.
         if rejoins, !state.membership.members.contains(where: { memberID($0) == memberID(identity) && $0.role != .learner }) {
             return "this node is still copying the cluster log and is not a voter yet"
         }

@@ -7,9 +7,10 @@ import NodeBase
 import NodeConsensus
 import NodeFailover
 
-/// The state of the cluster and of this node, for the API.
+/// `GET /v1/status`, which `kingbus-ctl status` shows, and the lists of replicas and load samples. Any node responds from its own view.
 package struct StatusAPI: StatusBackend {
-    /// A change of leaders takes some milliseconds. A status with no leader would then only cause alarm.
+    /// How long a request waits for a leader. A leader change takes some milliseconds, and a status without a leader would cause needless
+    /// alarm.
     private static let electionTimeout = Duration.milliseconds(200)
 
     private let consensus: Consensus
@@ -68,7 +69,7 @@ package struct StatusAPI: StatusBackend {
 }
 
 extension ClusterSettings {
-    /// The risk for a primary whose commits wait for the cluster; nil if an operator has decided on a limit.
+    /// The warning that full disks would block a semi-sync primary; nil if an operator has decided on a retention limit.
     package var retentionWarning: String? {
         guard retainBytes == nil, retainAge == nil else { return nil }
         return "the cluster log has no retention limit, and all commits block when the nodes' disks are full; "

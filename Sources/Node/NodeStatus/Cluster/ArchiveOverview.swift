@@ -4,14 +4,18 @@ import LogFormat
 import NodeBase
 import NodeResources
 
-/// The archive's state and alerts, from the cluster's settings and the members' reports.
+/// The state and alerts of the archive, for `kingbus-ctl status` and `archive status`.
+///
+/// The leader uploads the cluster log to the archive's store, and all nodes read from there. Any node builds this value from the cluster's
+/// settings and the members' reports.
 struct ArchiveOverview {
-    /// The archive is behind if a transaction has waited this long, and for three intervals.
+    /// The archive lags if a transaction has waited for its upload this long, and also for three upload intervals.
     static let behindSeconds: Double = 60
     /// How long the alert for a gap lasts.
     static let gapAlertSeconds: UInt64 = 7 * 86_400
 
     private let settings: ArchiveSettings
+    /// Whether the cluster log on the nodes has a retention limit.
     private let hasLocalLimits: Bool
     private let view: ClusterView
     /// Seconds since 1970.
@@ -43,22 +47,26 @@ struct ArchiveOverview {
         answer.reason = reason
         answer.url = settings.url
         answer.interval = settings.intervalMilliseconds / 1000
-        (answer.retainBytes, answer.retainAge) = (settings.retainBytes, settings.retainAge)
+        answer.retainBytes = settings.retainBytes
+        answer.retainAge = settings.retainAge
         answer.whenFull = settings.whenFull == .purge ? .purge : .wait
         answer.hasCredentials = !settings.sealedCredentials.isEmpty
         answer.keys = UInt64(settings.sealedKeys.count)
         answer.timeline = settings.timeline.id
-        (answer.segments, answer.bytes) = (settings.segmentCount, settings.byteCount)
+        answer.segments = settings.segmentCount
+        answer.bytes = settings.byteCount
         answer.purgedGTIDSet = "\(settings.purged)"
         answer.oldestTime = writer?.oldestTime.map(UnixTime.text)
-        (answer.lagSeconds, answer.pendingBytes) = (writer?.lagSeconds, writer?.pendingBytes)
+        answer.lagSeconds = writer?.lagSeconds
+        answer.pendingBytes = writer?.pendingBytes
         answer.archivedGTIDSet = writer?.archivedGTIDSet
         answer.lostGTIDSet = writer?.lostGTIDSet
         answer.publicKeys = reports.sorted { $0.key < $1.key }.compactMap(\.value.publicKeys).first {
             $0.count == settings.sealedKeys.count
         }
         answer.accessKeyID = reports.values.filter { $0.writer != nil }.compactMap(\.accessKeyID).first
-        (answer.checkAgeSeconds, answer.checkRate) = (writer?.checkAgeSeconds, settings.checkRate)
+        answer.checkAgeSeconds = writer?.checkAgeSeconds
+        answer.checkRate = settings.checkRate
         answer.readTime = settings.findings.readAt.map(UnixTime.text)
         answer.deletionDenied = writer?.isDeletionDenied
         answer.holes = settings.holes.map(ArchiveHoleAnswer.init)
@@ -87,7 +95,7 @@ struct ArchiveOverview {
     // MARK: - Alerts
 
     var alerts: [AlertAnswer] {
-        [pauseAlert, behindAlert].compactMap(\.self) + accessAlerts + holeAlerts + damageAlerts + [gapAlert].compactMap(\.self)
+        [pauseAlert, behindAlert].compactMap(\.self) + accessAlerts + unreadableAlerts + damageAlerts + [gapAlert].compactMap(\.self)
     }
 
     private var pauseAlert: AlertAnswer? {
@@ -99,6 +107,7 @@ struct ArchiveOverview {
                 + "resume. If this cluster is a copy, run kingbus-ctl archive off.")
     }
 
+    /// The alert if the archive lags. The nodes keep unarchived segments, so it also estimates when the first disk will be full.
     private var behindAlert: AlertAnswer? {
         guard !settings.isDetached else { return nil }
         guard let writer, writer.lagSeconds >= max(Self.behindSeconds, 3 * Double(settings.intervalMilliseconds) / 1000) else { return nil }
@@ -129,7 +138,8 @@ struct ArchiveOverview {
             .min { $0.1 < $1.1 }
     }
 
-    /// One alert for each cause, because all nodes usually have the same.
+    /// Alerts for nodes that cannot use the store, one for each cause, because all nodes usually have the same cause. The failure of the
+    /// leader's upload counts, too, unless the leader reports a damaged object, which has its own alert.
     private var accessAlerts: [AlertAnswer] {
         let failures = reports.compactMapValues { $0.reachesStore == false ? $0.failure : $0.damage == nil ? $0.writer?.failure : nil }
         return Self.namesByText(failures).map { failure, names in
@@ -142,15 +152,16 @@ struct ArchiveOverview {
         }
     }
 
-    private var holeAlerts: [AlertAnswer] {
-        settings.holes.filter { !$0.isAccepted }.map { hole in
-            let lacking = hole.gtids.map { $0.isEmpty ? "a segment without transactions" : "\($0)" } ?? "some transactions"
+    /// An alert for each range of archived segments that cannot be read, until an operator accepts the loss.
+    private var unreadableAlerts: [AlertAnswer] {
+        settings.holes.filter { !$0.isAccepted }.map { gap in
+            let lacking = gap.gtids.map { $0.isEmpty ? "a segment without transactions" : "\($0)" } ?? "some transactions"
             return AlertAnswer(
-                code: .archiveDamaged, subject: AlertSubject.archive, message: "the archive is missing \(lacking): \(hole.reason)",
+                code: .archiveDamaged, subject: AlertSubject.archive, message: "the archive is missing \(lacking): \(gap.reason)",
                 hint:
                     "The leader re-uploads the segments that the nodes still have. Restore any other segment from a copy of the store, or "
                     + "from cold storage. If an encryption key is missing, pass it to kingbus-ctl archive set --old-key-file. "
-                    + "To accept the loss, run kingbus-ctl archive accept \(hole.indexes.lowerBound).")
+                    + "To accept the loss, run kingbus-ctl archive accept \(gap.indexes.lowerBound).")
         }
     }
 
@@ -164,6 +175,7 @@ struct ArchiveOverview {
         }
     }
 
+    /// The alert after segments were purged before they were archived.
     private var gapAlert: AlertAnswer? {
         guard let time = settings.lastGapAt, now - min(now, time) < Self.gapAlertSeconds else { return nil }
         return AlertAnswer(
@@ -173,6 +185,8 @@ struct ArchiveOverview {
                 + "list shows the timelines that contain the older history.")
     }
 
+    /// Groups the members that have reported the same text.
+    ///
     /// - Parameter texts: by the members' names.
     private static func namesByText(_ texts: [String: String]) -> [(text: String, names: String)] {
         Dictionary(grouping: texts, by: \.value).map { ($0.key, $0.value.map(\.key).sorted().joined(separator: ", ")) }.sorted {

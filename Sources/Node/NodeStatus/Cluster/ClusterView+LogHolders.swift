@@ -5,6 +5,7 @@ import NodeAdmin
 import NodeConsensus
 import Raft
 
+/// What the leader must know before it purges segments: who still needs them on any node, and whether a member's disk is nearly full.
 extension ClusterView {
     /// The known readers, consumers and members that need a part of the log.
     ///
@@ -13,14 +14,14 @@ extension ClusterView {
     ///   - consumers: the consumers in the cluster's settings.
     /// - Throws: ``AdminError`` if a connected member has not reported recently what its readers need.
     package func logHolders(connected: Set<MemberID>, _ consumers: [ClusterSettings.Consumer]) throws(AdminError) -> [LogHolder] {
-        let silent = membership.members.first { !isReachable($0) && connected.contains(memberID($0)) }
-        if let silent {
+        let unreported = membership.members.first { !isReachable($0) && connected.contains(memberID($0)) }
+        if let unreported {
             throw AdminError(
                 .serviceUnavailable, code: .needsUnknown,
-                message: "member '\(silent.name)' has not reported in the last few seconds which binlogs its replicas still need",
+                message: "member '\(unreported.name)' has not reported in the last few seconds which binlogs its replicas still need",
                 hint: "Try again in a moment.")
         }
-        // If a disk is nearly full, keep nothing for connected readers and members that are behind. They must not prevent the cluster from storing
+        // If a disk is nearly full, keep nothing for connected readers and members that lag. They must not prevent the cluster from storing
         // new events.
         let maxBytes = freshReports.contains { $0.needs.isDiskLow } ? 0 : LogHolder.defaultMaxBytes
         var holders: [LogHolder] = []
@@ -52,7 +53,8 @@ extension ClusterView {
         freshReports.reduce(into: [:]) { places, report in places.merge(report.needs.consumers) { min($0, $1) } }
     }
 
-    /// The most bytes that a member lacks to have twice its `--min-free`. Below that, `--when-full purge` gives up unarchived segments.
+    /// How many bytes must be freed so that each member has twice its `--min-free`. A disk with less is *nearly full*, and `--when-full
+    /// purge` then purges unarchived segments.
     package var lackingBytes: UInt64 {
         freshReports.map { report in
             let wanted = min(report.diskMinimumBytes, .max / 2) * 2

@@ -4,14 +4,15 @@ import NodeResources
 
 /// Whether the retention limits keep the members' disks from filling.
 extension ClusterView {
-    /// The room on the smallest disk of the members that respond. Nil while one of them runs a release that does not report it.
+    /// The room for the cluster log on the smallest disk of the reachable members. Nil while one of them runs a release that does not
+    /// report it.
     package var smallestRoom: LogRoom? {
         let rooms = freshReports.map(\.logRoomBytes)
         return rooms.contains(nil) ? nil : rooms.compactMap(\.self).min().map(LogRoom.init(byteCount:))
     }
 
-    /// The alert if nobody has decided on a limit, and a full disk would block commits. A rolling upgrade waits for a healthy status after
-    /// each node, so the alert begins only after the last one.
+    /// The alert if no operator has decided on a retention limit, and a full disk would block commits. A rolling upgrade waits for a
+    /// healthy status after each node, so the alert begins only after the last node is upgraded.
     func retentionAlerts(_ settings: ClusterSettings) -> [AlertAnswer] {
         // With an archive, the nodes purge archived segments when a disk is nearly full.
         guard settings.retainBytes == nil, settings.retainAge == nil, settings.archive == nil,

@@ -9,7 +9,7 @@ import Raft
 package enum SharedFile: String, CaseIterable, Sendable {
     case token
     case readToken = "read-token"
-    case authority = "ca"
+    case authority = "ca"  // RENAME authority=caFile
 
     fileprivate var noun: String {
         switch self {
@@ -20,21 +20,25 @@ package enum SharedFile: String, CaseIterable, Sendable {
     }
 }
 
-/// The secret files, tokens and CAs of the members, by their reports.
+/// Compares the members' secret files, tokens and CAs by the fingerprints in their reports.
+///
+/// The passwords in the cluster log are encrypted with a secret from `--secret-file`. To rotate it, an operator puts a new secret into the
+/// first line of that file on each node. The leader then re-encrypts the passwords, and alerts show what the rotation waits for.
 extension ClusterView {
-    /// The report of a member that can be reached; nil for others.
-    private func current(_ member: LogFormat.Member) -> ClusterReport? {
+    /// The report of a member; nil if the member is unreachable, or may have restarted since it reported.
+    private func currentReport(_ member: LogFormat.Member) -> ClusterReport? {
         if member.name == own.name, member.incarnation == own.incarnation { return own }
-        guard let heard = heard[memberID(member)], heard.isConnected, heard.isFresh(now) else { return nil }
-        return heard.report
+        guard let last = heard[memberID(member)], last.isConnected, last.isFresh(now) else { return nil }
+        return last.report
     }
 
     /// Whether this node may encrypt the passwords in the log with the first secret of its file, if it leads.
     ///
-    /// All members must have the same first line. Otherwise a member could not decrypt the passwords any more, or the next leader would change the
-    /// secret back. If the cluster's secret is lost, a majority is enough, because no member loses a password that it can decrypt now.
+    /// All members must have the same first line. Otherwise a member could not decrypt the passwords any more, or the next leader would
+    /// change the secret back. If the cluster's secret is lost, a quorum is enough, because no member loses a password that it can decrypt
+    /// now.
     package var agreesOnSecret: Bool {
-        let reports = membership.members.compactMap(current)
+        let reports = membership.members.compactMap(currentReport)
         guard reports.allSatisfy({ $0.secret.first == own.secret.first }) else { return false }
         return reports.count == membership.members.count || own.secret.lacksClusterSecret && 2 * reports.count > membership.members.count
     }
@@ -49,9 +53,10 @@ extension ClusterView {
 
     /// What is wrong with the secret files, or whether the secret or a ``SharedFile`` is being changed.
     package var secretAlerts: [AlertAnswer] {
-        let holders: [Holder] = membership.members.compactMap { member in current(member).map { (member.name, $0.secret) } }
+        let holders: [Holder] = membership.members.compactMap { member in currentReport(member).map { (member.name, $0.secret) } }
         // Without a leader, nothing can be done about it.
         guard let check = holders.first(where: { $0.name == leader })?.secret.check else { return [] }
+        // A member with another key check only lags, and will soon get passwords that are encrypted with another secret.
         let settled = holders.filter { $0.secret.check == check }
         let wrong = settled.filter(\.secret.isWrong)
         guard !wrong.isEmpty else { return (changeAlert(holders, check) ?? differenceAlert).map { [$0] } ?? [] }
@@ -64,6 +69,7 @@ extension ClusterView {
         }
     }
 
+    /// The alert if no member can decrypt the passwords.
     private func lossAlert(_ holders: [Holder]) -> AlertAnswer {
         let names = Array(Set(holders.flatMap(\.secret.unreadable))).sorted()
         let commands = [
@@ -89,11 +95,11 @@ extension ClusterView {
             hint: hints.joined(separator: " "))
     }
 
-    /// Nil if all members only need the first line of their files.
+    /// The alert while a rotation of the secret is unfinished; nil if all members need only the first line of their files.
     private func changeAlert(_ holders: [Holder], _ check: String) -> AlertAnswer? {
         guard let next = holders.first(where: \.secret.needsOther)?.secret else { return nil }
         let reasons = membership.members.compactMap { member -> String? in
-            guard let secret = current(member)?.secret else { return "\(member.name) is not reachable" }
+            guard let secret = currentReport(member)?.secret else { return "\(member.name) is not reachable" }
             guard secret.first == next.first else { return "\(member.name) has a different first line" }
             return secret.check == check ? nil : "\(member.name) has not received the change yet"
         }
@@ -104,10 +110,11 @@ extension ClusterView {
             hint: Self.bundleHint)
     }
 
-    /// Nil if the members that report a ``SharedFile`` agree on it. They cannot know which content is the newer one.
+    /// The alert if members have different contents of a ``SharedFile``. The nodes cannot know which is newer, so it names the smaller
+    /// group.
     private var differenceAlert: AlertAnswer? {
-        // Fingerprints depend on the secret.
-        let reports = membership.members.compactMap(current).filter { $0.secret.first == own.secret.first }
+        // Fingerprints depend on the secret, so only those of members with this node's secret can be compared.
+        let reports = membership.members.compactMap(currentReport).filter { $0.secret.first == own.secret.first }
         var differences: [(few: [String], most: [String], nouns: [String])] = []
         for file in SharedFile.allCases {
             let holders = reports.compactMap { report in report.fingerprints?[file.rawValue].map { (name: report.name, print: $0) } }

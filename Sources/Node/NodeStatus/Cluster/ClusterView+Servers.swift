@@ -5,51 +5,63 @@ import NIOCore
 import NodeConsensus
 import NodeFailover
 
-/// Which members reach the registered MySQL servers, and which one should lead because of that.
+/// Combines what all members have observed at the registered MySQL servers.
+///
+/// Each node polls the servers itself, and reports the results. The leader uses the combination to distinguish a failed primary from a
+/// problem of its own network, to judge whether a failover could lose commits, and to find a member that would be a better leader.
 extension ClusterView: PrimaryWitnesses {
-    /// Whether a majority of the voters gets no sign of life from a server, and no voter that could lead gets one. The word of another voter would keep a
-    /// primary from which nobody can pull.
+    /// Whether a quorum of the voters cannot reach a server, and no voter that could lead reaches it. Contact with any other voter does not
+    /// count: it would prevent the failover of a primary from which no leader can replicate.
     ///
-    /// A member that cannot decrypt the server's password does not count. If this node is such a member, the answer is no: as the leader, it would
-    /// not know whether commits can be lost.
+    /// A member that cannot decrypt the server's password does not count. If this node is such a member, the result is false: as the
+    /// leader, it would not know whether commits can be lost.
     package func isSilent(_ server: String) -> Bool {
         let voters = membership.members.filter { $0.role != .learner }
-        let reaching = voters.filter { isReachable($0) && report(of: $0)?.cannotAsk(server) != true && !isSilent(server, for: $0) }
+        let reaching = voters.filter { isReachable($0) && report(of: $0)?.cannotAsk(server) != true && !isUnreachable(server, from: $0) }
         return !own.cannotAsk(server) && isSilentForMost(server) && !reaching.contains(where: couldLead)
     }
 
+    /// Whether the server's host refuses the connections of a quorum of the voters, and the remaining voters that poll it cannot reach it
+    /// either. That is how a crash of MySQL looks, so the failover can start sooner.
     package func isRefusing(_ server: String) -> Bool {
         let voters = membership.members.filter { $0.role != .learner }
-        let asking = voters.filter { isReachable($0) && report(of: $0)?.cannotAsk(server) != true }
-        let others = asking.filter { report(of: $0)?.failover.refusing?.contains(server) != true }
-        return !own.cannotAsk(server) && 2 * (asking.count - others.count) > voters.count && others.allSatisfy { isSilent(server, for: $0) }
+        let polling = voters.filter { isReachable($0) && report(of: $0)?.cannotAsk(server) != true }
+        let others = polling.filter { report(of: $0)?.failover.refusing?.contains(server) != true }
+        return !own.cannotAsk(server) && 2 * (polling.count - others.count) > voters.count
+            && others.allSatisfy { isUnreachable(server, from: $0) }
     }
 
-    /// Whether a majority of the voters gets no sign of life from a server.
-    func isSilentForMost(_ server: String) -> Bool {
+    /// Whether a quorum of the voters reports that it cannot reach a server.
+    func isSilentForMost(_ server: String) -> Bool {  // RENAME isSilentForMost=isUnreachableForQuorum
         let voters = membership.members.filter { $0.role != .learner }
-        return 2 * voters.count { isReachable($0) && isSilent(server, for: $0) } > voters.count
+        return 2 * voters.count { isReachable($0) && isUnreachable(server, from: $0) } > voters.count
     }
 
-    private func isSilent(_ server: String, for member: Member) -> Bool { report(of: member)?.failover.silent.contains(server) == true }
+    private func isUnreachable(_ server: String, from member: Member) -> Bool {
+        report(of: member)?.failover.silent.contains(server) == true
+    }
 
-    /// Only such a member gets leadership.
+    /// Whether a member's reports have been on time for some seconds. Leadership is transferred only to such a member.
     private func isSteady(_ member: Member) -> Bool { heard[memberID(member)]?.isSteady(now) ?? false }
 
-    /// Whether this node could transfer leadership to a member that it hears, at the latest when that ``isSteady(_:)`` again, and that member
-    /// could store events. A node beside the primary still reaches it while their machine's link flaps. It must not keep that primary.
+    /// Whether a member could store events, and this node could transfer leadership to it, at the latest once it ``isSteady(_:)`` again.
+    ///
+    /// A member with a flapping link could not. A node on the primary's host still reaches the primary while that host's link flaps, and
+    /// must not prevent the failover.
     private func couldLead(_ member: Member) -> Bool {
         isSelf(member)
             || isSound(member) && heard[memberID(member)]?.isFlapping(now) == false && !unreached.contains(memberID(member))
                 && report(of: member)?.needs.isDiskLow == false
     }
 
-    /// A member that has sent no report for this long, in seconds, has missed two. Its replicas are moved before their own time limit is over,
-    /// because MySQL cannot stop a replica at once while that tries to connect.
+    /// A member that has sent no report for this long has missed two, and the leader moves its replicas to other nodes. That must happen
+    /// before the replicas time out themselves, because MySQL cannot stop a replica immediately while it tries to connect.
     private static let lostSeconds = 2.2
 
+    /// The MySQL ports of the nodes that can serve replicas, this node's first, and those of the nodes that are lost.
     package var sources: ReplicaSources {
-        var (serving, lost): ([HostPort], Set<HostPort>) = ([], [])
+        var serving: [HostPort] = []
+        var lost: Set<HostPort> = []
         for member in membership.members.filter(isSelf) + membership.members.filter({ !isSelf($0) }) {
             guard let address = HostPort(parsing: report(of: member)?.mysql ?? member.mysqlAddress) else { continue }
             if unreached.contains(memberID(member)) || silentSeconds(member) ?? 0 > Self.lostSeconds {
@@ -64,15 +76,16 @@ extension ClusterView: PrimaryWitnesses {
         return ReplicaSources(serving: serving, lost: lost.subtracting(serving), all: known.count == membership.members.count ? all : [])
     }
 
-    /// The time since a server's last sign of life to any voter, in seconds. The old report of a voter that cannot be reached counts, too.
+    /// The seconds since any voter last had contact with a server. The old report of an unreachable voter counts, too. A reachable voter
+    /// that could not lead does not count.
     package func quietSeconds(of server: String) -> Double {
         membership.members.filter { $0.role != .learner && (!isReachable($0) || couldLead($0)) }.compactMap { member in
             report(of: member)?.failover.quietSeconds?[server].map { $0 + (silentSeconds(member) ?? 0) }
         }.min() ?? 0
     }
 
-    /// What the members have last seen at the primary, the newest answer first.
-    private func sightings(of primary: String) -> [FailoverReport.Primary] {
+    /// The primary's last response to each member, the newest first. The ages include the age of the member's report.
+    private func lastResponses(of primary: String) -> [FailoverReport.Primary] {
         membership.members.compactMap { member in
             guard var seen = report(of: member)?.failover.primary, seen.name == primary else { return nil }
             seen.ageSeconds += silentSeconds(member) ?? 0
@@ -82,36 +95,39 @@ extension ClusterView: PrimaryWitnesses {
         }.sorted { $0.ageSeconds < $1.ageSeconds }
     }
 
-    /// Why the cluster may lack commits that the primary has reported; nil if its last answer to any member shows no reason.
+    /// Why the cluster may lack commits that the primary has confirmed; nil if its newest response to any member shows no reason.
     ///
     /// - Parameter log: every committed transaction.
     package func lossRisk(about primary: String, log: GTIDSet) -> String? {
-        guard let seen = sightings(of: primary).first else { return "it has not responded to any node since the nodes started" }
+        guard let seen = lastResponses(of: primary).first else { return "it has not responded to any node since the nodes started" }
         // While commits wait for the cluster, the server executes no transaction before the log has it.
         let isStored = (try? GTIDSet(parsing: seen.unstored))?.isSubset(of: log) == true
-        return seen.lossRisk ?? shutdownRisk(about: primary, answeredAgo: seen.ageSeconds)
+        return seen.lossRisk ?? shutdownRisk(about: primary, responseAge: seen.ageSeconds)
             ?? (isStored ? nil : "it has committed transactions that the cluster does not have")
     }
 
-    /// A report that was under way for a while looks newer than it is. So only an answer that is this many seconds newer than a shutdown is
-    /// from the next run.
+    /// A response proves that the primary has restarted only if it is this much newer than the shutdown. The margin is needed because a
+    /// report that was delayed in transit makes a response look newer than it is.
     private static let restartSeconds = 2.0
 
-    /// Nil unless a member has seen a shutdown through which the leader's dump has not lasted.
+    /// The loss risk of a clean shutdown; nil if there is none.
     ///
-    /// - Parameter answeredAgo: the age of the newest answer to any member, in seconds.
-    private func shutdownRisk(about primary: String, answeredAgo: Double) -> String? {
-        let isShutDown = sightings(of: primary).contains { $0.shutdown?.ageSeconds ?? .infinity < answeredAgo + Self.restartSeconds }
+    /// If MySQL shuts down with no binlog dump connected, it confirms all commits that wait for an ACK. So commits may be lost if a member
+    /// has seen a shutdown, the primary has not responded since, and the leader's dump did not stay connected throughout.
+    ///
+    /// - Parameter responseAge: the age of the newest response to any member, in seconds.
+    private func shutdownRisk(about primary: String, responseAge: Double) -> String? {
+        let isShutDown = lastResponses(of: primary).contains { $0.shutdown?.ageSeconds ?? .infinity < responseAge + Self.restartSeconds }
         let isAcknowledged = failover.primary.map { $0.name == primary && $0.shutdown?.isAcknowledged == true } ?? false
         return isShutDown && !isAcknowledged ? FailoverReport.Shutdown.risk : nil
     }
 
-    package func timeOfLastAnswer(of primary: String) -> UInt64? { sightings(of: primary).compactMap(\.answeredAt).first }
+    package func timeOfLastAnswer(of primary: String) -> UInt64? { lastResponses(of: primary).compactMap(\.answeredAt).first }
 
-    /// Whether a member has just seen that clients can commit at the primary.
-    package func isWritable(_ primary: String) -> Bool { sightings(of: primary).contains(where: \.isWritable) }
+    /// Whether a member has just seen that clients can commit on the primary.
+    package func isWritable(_ primary: String) -> Bool { lastResponses(of: primary).contains(where: \.isWritable) }
 
-    /// The members that get a sign of life from a server.
+    /// The names of the reachable members that have contact with a server.
     func members(reaching server: String) -> [String] {
         membership.members.filter { member in
             guard isReachable(member), let report = report(of: member) else { return false }
@@ -119,56 +135,60 @@ extension ClusterView: PrimaryWitnesses {
         }.map(\.name)
     }
 
-    /// The largest difference, in seconds, between the last signs of life that two nodes get from a server that dies. Each node asks once a second.
-    private static let maxSignDifference = 1.5
+    /// If a server dies, the last contacts of two nodes differ by at most this many seconds, because each node polls once a second.
+    private static let maxContactDifference = 1.5
 
-    /// Other voters that have got a sign of life from a server after this node's last one. Those that could pull from it at once come first.
+    /// The other voters that could lead, and have had contact with a server clearly after this node's last contact. That shows that the
+    /// server is running, and only this node has lost it. Voters with a standby connection come first.
     package func voters(reaching server: String) -> [Member] {
         guard let own = own.failover.quietSeconds?[server] else { return [] }
         let voters = membership.members.filter { member in
-            guard member.role == .voter, !isSelf(member), couldLead(member), isSteady(member), let heard = heard[memberID(member)],
-                !heard.report.failover.silent.contains(server), let quiet = heard.report.failover.quietSeconds?[server]
+            guard member.role == .voter, !isSelf(member), couldLead(member), isSteady(member), let last = heard[memberID(member)],
+                !last.report.failover.silent.contains(server), let quiet = last.report.failover.quietSeconds?[server]
             else { return false }
-            return quiet + Double((now - heard.at).nanoseconds) / 1e9 < own - Self.maxSignDifference
+            return quiet + Double((now - last.at).nanoseconds) / 1e9 < own - Self.maxContactDifference
         }
         return voters.filter { report(of: $0)?.canPull == true } + voters.filter { report(of: $0)?.canPull != true }
     }
 
-    /// What the leader reports about the change of the primary.
+    /// What the leader reports about the servers and a running failover; empty if there is no report from a leader.
     var failover: FailoverReport { leaderReport?.failover ?? FailoverReport() }
 
-    /// Whether the cluster may have another primary than the open one in this node's log.
+    /// Whether this node may have missed a failover, so that the cluster has another primary than the one in this node's log.
     func mayHaveMissedChange(from primary: String?) -> Bool {
         guard let leaderReport else { return true }
         guard leader == own.name else { return leaderReport.failover.primary?.name != primary }
-        // A leader that was paused believes that it still leads.
+        // A leader that was paused still believes that it leads. It can be sure only if a quorum has recently reported no newer term.
         let voters = membership.members.filter { $0.role != .learner }
         return 2 * voters.count { isReachable($0) && report(of: $0)?.term ?? 0 <= own.term } <= voters.count
     }
 
     // MARK: - The preferred leader
 
-    /// Other voters that could pull from a semi-synchronous primary at once.
-    package var pullers: [Member] {
+    /// The other voters that could replicate from a semi-sync primary immediately if they became the leader.
+    package var pullers: [Member] {  // RENAME pullers=votersWithStandby
         membership.members.filter { $0.role == .voter && !isSelf($0) && isSound($0) && isSteady($0) && report(of: $0)?.canPull == true }
     }
 
-    /// The voter that should lead instead of this node; nil if none is better. One that reaches more of the registered servers is better, then one
-    /// with a higher priority, and then one in the primary's zone: each commit goes to the leader and back.
+    /// The voter that should lead instead of this node; nil if none is better. The criteria, in order:
     ///
-    /// While clients of a semi-synchronous primary wait for the cluster, a member that cannot pull is left out. So is one that does not reach a
-    /// registered server which this node reaches. Otherwise they would get leadership back again and again.
+    /// 1. It reaches a registered server that this node does not reach, and its priority is not 0.
+    /// 2. It has a higher `--leader-priority`.
+    /// 3. It is in the primary's zone, which shortens each commit's round trip to the leader.
+    ///
+    /// Two kinds of members are left out: a member without a standby connection while the primary uses semi-sync, and a member that cannot
+    /// reach a server which this node reaches. Such a member would give leadership up, and get it back again and again.
     ///
     /// - Parameter primaryZone: empty if it is not known.
     package func preferredLeader(primaryZone: String = "") -> Member? {
-        let silent = own.failover.silent
-        let reachingMore = silent.flatMap(voters).map(\.name)
+        let unreachable = own.failover.silent
+        let reachingMore = unreachable.flatMap(voters).map(\.name)
         func rank(_ report: ClusterReport) -> (Int, Int, Int) {
             (reachingMore.contains(report.name) && report.priority > 0 ? 1 : 0, report.priority, report.zone == primaryZone ? 1 : 0)
         }
         let better = membership.members.compactMap { member -> (member: Member, rank: (Int, Int, Int))? in
             guard member.role == .voter, !isSelf(member), isReachable(member), isSteady(member), let report = report(of: member),
-                !own.upstream.semiSync || report.canPull, Set(report.failover.silent).isSubset(of: silent),
+                !own.upstream.semiSync || report.canPull, Set(report.failover.silent).isSubset(of: unreachable),
                 rank(report) > rank(own)
             else { return nil }
             return (member, rank(report))
@@ -176,9 +196,9 @@ extension ClusterView: PrimaryWitnesses {
         return better.max { $0.rank < $1.rank }?.member
     }
 
-    /// A sentence about the zone without which no majority is left; nil if there is none, or if everything is in one zone.
+    /// The warning about a zone whose failure would leave no quorum; nil if there is no such zone, or if everything is in one zone.
     ///
-    /// - Parameter serverZones: those of the registered servers.
+    /// - Parameter serverZones: the zones of the registered servers.
     func zoneWarning(serverZones: [String]) -> String? {
         let voters = membership.members.filter { $0.role != .learner }
         let byZone = Dictionary(grouping: voters) { report(of: $0)?.zone ?? "" }.filter { !$0.key.isEmpty }

@@ -8,16 +8,20 @@ import NodePeers
 import NodeServing
 import Raft
 
-/// The cluster as one node sees it, from its own state and the other members' reports.
+/// A snapshot of the Kingbus cluster as one node sees it, from its own state and the other members' last reports.
+///
+/// ``ClusterObserver`` builds one for each use. This file derives the members, replicas and alerts that `kingbus-ctl status` shows.
+/// Extensions derive what the failover, the purge of the log and the rotation of the secret need to know about the members.
 package struct ClusterView: Sendable {
     /// The report that this node would send now.
     package var own: ClusterReport
     package var membership: Membership
-    /// The level of the cluster's log.
+    /// The feature level of the cluster log.
     var featureLevel: FeatureLevel
     /// Nil if no leader is known.
     var leader: String?
-    var heard: [MemberID: ClusterReports.Heard]
+    /// The last report of each other member.
+    var heard: [MemberID: ClusterReports.Heard]  // RENAME heard=received
     /// Members that refuse this node's connections, and why.
     var refusals: [(name: String, code: String, message: String)]
     var now: NIODeadline
@@ -41,7 +45,8 @@ package struct ClusterView: Sendable {
         }
     }
 
-    func silentSeconds(_ member: Member) -> Double? {
+    /// The age of a member's last report; nil if it has sent none.
+    func silentSeconds(_ member: Member) -> Double? {  // RENAME silentSeconds=reportAgeSeconds
         isSelf(member) ? 0 : heard[memberID(member)].map { Double((now - $0.at).nanoseconds / 1_000_000) / 1000 }
     }
 
@@ -103,7 +108,7 @@ package struct ClusterView: Sendable {
         membership.members.filter(isReachable).flatMap { report(of: $0)?.registered ?? [] }
     }
 
-    /// Readers that a node has refused and no node serves now, the newest first.
+    /// Binlog clients that a node has refused and no node serves now, the newest first.
     var refused: [RefusedReader] {
         let served = replicas
         return membership.members.filter(isReachable).flatMap { report(of: $0)?.refused ?? [] }
@@ -120,16 +125,17 @@ package struct ClusterView: Sendable {
 
     // MARK: - Alerts
 
-    /// What a node without a leader sees at the registered primary.
+    /// What this node's polls show about the registered primary. Without a leader, it decides which advice the alert `no_leader` gives.
     enum PrimaryState {
         case unregistered
-        /// It does not answer, or another server may have replaced it.
+        /// The primary does not respond, or another server may have replaced it.
         case unknown
-        /// It has restarted or was replaced. A bypass opens it in the first case.
+        /// The primary has restarted, or was replaced. A bypass makes a restarted primary writable.
         case readOnly
-        /// It accepts writes, and no commit was seen to wait.
-        case open
-        case waiting
+        /// The primary accepts writes, and no blocked commit was seen.
+        case open  // RENAME open=writable
+        /// Commits are blocked, because they wait for an ACK.
+        case waiting  // RENAME waiting=blocked
         case bypassed
 
         /// The last sentences of the hint, with a leading space.
@@ -165,8 +171,8 @@ package struct ClusterView: Sendable {
                 + "\(voters.filter(isReachable).map(\.name).joined(separator: ", "))."
             : "A quorum of the \(voters.count) voters must be running: start \(needed < missing.count ? "\(needed) of " : "")\(names). "
                 + "If their data is lost, kingbus-ctl recover --help shows how to continue without them."
-        // A node keeps such a connection only to a primary whose commits wait for the cluster.
-        // Without it, the node may only not know yet that they do.
+        // Without registered servers, this node does not poll the primary. A standby connection proves that the primary uses semi-sync,
+        // because a node keeps one only then. A node without that connection may not know yet, so its message is conditional.
         let likely = own.canPull ? "the primary" : needed > 0 ? "a semi-synchronous primary" : nil
         let primary = state == .waiting ? "the primary" : state == .unregistered ? likely : nil
         let effect = primary.map { ", so commits on \($0) block until a quorum of nodes is running" } ?? ""
@@ -175,6 +181,7 @@ package struct ClusterView: Sendable {
         ]
     }
 
+    /// The alert about an outdated or unreachable member; otherwise the alerts that the member has reported.
     private func alerts(of member: Member) -> [AlertAnswer] {
         if isSelf(member) { return own.alerts }
         if let report = report(of: member), report.supportedLevel < featureLevel {
@@ -203,12 +210,13 @@ package struct ClusterView: Sendable {
         }
     }
 
-    /// Two other members that do not hear each other. If the leader fails, they cannot elect the next one.
+    /// Alerts if one running member gets no reports from another one. If the leader fails, these two cannot elect the next leader.
     private var linkAlerts: [AlertAnswer] {
-        // The others need a moment to notice a member that has just come or gone.
+        // The other members need a moment to notice that a member has started or stopped. So only members count whose last report is on
+        // time, and that have reported for a while without a pause.
         let steady = membership.members.filter { member in
-            guard !isSelf(member), let heard = heard[memberID(member)] else { return false }
-            return now - heard.at < .milliseconds(1500) && heard.since.map { now - $0 > ClusterReports.maxSilence * 2 } != false
+            guard !isSelf(member), let last = heard[memberID(member)] else { return false }
+            return now - last.at < .milliseconds(1500) && last.since.map { now - $0 > ClusterReports.maxSilence * 2 } != false
         }
         return steady.flatMap { member in
             steady.filter { report(of: member)?.unheard.contains($0.name) == true }.map { other in
@@ -220,7 +228,8 @@ package struct ClusterView: Sendable {
         }
     }
 
-    /// Voters that would have to log in before they could acknowledge a commit.
+    /// Alerts for voters without a standby connection. As the leader, such a node would first have to log in to the primary, and a CREATE
+    /// USER or GRANT that waits for its ACK blocks all logins.
     private var standbyAlerts: [AlertAnswer] {
         guard upstream.state == .running, upstream.semiSync else { return [] }
         return membership.members.filter { $0.role == .voter && isReachable($0) }.compactMap { member in
@@ -244,7 +253,7 @@ package struct ClusterView: Sendable {
 
     private var refusalAlerts: [AlertAnswer] {
         refusals.map {
-            // In all other cases the message itself says what to do.
+            // The messages of all other refusals already contain the remedy.
             AlertAnswer(
                 code: .memberRefused, subject: $0.name, message: "member \($0.name) refuses connections from this node: \($0.message)",
                 hint: $0.code == PeerError.Code.notFounded.rawValue ? featureLevel.beginningHint : "")
@@ -260,7 +269,7 @@ extension FeatureLevel {
 }
 
 extension RefusedReader {
-    /// Whether this is the same reader. Two replicas with the same server_uuid on different machines are not.
+    /// Whether this is the same reader. Two replicas with the same server_uuid on different hosts are not.
     func isSame(as replica: ReplicaStatus) -> Bool {
         // Several tools may have no server_uuid and the server_id 0.
         guard serverUUID != nil || serverID != 0 else { return false }

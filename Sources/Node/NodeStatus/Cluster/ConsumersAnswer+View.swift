@@ -3,9 +3,13 @@ import LogFormat
 import NodeConsensus
 
 extension ConsumersAnswer {
+    /// The state of each consumer, for `kingbus-ctl consumers list`. A connected consumer has the position that its node reports. Any other
+    /// has the position that is stored in the settings.
+    ///
     /// - Parameter parts: the whole log.
     init(_ view: ClusterView, _ parts: [LogPart], _ settings: ClusterSettings) {
-        let (places, readers) = (view.consumerPlaces, Dictionary(grouping: view.replicas, by: \.user))
+        let places = view.consumerPlaces
+        let readers = Dictionary(grouping: view.replicas, by: \.user)
         let first = settings.firstReadable(withLogFrom: parts.first?.firstIndex ?? 0)
         // Without users, a consumer can log in with any name.
         let users = Set(settings.users.map(\.name))
@@ -14,7 +18,7 @@ extension ConsumersAnswer {
                 var status = ConsumerStatus(
                     consumer, connectedAt: places[consumer.name], in: parts, readableFrom: first,
                     isUser: users.isEmpty || users.contains(consumer.name))
-                // It is as far as the slowest of its connections.
+                // A consumer's lag is that of its slowest connection.
                 let lags = readers[consumer.name, default: []].map(\.lagTransactions)
                 status.lagTransactions = lags.contains(nil) ? nil : lags.compactMap(\.self).max()
                 return status

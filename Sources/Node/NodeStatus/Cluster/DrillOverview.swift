@@ -4,7 +4,10 @@ import LogFormat
 import NodeBase
 import NodeConsensus
 
-/// What the drills of all selections have proved, and the alerts about it. The selection in the worst state speaks for the cluster.
+/// The status and alerts of the restore drills (`kingbus-ctl restore --drill`), which verify backups.
+///
+/// The cluster log records the drills of each selection of tables separately, and ``SelectionOverview`` judges each selection. The
+/// cluster's state is that of the worst selection.
 struct DrillOverview {
     /// The worst first.
     private static let states: [DrillAnswer.State] = [.failed, .broken, .unknown, .recoverable, .untried]
@@ -39,16 +42,19 @@ struct DrillOverview {
                 backupTime: $0.backupTime.map(UnixTime.text), seconds: $0.seconds, compared: $0.isCompared)
         }
         answer.failed = worst.failed.map { FailedDrill(time: UnixTime.text($0.time), backup: $0.backup, reason: $0.reason) }
-        (answer.everySeconds, answer.heldUntil) = (worst.everySeconds, drill.heldUntil.map(UnixTime.text))
+        answer.everySeconds = worst.everySeconds
+        answer.heldUntil = drill.heldUntil.map(UnixTime.text)
         if selections.contains(where: { !$0.drill.name.isEmpty }) { answer.selections = selections.map(\.answer) }
         return answer
     }
 
     var alerts: [AlertAnswer] { selections.flatMap(\.alerts) + [holdAlert].compactMap(\.self) }
 
+    /// The alert while segments are kept beyond the retention limits, because a verified backup needs them.
     private var holdAlert: AlertAnswer? {
         guard let until = drill.heldUntil, let backup = drill.oldestBackup else { return nil }
-        let (keeper, command) = isInArchive ? ("archive", "archive set") : ("cluster log", "retention set")
+        let keeper = isInArchive ? "archive" : "cluster log"
+        let command = isInArchive ? "archive set" : "retention set"
         let hasWindow = drill.selections.contains { $0.backups.dropLast().contains(backup) }
         return AlertAnswer(
             code: .drillHoldsLog, subject: AlertSubject.drill,

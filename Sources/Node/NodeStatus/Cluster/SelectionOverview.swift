@@ -4,18 +4,21 @@ import LogFormat
 import NodeBase
 import NodeConsensus
 
-/// What the drills of one selection of tables have proved, whether that still holds, and the alerts about it.
+/// The status and alerts of the restore drills of one selection of tables, as a part of ``DrillOverview``.
+///
+/// A drill that passes has verified a backup. The tables stay recoverable only while the cluster log or the archive has all transactions
+/// since that backup, so this is checked again for each status.
 struct SelectionOverview {
-    /// Whether the log since the proved backup is there.
+    /// Whether all transactions since a verified backup are available.
     private enum Reach: Equatable {
         case whole
-        /// With a phrase that says what is gone.
+        /// Transactions are gone. The phrase names them.
         case broken(String)
-        /// With a phrase that says what cannot be seen.
+        /// This node cannot verify it. The phrase gives the reason.
         case unknown(String)
     }
 
-    /// If the log is further behind the primary, it does not reach "to now".
+    /// If the cluster log lags by this much, the summary no longer reports the tables as recoverable "to now".
     private static let behindSeconds: Double = 60
     /// The longest part of a GTID set in a phrase.
     private static let maxSetBytes = 200
@@ -26,14 +29,16 @@ struct SelectionOverview {
     let drill: DrillRecord.Selection
     private let view: ClusterView
     private let now: UInt64
-    /// Of the last proved backup; nil if no drill has passed.
+    /// The reach of the last verified backup; nil if no drill has passed.
     private let reach: Reach?
-    /// The oldest proved backup that can be rolled forward to now.
+    /// The oldest verified backup that can be rolled forward to now.
     private let oldest: DrillRecord.ProvedBackup?
 
     /// See ``DrillOverview/init(_:first:lost:_:at:)``.
     init(_ drill: DrillRecord.Selection, _ settings: ClusterSettings, first: LogPart, lost: GTIDSet, _ view: ClusterView, at now: UInt64) {
-        (self.drill, self.view, self.now) = (drill, view, now)
+        self.drill = drill
+        self.view = view
+        self.now = now
         reach = drill.passed.map { Self.reach(from: $0.backupGTIDs, settings, first: first, lost: lost, view) }
         oldest = drill.backups.first { Self.reach(from: $0.gtids, settings, first: first, lost: lost, view) == .whole }
     }
@@ -46,6 +51,7 @@ struct SelectionOverview {
         func text(_ set: GTIDSet) -> String { set.text(upTo: maxSetBytes) }
         let skipped = lost.subtracting(backup)
         guard skipped.isEmpty else { return .broken("the cluster log has skipped \(text(skipped))") }
+        // The backup also needs these transactions from before the first segment of this node's log. Only the archive can have them.
         let earlier = first.executedBefore.subtracting(backup)
         if !earlier.isEmpty {
             guard let archive = settings.archive, settings.firstReadable(withLogFrom: first.firstIndex) < first.firstIndex else {
@@ -53,10 +59,10 @@ struct SelectionOverview {
             }
             let purged = archive.purged.subtracting(backup)
             guard purged.isEmpty else { return .broken("\(text(purged)) was purged from the archive") }
-            let holes = archive.holes.filter { $0.indexes.lowerBound < first.firstIndex }
-            let lacking = holes.compactMap(\.gtids).reduce(GTIDSet()) { $0.union($1) }.intersection(earlier)
+            let gaps = archive.holes.filter { $0.indexes.lowerBound < first.firstIndex }
+            let lacking = gaps.compactMap(\.gtids).reduce(GTIDSet()) { $0.union($1) }.intersection(earlier)
             guard lacking.isEmpty else { return .broken("the archive is missing \(text(lacking))") }
-            guard holes.allSatisfy({ $0.gtids != nil }) else { return .unknown("the archive has a gap whose GTIDs are unknown") }
+            guard gaps.allSatisfy({ $0.gtids != nil }) else { return .unknown("the archive has a gap whose GTIDs are unknown") }
             let reports = view.freshReports.compactMap(\.archive).filter { $0.timeline == archive.timeline.id }
             guard reports.contains(where: { $0.reachesStore == true }) else { return .unknown("no node can reach the archive") }
             guard !reports.contains(where: { $0.damagedIndex ?? .max < first.firstIndex }) else {
@@ -81,19 +87,22 @@ struct SelectionOverview {
 
     var answer: SelectionDrills {
         var answer = SelectionDrills()
-        (answer.selection, answer.state, answer.summary) = (drill.name.isEmpty ? "*" : drill.name, state, summary)
-        (answer.recoverableFrom, answer.windowSeconds) = (oldest?.time.map(UnixTime.text), drill.windowSeconds)
+        answer.selection = drill.name.isEmpty ? "*" : drill.name
+        answer.state = state
+        answer.summary = summary
+        answer.recoverableFrom = oldest?.time.map(UnixTime.text)
+        answer.windowSeconds = drill.windowSeconds
         return answer
     }
 
     var summary: String {
-        (isOfAllTables ? "" : "\(drill.name): ") + proofText + (isOverdue ? "; the next drill is overdue" : "")
+        (isOfAllTables ? "" : "\(drill.name): ") + verificationText + (isOverdue ? "; the next drill is overdue" : "")
             + (excessiveAge == nil ? "" : "; the backup is too old")
     }
 
     private var isOfAllTables: Bool { drill.name.isEmpty || drill.name == "*" }
 
-    private var proofText: String {
+    private var verificationText: String {
         let failure = drill.failed.map { "the last drill failed \(ago($0.time))" }
         guard let passed = drill.passed, let reach else {
             return failure.map { "\($0), and none has passed" } ?? "not verified; verify a backup with kingbus-ctl restore --drill"
@@ -121,13 +130,15 @@ struct SelectionOverview {
     /// The seconds since the last drill, whether it has passed or not.
     private var age: UInt64? { (drill.failed?.time ?? drill.passed?.time).map { now - min(now, $0) } }
 
-    /// A drill is reported when it ends, and one may take longer than the other. So it gets a tenth of the interval, and the last one's time.
+    /// Whether the next drill is late. A drill is recorded when it ends, and durations vary. So the grace period is a tenth of the
+    /// interval, plus the duration of the last drill that passed.
     private var isOverdue: Bool {
         guard let every = drill.everySeconds, let age, age > every else { return false }
         return age - every > every / 10 + min(drill.passed?.seconds ?? 0, every)
     }
 
-    /// The age that the last proved backup had at its drill, in seconds, if that was too much. So a drill that is seldom raises no alert.
+    /// The present age of the last verified backup, in seconds; nil unless the backup was already too old when its drill began. The age at
+    /// the drill decides, so that infrequent drills of fresh backups raise no alert.
     private var excessiveAge: UInt64? {
         let usual = drill.name.isEmpty ? nil : drill.everySeconds.map { max(Self.defaultMaxAgeSeconds, min($0, .max / 2) * 2) }
         guard let limit = drill.maxAgeSeconds ?? usual, let passed = drill.passed, let made = passed.backupTime else { return nil }
@@ -144,8 +155,8 @@ struct SelectionOverview {
     /// The words after "drill" or "backup" that name the tables.
     private var ofTables: String { isOfAllTables ? "" : " of \(drill.name)" }
 
-    /// The command that removes this record. That for all tables also removes the others.
-    private var forgetting: String {
+    /// The command that removes this selection's record. The command for all tables also removes the records of all other selections.
+    private var forgetCommand: String {
         let names = isOfAllTables ? [] : drill.name.split(separator: ", ").map { " " + ShellText.word(String($0)) }
         return "kingbus-ctl restore --drill --forget" + names.joined()
     }
@@ -162,7 +173,7 @@ struct SelectionOverview {
             AlertAnswer(
                 code: .drillFailed, subject: AlertSubject.drill,
                 message: "the restore drill of the backup \($0.backup)\(ofTables) failed at \(UnixTime.text($0.time)): \($0.reason)",
-                hint: "Fix the cause or take a new backup, and repeat the drill. If the drill was run by mistake, run: \(forgetting)")
+                hint: "Fix the cause or take a new backup, and repeat the drill. If the drill was run by mistake, run: \(forgetCommand)")
         }
     }
 
@@ -171,7 +182,7 @@ struct SelectionOverview {
         return AlertAnswer(
             code: .drillOverdue, subject: AlertSubject.drill,
             message: "the last restore drill\(ofTables) was \(Self.text(age)) ago, but one is due every \(Self.text(every))",
-            hint: "Check the job that runs the drill. If you no longer run drills, run: \(forgetting)")
+            hint: "Check the job that runs the drill. If you no longer run drills, run: \(forgetCommand)")
     }
 
     private var ageAlert: AlertAnswer? {
@@ -192,7 +203,9 @@ struct SelectionOverview {
     private func day(_ time: UInt64) -> String {
         // 1 January 1970 was a Thursday.
         let names = ["Thursday", "Friday", "Saturday", "Sunday", "Monday", "Tuesday", "Wednesday"]
-        let (day, today, parts) = (time / 86_400, now / 86_400, UnixTime.text(time).split(separator: "T"))
+        let day = time / 86_400
+        let today = now / 86_400
+        let parts = UnixTime.text(time).split(separator: "T")
         let date = day <= today && today - day < 7 ? names[Int(day % 7)] : String(parts.first ?? "")
         return "\(date) \((parts.last ?? "").prefix(5)) UTC"
     }

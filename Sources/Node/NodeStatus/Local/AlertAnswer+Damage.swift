@@ -3,6 +3,9 @@ import Common
 import LogFormat
 
 extension AlertAnswer {
+    /// The alert about a damaged segment of this node's log. The hint depends on where an intact copy can come from.
+    ///
+    /// - Parameter isAlone: whether this node is the only voter.
     init(_ damage: SegmentDamage, directory: String, isAlone: Bool, hasArchive: Bool = false) {
         let reason = damage.reason.map { ": \($0)" } ?? " (detected before this node was last started)"
         let obstacle = damage.obstacle.map { "; \($0)" } ?? ""

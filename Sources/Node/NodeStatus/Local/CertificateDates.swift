@@ -3,7 +3,8 @@ import Common
 import LogFormat
 import NodeBase
 
-/// The time in which the certificates in a file can be used.
+/// The validity period of the certificates in a file that a TLS option of the node names. The node uses it to warn before the expiry, and
+/// to refuse the reload of a certificate that is not valid now.
 package struct CertificateDates: Hashable, Sendable {
     /// The option that names the file, without dashes: `peer-tls-cert`.
     var option: String
@@ -12,16 +13,19 @@ package struct CertificateDates: Hashable, Sendable {
     var begin: Int64
     package var end: Int64
 
-    /// An alert begins this long before the end. Certificates that live only for days have one in the last quarter of their life.
+    /// The alert begins this long before the expiry. For a short-lived certificate, it begins with the last quarter of the validity period.
     private static let warningSeconds: Int64 = 21 * 86_400
 
     package init(option: String, file: String, begin: Int64, end: Int64) {
-        (self.option, self.file, self.begin, self.end) = (option, file, begin, end)
+        self.option = option
+        self.file = file
+        self.begin = begin
+        self.end = end
     }
 
     /// Refuses files that were replaced by certificates which cannot be used now.
     ///
-    /// - Parameter inUse: a certificate that has expired in use does not prevent the reload of other files.
+    /// - Parameter inUse: the certificates that are loaded already. If one of them has expired, other files can still be reloaded.
     package static func check(_ next: [CertificateDates], inUse: [CertificateDates], at now: Int64) throws(NodeError) {
         for dates in next where !inUse.contains(dates) {
             guard now < dates.end else {
@@ -31,12 +35,12 @@ package struct CertificateDates: Hashable, Sendable {
         }
     }
 
-    /// Says that the certificate cannot be used yet; nil if its time has begun.
-    package func earliness(at now: Int64) -> String? {
+    /// The message for a certificate that is not valid yet; nil if its validity period has begun.
+    package func earliness(at now: Int64) -> String? {  // RENAME earliness=notYetValidMessage
         now < begin ? "the certificate \(file) (--\(option)) is not valid before \(Self.text(begin))" : nil
     }
 
-    /// Nil while the certificate can be used for a long time.
+    /// Nil unless the certificate expires soon or has expired.
     package func alert(at now: Int64) -> AlertAnswer? {
         guard let expiry = Self.expiry(from: begin, to: end, at: now) else { return nil }
         let isPeer = option.hasPrefix("peer-")
@@ -56,7 +60,7 @@ package struct CertificateDates: Hashable, Sendable {
             + "Then run sudo kingbus-node install with the node's new bundle."
     }
 
-    /// "expires on …" or "has expired on …"; nil while a certificate with these dates can be used for a long time.
+    /// "expires on …" or "has expired on …"; nil if it is too early for an alert.
     static func expiry(from begin: Int64, to end: Int64, at now: Int64) -> String? {
         now < end - min(warningSeconds, (end - begin) / 4) ? nil : "\(now < end ? "expires" : "has expired") on \(text(end))"
     }
@@ -66,9 +70,10 @@ package struct CertificateDates: Hashable, Sendable {
     private static func text(_ time: Int64) -> String { UnixTime.text(UInt64(clamping: time)) }
 }
 
-/// A certificate on which a link of this node depends, and for which no ``CertificateDates`` has an alert.
+/// A certificate on which a connection of this node depends, such as a CA or a client's certificate, and that no ``CertificateDates``
+/// covers.
 package struct LinkCertificate: Hashable, Sendable {
-    /// The most alerts about them from one node. Each reader can have a certificate of its own.
+    /// The most alerts about such certificates from one node. The limit is needed because each binlog client can have its own certificate.
     static let maxAlerts: Int = 10
 
     /// The subject of the message, such as "the CA company in /etc/ssl/ca.pem".
@@ -79,10 +84,13 @@ package struct LinkCertificate: Hashable, Sendable {
     private let hint: String
 
     package init(_ name: String, begin: Int64, end: Int64, hint: String) {
-        (self.name, self.begin, self.end, self.hint) = (name, begin, end, hint)
+        self.name = name
+        self.begin = begin
+        self.end = end
+        self.hint = hint
     }
 
-    /// Nil while the certificate can be used for a long time.
+    /// Nil unless the certificate expires soon or has expired.
     package func alert(at now: Int64) -> AlertAnswer? {
         CertificateDates.expiry(from: begin, to: end, at: now).map {
             AlertAnswer(code: .certificateExpires, message: "\(name) \($0)", hint: hint, variant: now < end ? nil : .expired)

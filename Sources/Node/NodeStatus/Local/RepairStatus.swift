@@ -1,4 +1,4 @@
-/// What the checks of this node's log have found and replaced.
+/// The damaged segments that the checks of this node's log have found, and how many were replaced. It feeds the alerts and the metrics.
 package struct RepairStatus: Sendable {
     package var damaged: [SegmentDamage] = []
     /// When the last round through all closed segments ended, in seconds since 1970; nil before the first.
@@ -20,6 +20,9 @@ package struct SegmentDamage: Hashable, Sendable {
     package var obstacle: String?
 
     package init(firstIndex: UInt64, path: String, reason: String? = nil, obstacle: String? = nil) {
-        (self.firstIndex, self.path, self.reason, self.obstacle) = (firstIndex, path, reason, obstacle)
+        self.firstIndex = firstIndex
+        self.path = path
+        self.reason = reason
+        self.obstacle = obstacle
     }
 }

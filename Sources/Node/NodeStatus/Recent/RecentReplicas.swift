@@ -1,9 +1,10 @@
 import ClusterAPI
 import NodeBase
 
-/// The replicas that any node has served lately, so that one that has gone does not just disappear. It is only in memory, and has no clock.
+/// The replicas that any node has served in the last hour, so that the status still lists a replica after it has disconnected. ``Sampler``
+/// updates it once a second. It is only in memory, and the caller passes the time.
 struct RecentReplicas {
-    /// A replica is forgotten this long after it has gone, or if so many others have gone after it.
+    /// A replica is forgotten this long after it has disconnected, or once ``maxGone`` others have disconnected after it.
     static let maxAgeSeconds: UInt64 = 3600
     static let maxGone = 200
 
@@ -25,13 +26,15 @@ struct RecentReplicas {
         }
     }
 
-    private typealias Sighting = (replica: ReplicaStatus, time: UInt64)
+    private typealias Contact = (replica: ReplicaStatus, time: UInt64)
 
-    private var seen: [Identity: Sighting] = [:]
+    private var seen: [Identity: Contact] = [:]
 
+    /// Records the replicas that are connected now.
+    ///
     /// - Parameter time: seconds since 1970.
-    mutating func note(_ connected: [ReplicaStatus], at time: UInt64) {
-        let gone = sightings(without: connected).filter { time < $0.value.time + Self.maxAgeSeconds }
+    mutating func note(_ connected: [ReplicaStatus], at time: UInt64) {  // RENAME note=record
+        let gone = contacts(without: connected).filter { time < $0.value.time + Self.maxAgeSeconds }
         seen = Dictionary(uniqueKeysWithValues: gone.prefix(Self.maxGone).map { ($0.key, $0.value) })
         for replica in connected {
             if let identity = Identity(replica) { seen[identity] = (replica, time) }
@@ -42,12 +45,12 @@ struct RecentReplicas {
     ///
     /// - Parameter servers: the `server_uuid` of servers to leave out.
     func gone(from connected: [ReplicaStatus], except servers: Set<String>) -> [GoneReplica] {
-        sightings(without: connected).map(\.value).filter { !servers.contains($0.replica.serverUUID ?? "") }.prefix(Self.maxGone)
+        contacts(without: connected).map(\.value).filter { !servers.contains($0.replica.serverUUID ?? "") }.prefix(Self.maxGone)
             .map { GoneReplica($0.replica, lastSeen: UnixTime.text($0.time)) }
     }
 
-    /// The latest first.
-    private func sightings(without connected: [ReplicaStatus]) -> [(key: Identity, value: Sighting)] {
+    /// The last contacts of the replicas that are not connected, the latest first.
+    private func contacts(without connected: [ReplicaStatus]) -> [(key: Identity, value: Contact)] {
         let present = Set(connected.compactMap(Identity.init))
         return seen.filter { !present.contains($0.key) }.sorted { first, second in
             (second.value.time, first.value.replica.node, first.value.replica.id)

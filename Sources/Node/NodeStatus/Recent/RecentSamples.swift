@@ -3,7 +3,7 @@ import Common
 import LogFormat
 import LogStore
 
-/// The load and the lags of the last hour. It is only in memory, and has no clock.
+/// The load and the lags of the last hour, one sample per second, for the admin API. It is only in memory, and the caller passes the time.
 ///
 ///     var samples = RecentSamples()
 ///     samples.add(LoadSample(time: now), totals: totals, at: .now)  // once a second
@@ -34,7 +34,7 @@ struct RecentSamples {
     private var samples: [LoadSample] = []
     private var last: (totals: Totals, at: ContinuousClock.Instant)?
 
-    /// - Parameter sample: its time and its lags. The rest comes from `totals`.
+    /// - Parameter sample: a sample with only its time and lags. Its rate and durations are computed from `totals`.
     mutating func add(_ sample: LoadSample, totals: Totals, at now: ContinuousClock.Instant) {
         var sample = sample
         if let last, now > last.at {
@@ -55,8 +55,8 @@ struct RecentSamples {
 }
 
 extension LogState {
-    /// The number of transactions that came through the log. At the first contact, ``executed`` gets all that the primary has ever purged, and
-    /// that is not load.
+    /// The number of transactions that came through the log. At the first contact, ``executed`` gets all that the primary has ever purged,
+    /// and that is not load.
     var storedTransactions: UInt64 { executed.subtracting(lost).count }
 }
 

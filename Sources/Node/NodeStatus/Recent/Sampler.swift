@@ -9,7 +9,7 @@ import NodeFailover
 import NodeUpstream
 import Synchronization
 
-/// What this node remembers of the last hour.
+/// Samples the cluster's load, lags and connected replicas once a second, and keeps the last hour in memory for the admin API.
 package final class Sampler: Sendable {
     private let log: Log
     private let committed: CommittedLog
@@ -27,9 +27,11 @@ package final class Sampler: Sendable {
         self.observer = observer
     }
 
-    /// Takes a sample, and notes which replicas are connected. Call it once a second.
-    package func rememberSecond() {
-        let (state, view, time) = (committed.snapshot.state, observer.clusterView(), UnixTime.now.seconds)
+    /// Records a sample, and which replicas are connected. Call it once a second.
+    package func rememberSecond() {  // RENAME rememberSecond=recordSample
+        let state = committed.snapshot.state
+        let view = observer.clusterView()
+        let time = UnixTime.now.seconds
         let replicas = view.replicas
         recentReplicas.withLock { $0.note(replicas, at: time) }
 
@@ -48,14 +50,15 @@ package final class Sampler: Sendable {
         recentSamples.withLock { $0.add(sample, totals: totals, at: .now) }
     }
 
-    /// How old the data of the registered replicas is. One that is delayed on purpose would hide all others, and is left out.
+    /// The lag of each registered replica. A delayed replica is left out, because it would always be the slowest and hide the others.
     private func appliedLags(_ state: LogState) -> [(name: String, seconds: Double)] {
-        let (settings, answers) = (state.settings.failover, failover.watch.answers)
+        let settings = state.settings.failover
+        let responses = failover.watch.answers
         return settings.servers.compactMap { server in
-            guard server.standing == .member, server.name != settings.primary?.server, let answer = answers[server.name],
-                answer.facts.channel?.delaySeconds == 0
+            guard server.standing == .member, server.name != settings.primary?.server, let response = responses[server.name],
+                response.facts.channel?.delaySeconds == 0
             else { return nil }
-            let seconds = answer.progress.lagSeconds(of: answer.facts, behind: state.executed) ?? answer.progress.behindSeconds
+            let seconds = response.progress.lagSeconds(of: response.facts, behind: state.executed) ?? response.progress.behindSeconds
             return (name: server.name, seconds: Double(seconds))
         }
     }
@@ -64,7 +67,8 @@ package final class Sampler: Sendable {
         SamplesAnswer(now: UnixTime.now.seconds, samples: recentSamples.withLock { $0.all(after: time) })
     }
 
-    /// Registered servers are left out, because they stay in their own list. So is a replica that has become the upstream.
+    /// The replicas that have disconnected in the last hour. Registered servers are left out, because they stay in their own list. A
+    /// replica that has become the upstream is left out, too.
     func goneReplicas(_ view: ClusterView, _ state: LogState) -> [GoneReplica] {
         let servers = state.settings.failover.servers.map(\.serverUUID) + [view.upstream.serverUUID].compactMap(\.self)
         let connected = view.replicas

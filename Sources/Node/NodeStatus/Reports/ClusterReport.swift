@@ -5,11 +5,12 @@ import NodeBase
 import NodeFailover
 import NodeServing
 
-/// What a node reports to the other members once a second, for their status.
+/// What a node reports to the other members once a second, as JSON and outside the Raft log. The members use it for their status, to detect
+/// a failed primary, to choose the leader, and to decide what may be purged.
 ///
 /// Members may run different releases. So new fields must be optional, and existing ones must stay.
 package struct ClusterReport: Codable, Hashable, Sendable {
-    /// The longest report as bytes.
+    /// The maximum size of an encoded report.
     static let maxBytes = 256 << 10
 
     var name: String
@@ -25,7 +26,8 @@ package struct ClusterReport: Codable, Hashable, Sendable {
     var appliedIndex: UInt64
     var commitIndex: UInt64
     var diskFreeBytes: UInt64
-    /// What the data directory must not forget: see `PeerMemory`.
+    /// The node's durable ballot, and its last entry that is durable and applied. Members remember them to detect a data directory that has
+    /// lost data: see `PeerMemory`.
     package var ballot: UInt64
     package var keptIndex: UInt64
     /// Addresses, as `host:port`.
@@ -69,10 +71,10 @@ package struct ClusterReport: Codable, Hashable, Sendable {
     var registered: [ReplicaFacts] = []
     package var proxies: [KnownProxies.Sighting] = []
 
-    /// Whether the node does not ask a registered server about itself, because its secret file lacks the secret for the server's password.
-    func cannotAsk(_ server: String) -> Bool {
-        guard secret.isWrong, let asked = failover.quietSeconds else { return false }
-        return asked[server] == nil
+    /// Whether the node cannot poll a registered server, because its secret file lacks the secret that decrypts the server's password.
+    func cannotAsk(_ server: String) -> Bool {  // RENAME cannotAsk=cannotPoll
+        guard secret.isWrong, let polled = failover.quietSeconds else { return false }
+        return polled[server] == nil
     }
 
     /// The highest level that both the node and this build support.
@@ -80,8 +82,8 @@ package struct ClusterReport: Codable, Hashable, Sendable {
         FeatureLevel(rawValue: min(featureLevel, FeatureLevel.supported.rawValue)) ?? .one
     }
 
-    /// The report as JSON. If it is longer than ``maxBytes``, it is sent without refused readers, then without the archived set, then with
-    /// fewer replicas, and then without GTID sets and alerts.
+    /// The report as JSON. While it exceeds ``maxBytes``, parts are dropped in this order: the refused readers, the archive's GTID sets,
+    /// the replicas, and then the upstream's GTID sets and the alerts. Empty if it still does not fit.
     package func encoded() -> [UInt8] {
         var report = self
         while true {
@@ -132,8 +134,11 @@ extension ClusterReport {
         self.appliedIndex = appliedIndex
         self.commitIndex = commitIndex
         self.diskFreeBytes = diskFreeBytes
-        (ballot, keptIndex) = kept
-        (peer, mysql, admin) = addresses
+        ballot = kept.ballot
+        keptIndex = kept.index
+        peer = addresses.peer
+        mysql = addresses.mysql
+        admin = addresses.admin
         self.matches = matches
         self.upstream = upstream
         self.alerts = alerts

@@ -6,13 +6,14 @@ import NIOCore
 import NodeFailover
 import Synchronization
 
-/// The last request of each proxy, to this node or to another member. Any thread may use it.
+/// The last poll of each `kingbus-ctl proxy`, at this node or at another member. The status lists the proxies, and raises an alert for one
+/// that has stopped polling or whose clients are refused. Any thread may use it.
 ///
-/// The members pass these on in their reports, so a node knows a proxy that reaches only others, and gets the list back after a restart. The log
-/// does not have them, because a read token must not make it grow.
+/// The members exchange this list in their reports. So a node knows a proxy that reaches only other nodes, and gets the list back after a
+/// restart. The list is not in the cluster log, because a client with only a read token must not make the log grow.
 package final class KnownProxies: Sendable {
-    /// A request, as a member's report has it.
-    package struct Sighting: Codable, Hashable, Sendable {
+    /// A proxy's last poll, in a member's report.
+    package struct Sighting: Codable, Hashable, Sendable {  // RENAME Sighting=Contact
         var sender: RoutingQuery.Sender
         var epoch: UInt64
         var ageMilliseconds: UInt32
@@ -23,28 +24,28 @@ package final class KnownProxies: Sendable {
         var epoch: UInt64
         var at: NIODeadline
 
-        /// Within one process the sequence decides, because a delayed report makes a request look newer than it is.
+        /// For polls of the same proxy process, the sequence number decides, because a delayed report makes a poll look newer than it is.
         func isNewer(than other: Entry) -> Bool { sender.run == other.sender.run ? sender.sequence > other.sender.sequence : at > other.at }
     }
 
-    /// A proxy asks each node every two seconds, and gives a request up after five.
-    static let maxSilence = TimeAmount.seconds(15)
-    /// A proxy is forgotten after this time. Its machine may be gone for good.
+    /// A proxy counts as lost after this time without a poll. It polls each node every two seconds, with a timeout of five.
+    static let maxSilence = TimeAmount.seconds(15)  // RENAME maxSilence=pollTimeout
+    /// A proxy is forgotten after this time. Its host may be gone permanently.
     static let maxAge = TimeAmount.hours(1)
-    /// Beyond this number, those that have stopped are forgotten first, and then those that have been silent longest.
+    /// Beyond this number, stopped proxies are forgotten first, and then the proxies with the oldest polls.
     static let maxCount = 256
 
     private let entries = Mutex<[String: Entry]>([:])
 
-    /// Notes a request to this node.
-    package func note(_ sender: RoutingQuery.Sender, epoch: UInt64, at now: NIODeadline = .now()) {
+    /// Records a proxy's poll of this node.
+    package func note(_ sender: RoutingQuery.Sender, epoch: UInt64, at now: NIODeadline = .now()) {  // RENAME note=recordPoll
         merge([Entry(sender: sender, epoch: epoch, at: now)])
     }
 
-    /// Notes what another member has reported.
-    package func take(_ sightings: [Sighting], at now: NIODeadline = .now()) {
-        guard !sightings.isEmpty else { return }
-        merge(sightings.map { Entry(sender: $0.sender, epoch: $0.epoch, at: now - .milliseconds(Int64($0.ageMilliseconds))) })
+    /// Records the polls that another member has reported.
+    package func take(_ contacts: [Sighting], at now: NIODeadline = .now()) {  // RENAME take=recordReported
+        guard !contacts.isEmpty else { return }
+        merge(contacts.map { Entry(sender: $0.sender, epoch: $0.epoch, at: now - .milliseconds(Int64($0.ageMilliseconds))) })
     }
 
     private func merge(_ new: [Entry]) {
@@ -60,8 +61,9 @@ package final class KnownProxies: Sendable {
         entries.withLock { $0.values.filter { now - $0.at < Self.maxAge } }.sorted { $0.sender.name < $1.sender.name }
     }
 
-    /// For this node's report. It has the proxies that have stopped, too, because a member may have missed their last request.
-    func sightings(at now: NIODeadline = .now()) -> [Sighting] {
+    /// The list for this node's report. It includes stopped proxies, because another member may have missed the poll that announced the
+    /// stop.
+    func sightings(at now: NIODeadline = .now()) -> [Sighting] {  // RENAME sightings=contacts
         recent(at: now).map {
             Sighting(sender: $0.sender, epoch: $0.epoch, ageMilliseconds: UInt32(clamping: (now - $0.at).nanoseconds / 1_000_000))
         }
@@ -76,9 +78,9 @@ package final class KnownProxies: Sendable {
         }
     }
 
-    func alerts(at now: NIODeadline = .now()) -> [AlertAnswer] { silenceAlerts(at: now) + refusalAlerts(at: now) }
+    func alerts(at now: NIODeadline = .now()) -> [AlertAnswer] { timeoutAlerts(at: now) + refusalAlerts(at: now) }
 
-    /// One for each proxy to which a server sends an error instead of a greeting, or which has no open file left for a client.
+    /// An alert for each proxy to which a server sends an error instead of a greeting, or which has no open file left for a client.
     private func refusalAlerts(at now: NIODeadline) -> [AlertAnswer] {
         recent(at: now).filter { !$0.sender.isStopping && now - $0.at < Self.maxSilence }.compactMap { entry in
             guard let refusals = entry.sender.refusals?.sorted(by: { $0.key < $1.key }), !refusals.isEmpty else { return nil }
@@ -105,8 +107,8 @@ package final class KnownProxies: Sendable {
         }
     }
 
-    /// One for each proxy that is silent, and has not reported that it stops.
-    private func silenceAlerts(at now: NIODeadline) -> [AlertAnswer] {
+    /// An alert for each proxy that no longer polls, and has not announced that it stops.
+    private func timeoutAlerts(at now: NIODeadline) -> [AlertAnswer] {
         statuses(at: now).filter { !$0.following }.map { proxy in
             AlertAnswer(
                 code: .proxySilent, subject: proxy.name,

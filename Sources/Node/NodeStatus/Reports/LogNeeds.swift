@@ -2,11 +2,12 @@ import LogStore
 import NIOCore
 import NodeServing
 
-/// The parts of the log that a node's readers still need. Segments are identified by their first index.
+/// The parts of the cluster log that a node's binlog clients still need. Each node reports them, so that the leader does not purge these
+/// segments. A segment is identified by its first index.
 struct LogNeeds: Codable, Hashable, Sendable {
     /// The segments that are being read, each once, ascending.
     var readers: [UInt64] = []
-    /// The same for the segments that are being read from the archive. They need nothing of the nodes' logs yet. Nil if there are none.
+    /// The segments that are being read from the archive; nil if there are none. Their readers need nothing of the nodes' logs yet.
     var archiveReaders: [UInt64]?
     /// For each named consumer that is connected, the first segment that it needs.
     var consumers: [String: UInt64] = [:]
@@ -22,7 +23,8 @@ extension LogNeeds {
             Set(connections.compactMap { $0.readsArchive == archived ? $0.place?.segment.firstIndex : nil }).sorted()
         }
         let archived = segments(archived: true)
-        (readers, archiveReaders) = (segments(archived: false), archived.isEmpty ? nil : archived)
+        readers = segments(archived: false)
+        archiveReaders = archived.isEmpty ? nil : archived
         for connection in connections {
             guard let place = connection.place, connection.boundedName == nil, names.contains(connection.user) else { continue }
             consumers[connection.user] = min(consumers[connection.user] ?? .max, place.neededIndex(at: now))

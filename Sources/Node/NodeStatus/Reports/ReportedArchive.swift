@@ -2,13 +2,14 @@ import LogFormat
 import NodeArchive
 import NodeConsensus
 
-/// What a node reports to the other members about the archive. New fields must be optional, as in ``ClusterReport``.
+/// The part of a ``ClusterReport`` about the archive: whether the node can read the store, and the leader's progress in writing to it.
+/// ``ArchiveOverview`` derives the status from it. New fields must be optional, because members may run different releases.
 struct ReportedArchive: Codable, Hashable, Sendable {
-    /// What the leader knows about its work.
+    /// The state of the leader's uploads.
     struct Writer: Codable, Hashable, Sendable {
-        /// Whether it has seen that the objects in the store are from this cluster's log.
+        /// Whether the leader has verified that the objects in the store are from this cluster's log.
         var hasCompared: Bool
-        /// Why its last step failed; nil if that succeeded.
+        /// Why the leader's last step failed; nil if it succeeded.
         var failure: String?
         /// Nil if it is not known, or too long for a report.
         var archivedGTIDSet: String?
@@ -19,27 +20,27 @@ struct ReportedArchive: Codable, Hashable, Sendable {
         var oldestTime: UInt64?
         /// How fast the log has grown since the first segment that is not archived began; nil if that is not known.
         var bytesPerSecond: Double?
-        /// The object because of which it has paused the archive.
+        /// The conflicting object that made the leader pause the archive.
         var conflict: String?
-        /// The transactions that the log never had, and those of accepted holes. Nil if ``archivedGTIDSet`` is.
+        /// The transactions that the log never had, and those of accepted gaps. Nil if ``archivedGTIDSet`` is.
         var lostGTIDSet: String?
-        /// The seconds since it has checked all recorded segments; nil if it has not yet.
+        /// The seconds since the leader last checked all archived segments; nil if it has not yet.
         var checkAgeSeconds: UInt64?
         /// Whether the store has refused to delete purged segments.
         var isDeletionDenied: Bool?
     }
 
-    /// The timeline that the node's settings name. After a change, the report is about another archive.
+    /// The timeline in the node's settings. If the receiver's settings have another timeline, this report is about another archive.
     var timeline: String
     /// Nil until the node has tried to read the store.
     var reachesStore: Bool?
-    /// Why it does not reach the store.
+    /// Why the node cannot reach the store.
     var failure: String?
     /// Which object the node could not use, and why.
     var damage: String?
-    /// That object's segment, for the leader to read it, too.
+    /// The first index of the damaged object's segment, so that the leader can check the object, too.
     var damagedIndex: UInt64?
-    /// Of the keys that the node has, as `age1…`.
+    /// The public keys of the node's encryption keys, as `age1…`.
     var publicKeys: [String]?
     var accessKeyID: String?
     /// Only from the leader.

@@ -6,6 +6,7 @@ import NodeAdmin
 import NodeBase
 import NodeFailover
 
+/// The admin API's refusals of requests about registered servers, such as `failover` and `servers adopt`.
 extension AdminError {
     package static let bypassRunning: AdminError = AdminError(
         .conflict, code: .bypassRunning,
@@ -22,6 +23,7 @@ extension AdminError {
             hint: "kingbus-ctl servers list shows all servers.")
     }
 
+    /// Why `servers adopt` cannot accept a manually promoted server as the primary.
     package init(_ refusal: Adoption.Refusal, at name: String) {
         switch refusal {
         case .notPromoted:

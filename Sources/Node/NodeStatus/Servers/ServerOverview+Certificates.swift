@@ -5,8 +5,10 @@ import MySQLClient
 import MySQLWire
 import NodeFailover
 
-/// The certificates of the registered servers. Open connections outlive a certificate, so its end shows only at the next login.
+/// Alerts about the TLS certificates of the registered servers. Open connections outlive a certificate, so without a warning its expiry
+/// would show only at the next login, possibly during a failover.
 extension ServerOverview {
+    // RENAME expiringCertificate=certificateAlert
     func expiringCertificate(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         guard let certificate = facts.certificate,
             let expiry = CertificateDates.expiry(from: certificate.begin, to: certificate.end, at: Int64(clamping: view.now))
@@ -18,8 +20,9 @@ extension ServerOverview {
             variant: Int64(clamping: view.now) < certificate.end ? nil : .expired)
     }
 
-    /// MySQL reports the same error for a missing file, an unknown CA and an expired certificate.
-    func failingTLS(_ channel: ReplicationChannel) -> ServerAlert? {
+    /// The alert if a replica cannot connect to the nodes because of a TLS error. MySQL reports the same error for a missing file, an
+    /// unknown CA and an expired certificate, so the hint names each file that the channel uses.
+    func failingTLS(_ channel: ReplicationChannel) -> ServerAlert? {  // RENAME failingTLS=replicationTLSAlert
         guard channel.hasTLSError, !channel.isConnected, channel.applierError.isEmpty else { return nil }
         let link = channel.tls.link
         let checks = [

@@ -4,9 +4,10 @@ import NodeAdmin
 import NodeBase
 import NodeFailover
 
-/// Which server would be the next primary and why, and what a person has decided about that.
+/// Explains which server a failover would promote, and why not the others, for `servers list` and for the dry run of `switchover` and
+/// `failover`. ``FailoverDecision`` ranks the candidates; nothing here changes the leader's choice.
 extension ServerOverview {
-    /// The servers that could become the next primary, the best one first.
+    /// The candidates, the best one first. A server that a running failover has already chosen stays first.
     var successors: [String] {
         guard let primary = settings.primary else { return [] }
         let candidates = decision.candidates(besides: settings.openPrimary == nil ? [] : [primary.server])
@@ -14,23 +15,24 @@ extension ServerOverview {
         return candidates.filter { $0 == primary.server } + candidates.filter { $0 != primary.server }
     }
 
-    /// The server that would be the next primary without a person's word.
-    var next: String? { expectedFailover?.server ?? firstChoice }
+    /// The server that would become the primary if no operator names one.
+    var next: String? { expectedFailover?.server ?? firstChoice }  // RENAME next=nextPrimary
 
-    /// The server that would be chosen first. Another one replaces it if it catches up too slowly.
+    /// The server that a failover would choose first; nil if the best candidate is a former primary that has not rejoined. Another server
+    /// replaces the first choice if it catches up too slowly.
     var firstChoice: String? {
         let best = settings.isAutomatic && settings.openPrimary != nil ? decision.automaticCandidates.first : successors.first
         return best.flatMap { settings[$0] }.flatMap { decision.isReturning($0) ? nil : $0.name }
     }
 
-    /// Replaces ``choice(of:next:)`` if the first choice would be replaced; otherwise nil.
+    /// The explanation for the two servers concerned if a faster server would replace the first choice; otherwise nil.
     func lagChoice(of server: RegisteredServer, first: String?, next: String?) -> String? {
         guard let first, let next, next != first else { return nil }
         if server.name == first { return "it would take too long to catch up, so \(next) would take over" }
         return server.name == next ? "it would catch up long before \(first)" : nil
     }
 
-    /// Replaces ``choice(of:next:)`` if the best server is in a zone that an automatic failover may not enter; otherwise nil.
+    /// The explanation for a candidate if the best one is in a zone that an automatic failover may not enter; otherwise nil.
     func zoneChoice(of server: RegisteredServer) -> String? {
         guard firstChoice != successors.first, !decision.isReturning(server), successors.contains(server.name) else { return nil }
         return decision.zoneToStayIn(server)
@@ -50,7 +52,7 @@ extension ServerOverview {
         return decision.reasons(for: first, before: server.name).map { "\($0.worse), so \(first) is preferred" } ?? "\(first) is chosen"
     }
 
-    /// What a request would do now.
+    /// The dry run of a switchover or failover: which server it would promote now, or why it would be refused.
     ///
     /// - Throws: 404 for an unknown server, 409 if no server is registered.
     package func plan(for request: FailoverRequest) throws(AdminError) -> FailoverPlan {
@@ -77,7 +79,7 @@ extension ServerOverview {
                 }
             return ServerChoice(name: server.name, reason: text)
         }
-        // A planned change waits until the cluster has everything, unless the primary is silent.
+        // A switchover loses nothing: it waits until the cluster has all of the primary's transactions. That needs a reachable primary.
         let lossRisk = settings.openPrimary != nil && (isForced || view.isPrimarySilent) ? view.lossRisk : nil
         var warnings = lossRisk.map { ["commits that the primary confirmed to clients can be lost: \($0)"] } ?? []
         if let next, settings[next].map(decision.needsReset) == true { warnings.append("the binlog files of \(next) would be deleted") }
@@ -88,7 +90,7 @@ extension ServerOverview {
             next: next, refusal: refusal, servers: servers, warning: warnings.isEmpty ? nil : warnings.joined(separator: "; "))
     }
 
-    /// Whether a person has accepted that the primary would not be replaced now.
+    /// Whether maintenance prevents a failover: that of the cluster, of the primary, or of all servers that could be promoted.
     var isFailoverInMaintenance: Bool {
         guard let primary = settings.openPrimary else { return false }
         if settings.maintenanceOfPrimary(at: view.now) != nil { return true }
@@ -98,6 +100,8 @@ extension ServerOverview {
 }
 
 extension FailoverSettings {
+    /// The maintenance periods that have not expired.
+    ///
     /// - Parameter now: seconds since 1970.
     package func maintenanceStatuses(at now: UInt64) -> [MaintenanceStatus] {
         maintenance.filter { now < $0.until }.map {

@@ -2,11 +2,12 @@ import ClusterAPI
 import LogFormat
 import NodeFailover
 
-/// How long a failover would take, and what flow control costs the writers.
+/// How long a failover would take, and the alert about flow control. With `--target-lag`, the leader delays its ACKs to slow the primary's
+/// commits, so that a failover candidate can catch up within the target. The figures come from the leader's report.
 extension ServerOverview {
-    /// Flow control is meant for peaks. After this time the replicas are too slow for the usual load, in seconds.
+    /// Flow control is meant for peaks. If it lasts this long, the replicas are too slow for the usual load.
     private static let longThrottlingSeconds: UInt64 = 60
-    /// A sudden peak exceeds the target for less than this, in seconds.
+    /// A sudden peak may exceed the target lag for this long without an alert.
     private static let overshootSeconds: UInt64 = 10
 
     /// See ``FailoverDecision/expectedFailover(choosing:measured:)``.
@@ -22,14 +23,16 @@ extension ServerOverview {
     /// See ``ServersAnswer/commitDelaySeconds``.
     var commitDelaySeconds: Double { Double(cluster.failover.throttling?.delayMilliseconds ?? 0) / 1000 }
 
-    /// What the leader has seen at a replica that lags; nil if nothing.
+    /// Why a replica lags; nil if the leader has found no cause.
     package func lagCause(at name: String) -> LagCause? { cluster.failover.lagCauses?[name] }
 
-    var flowControl: AlertAnswer? {
+    /// The alert if the candidate has exceeded the target lag for too long, or if commits have been delayed for too long.
+    var flowControl: AlertAnswer? {  // RENAME flowControl=flowControlAlert
         guard let target = settings.policy.targetLagSeconds else { return nil }
         let missed = cluster.failover.missedTarget.flatMap { $0.seconds >= Self.overshootSeconds ? $0 : nil }
         if let missed, let clause = missed.reason.explanation {
-            // The hint of the cause is about all writers, and would blame those that only wait behind the heavy transactions.
+            // The hint of the LagCause is not used here. It is about all writers, and would blame those that only queue after heavy
+            // transactions.
             return flowAlert(
                 "\(missed.server) has exceeded the target lag of \(target) s for \(missed.seconds) s, and \(clause)", about: missed.server,
                 hint: "Look for a batch job or another heavy writer, and slow it down. If there is none, check the load and the disk of "
@@ -38,7 +41,8 @@ extension ServerOverview {
         guard let throttling = cluster.failover.throttling,
             missed != nil || throttling.secondsAboveTarget >= Self.overshootSeconds || throttling.seconds >= Self.longThrottlingSeconds
         else { return nil }
-        let (name, isAbove) = (throttling.server, missed != nil || throttling.catchUpSeconds > Double(target))
+        let name = throttling.server
+        let isAbove = missed != nil || throttling.catchUpSeconds > Double(target)
         let delay = throttling.delayMilliseconds > 0 ? "currently by \(throttling.delayMilliseconds) ms" : "intermittently"
         let result = isAbove ? "but \(name) still needs more than the target of \(target) s to catch up" : "so that \(name) can keep up"
         return flowAlert(
@@ -55,7 +59,7 @@ extension ServerOverview {
 }
 
 extension MissedTarget.Reason {
-    /// Why flow control holds back, as a clause; nil if it does not.
+    /// Why flow control does not delay commits any further, as a clause; nil if it does all that it can.
     fileprivate var explanation: String? {
         switch self {
         case .overload: nil

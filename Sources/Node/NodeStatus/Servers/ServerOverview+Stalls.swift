@@ -4,14 +4,15 @@ import LogFormat
 import MySQLClient
 import NodeBase
 import NodeFailover
-import NodeUpstream
 
-/// Alerts about commits that wait, that will wait after the next step, or that a bypass lets go on.
+/// Alerts about a writable primary: its commits are blocked, or they are not protected because of a bypass, missing binlog events or a
+/// paused automatic failover.
 extension ServerOverview {
+    /// What this node's own polls show about the primary. The alert `no_leader` uses it to advise for or against a bypass.
     var primaryState: ClusterView.PrimaryState {
         guard settings.primary != nil else { return .unregistered }
         guard let primary = settings.openPrimary, let facts = view[primary.name].facts, openedServers.isEmpty else { return .unknown }
-        // A primary that has restarted during a bypass is closed, and the command opens it again.
+        // A primary that restarts during a bypass is read-only, and `kingbus-ctl bypass` makes it writable again.
         if facts.isReadOnly { return .readOnly }
         guard view.bypasses.isEmpty else { return .bypassed }
         let progress = view[primary.name].progress
@@ -24,8 +25,8 @@ extension ServerOverview {
         "SELECT CONCAT('KILL ', processlist_id) FROM performance_schema.metadata_locks JOIN performance_schema.threads "
         + "ON thread_id = owner_thread_id WHERE object_type = 'GLOBAL' AND lock_type = 'SHARED'"
 
-    /// Why commits do not end at a primary that is open for writes.
-    func stall(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
+    /// Why commits are blocked on a writable primary: the cluster sends no ACKs, the primary's disk hangs, or a session holds a lock.
+    func stall(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {  // RENAME stall=stuckAlert
         let progress = view[server.name].progress
         let lockOut = facts.waitingAccountChange.map { "; a waiting \($0) statement also blocks all logins" } ?? ""
         func stuck(_ reason: String, _ hint: String) -> ServerAlert {
@@ -35,8 +36,8 @@ extension ServerOverview {
             return stuck(
                 (progress.reasonForWaiting.map { "\($0), and " } ?? "") + "the upstream is stopped", "Run kingbus-ctl upstream start.")
         }
-        guard let reason = progress.reasonForWaiting else { return largeTransaction(progress) }
-        if progress.waitsForDisk { return stuck(reason, stuckHint) }
+        guard let reason = progress.reasonForWaiting else { return largeTransactionAlert(progress) }
+        if progress.waitsForDisk { return stuck(reason, diskHint) }
         if facts.waitsForACK, let cause = reasonNotToStore {
             return stuck("\(reason), and \(cause)", "\(AlertAnswer.otherAlertsHint) \(AlertAnswer.bypassHint)")
         }
@@ -50,6 +51,18 @@ extension ServerOverview {
         return stuck(reason, hint + (facts.isAwaitingACK ? " \(AlertAnswer.bypassHint)" : ""))
     }
 
+    /// The hint for a primary whose commits wait for its disk.
+    private var diskHint: String {
+        let check = "Unless this is one very large transaction, check whether the primary's disk is full or hung"
+        guard let limit = settings.policy.stuckSeconds else {
+            return "\(check), or fail over with kingbus-ctl failover --force. "
+                + "To fail over automatically in this case, set kingbus-ctl failover settings --stuck-after."
+        }
+        let reason =
+            decision.reasonNotToReplace ?? (decision.automaticCandidates.isEmpty ? Self.noCandidate(decision) : nil)
+        return reason.map { "\(check). Kingbus will not fail over: \($0)." } ?? "Kingbus fails over once this has lasted \(limit) s."
+    }
+
     /// Why the cluster acknowledges nothing, as a clause; nil if it can.
     private var reasonNotToStore: String? {
         guard cluster.leader != nil else { return "the cluster has no leader" }
@@ -57,8 +70,9 @@ extension ServerOverview {
         return cluster.leaderReport?.alerts.contains { $0.has(.diskSpace) } == true ? "the nodes' disks are full" : nil
     }
 
-    /// The primary works, so load balancers and the failover must not take it for stuck.
-    private func largeTransaction(_ progress: ServerProgress) -> ServerAlert? {
+    /// The alert if commits wait for ACKs while the cluster log still grows, as during one very large transaction. It has its own code,
+    /// because the primary works: load balancers and the failover must not treat it as stuck.
+    private func largeTransactionAlert(_ progress: ServerProgress) -> ServerAlert? {
         guard progress.awaitingSeconds >= ServerProgress.stuckSeconds else { return nil }
         let cause =
             openRun.map { run in
@@ -70,25 +84,8 @@ extension ServerOverview {
             hint: "Commits resume once the cluster has stored that data. \(AlertAnswer.bypassHint)")
     }
 
-    /// The primary refuses Kingbus's account. Monitoring must tell that from the same at a replica, so it has a code of its own.
-    func refusal(_ server: RegisteredServer) -> ServerAlert? {
-        guard isPrimary(server), server.name != added, let error = loginFailures[server.name] else { return nil }
-        if error.badCertificate != nil {
-            return ServerAlert(
-                code: .primaryLogin,
-                predicate: "is the primary, and new TLS connections to it fail; commits will block once the nodes' existing connections "
-                    + "are used up",
-                hint: "Do not restart any node or server until this is fixed. \(error.remedy ?? "")")
-        }
-        guard case .refused = error.code, !error.isTransient else { return nil }
-        return ServerAlert(
-            code: .primaryLogin,
-            predicate: "is the primary and refuses Kingbus's logins; commits will block once the nodes' existing connections are used up",
-            hint: "Do not restart any node until this is fixed. \(UpstreamFailure.accountCaution)")
-    }
-
-    /// The primary has GTIDs without events, as after the import of a dump.
-    func purged(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
+    /// The alert if the primary has GTIDs without binlog events, as after the import of an SQL dump.
+    func purged(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {  // RENAME purged=purgedAlert
         guard server.name != added, !view.log.isEmpty, case let missing = missingEvents(facts), !missing.isEmpty else { return nil }
         return ServerAlert(
             code: .primaryPurged,
@@ -99,19 +96,22 @@ extension ServerOverview {
                 + "Then re-clone each replica with servers add --clone --from-primary, unless the dump was also imported on it.")
     }
 
-    /// The log of a follower may be behind the primary's own transactions.
+    /// The primary's `gtid_purged` that the cluster log lacks. The primary's own transactions are left out, because a follower's log may
+    /// only lag.
     private func missingEvents(_ facts: ObservedServer) -> GTIDSet {
         let missing = facts.purged.subtracting(view.log)
         return missing.subtracting(missing.committed(at: facts.serverUUID))
     }
 
-    /// Automatic failover is on, and would not happen. The limit of changes and a maintenance have their own messages.
-    var pausedFailover: AlertAnswer? {
+    /// The alert if automatic failover is enabled, but would not run if the primary failed now. A bypass, maintenance and `--max-per-hour`
+    /// are left out, because they have their own messages.
+    var pausedFailover: AlertAnswer? {  // RENAME pausedFailover=pausedFailoverAlert
         guard settings.isAutomatic, let primary = settings.openPrimary, let facts = view[primary.name].facts, primary.name != added,
             view.bypasses.isEmpty, !isFailoverInMaintenance, settings.mayChangeAutomatically(at: view.now)
         else { return nil }
         var view = view
-        // Otherwise the reason is only that this node's log is some milliseconds behind.
+        // If semi-sync is intact and no events are missing, the cluster has all confirmed commits. A loss risk then only means that this
+        // node's log lags by some milliseconds.
         if facts.weaknesses.isEmpty, missingEvents(facts).isEmpty { view.lossRisk = nil }
         return FailoverDecision(view).reasonNotToReplace.map {
             AlertAnswer(
@@ -120,7 +120,8 @@ extension ServerOverview {
         }
     }
 
-    var bypass: AlertAnswer? {
+    /// The alert during a bypass. Its hint states when the bypass ends.
+    var bypass: AlertAnswer? {  // RENAME bypass=bypassAlert
         guard let bypass = view.bypasses.last, let server = decision.server(of: bypass) else { return nil }
         let now = view[server.name].facts?.time ?? view.now
         let end =
@@ -138,31 +139,4 @@ extension ServerOverview {
             hint: end)
     }
 
-    // MARK: - Other readers of the servers
-
-    /// Each reader of a server, and whether it is a replica that a failover would leave with other rows.
-    private var directReaders: [(text: String, reader: DirectReader, isAtRisk: Bool)] {
-        let hasCandidates = settings.servers.contains { !isPrimary($0) && $0.priority > 0 && !$0.isLeaving }
-        return settings.servers.flatMap { server in
-            (readers[server.name] ?? []).map { reader in
-                (reader.risk(at: server.name), reader, isPrimary(server) && hasCandidates && !reader.serverUUID.isEmpty)
-            }
-        }
-    }
-
-    var directReplicas: [AlertAnswer] {
-        directReaders.filter(\.isAtRisk).map {
-            AlertAnswer(code: .directReplica, subject: $0.reader.serverUUID, message: $0.text, hint: $0.reader.advice)
-        }
-    }
-
-    var readerWarnings: [String] { directReaders.filter { !$0.isAtRisk }.map { "\($0.text). \($0.reader.advice)" } }
-}
-
-extension DirectReader {
-    /// What can happen to it, as a sentence without a full stop.
-    package func risk(at server: String) -> String {
-        "\(name) reads directly from \(server) instead of the Kingbus nodes; it will not follow a failover, and may keep transactions "
-            + "that are rolled back"
-    }
 }

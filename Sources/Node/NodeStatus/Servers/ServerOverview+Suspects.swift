@@ -2,9 +2,11 @@ import LogFormat
 import MySQLClient
 import NodeFailover
 
-/// The alert about a server that may lack rows after a crash without syncs.
+/// A server that crashes with non-durable settings, such as `sync_binlog = 0`, can lose rows but keep their GTIDs. It is then *suspect*
+/// until an operator re-clones or accepts it.
 extension ServerOverview {
-    func suspect(_ server: RegisteredServer) -> ServerAlert? {
+    /// The alert about a suspect server, or about a restarted one whose last run the leader has not checked yet.
+    func suspect(_ server: RegisteredServer) -> ServerAlert? {  // RENAME suspect=suspectAlert
         guard server.mayLackRows(view[server.name].facts) else { return nil }
         guard server.durability == .suspect else {
             return ServerAlert(
@@ -21,6 +23,7 @@ extension ServerOverview {
                 ? "Promote another server with kingbus-ctl failover. Then run \(Self.clone(server)). \(accept)"
                 : "No other server can be promoted now, so you cannot re-clone it with \(Self.clone(server)) yet. \(accept)"
         } else {
+            // A suspect server cannot be a donor. If the primary is suspect, too, and there is no candidate, the clone has to wait.
             let primary = settings.openPrimary.flatMap { $0.durability == .suspect && !hasCandidate ? $0.name : nil }
             let delay = view[server.name].facts?.channel?.delaySeconds ?? 0
             hint =

@@ -1,13 +1,15 @@
 import ClusterAPI
 import Common
-import HTTPTypes
 import LogFormat
 import MySQLClient
-import NodeAdmin
 import NodeFailover
 
-/// The registered MySQL servers as one node sees them: from its own log, its own questions to the servers, and the members' reports.
+/// The registered MySQL servers as one node sees them, from its own log, its own polls and the other members' reports.
+///
+/// ``ClusterObserver`` builds a new value for each request of the admin API, on any node. The value changes nothing: it provides the output
+/// of `kingbus-ctl servers list`, the alerts about the servers, and the checks of a switchover or failover request.
 package struct ServerOverview: Sendable {
+    /// The input of the failover rules: the settings, the cluster log's GTIDs, and each server's last response (its `facts`).
     package var view: FailoverDecision.View
     var cluster: ClusterView
     /// The `server_uuid` with which the cluster serves replicas.
@@ -16,14 +18,15 @@ package struct ServerOverview: Sendable {
     var loginFailures: [String: ClientError] = [:]
     /// See ``ServerMonitor/withPrivilegedRoles``.
     var withPrivilegedRoles: Set<String> = []
-    /// The server that was registered just now. Its facts are from before Kingbus changed its settings.
-    package var added: String?
+    /// The server that `servers add` has just registered. Its last response is from before Kingbus changed its settings, so these raise no
+    /// alert.
+    package var added: String?  // RENAME added=justRegistered
     var history = History()
-    /// Whether Kingbus can give a server the nodes as its source.
+    /// Whether Kingbus has a login with which it can make a server replicate from the nodes.
     var hasServerLogin = false
-    /// The readers of each server, apart from the nodes and the registered servers.
+    /// The binlog clients of each server, apart from the nodes and the registered servers.
     var readers: [String: [DirectReader]] = [:]
-    /// The transaction of which the log has only a part.
+    /// The transaction that the cluster log has stored only in part.
     var openRun: LogState.OpenRun?
     /// False after `upstream stop`.
     var isUpstreamStarted = true
@@ -32,9 +35,12 @@ package struct ServerOverview: Sendable {
     package var settings: FailoverSettings { view.settings }
     package var decision: FailoverDecision { FailoverDecision(view) }
 
+    /// The body of `GET /v1/servers`.
     package var answer: ServersAnswer {
         let waitsFor = cluster.failover.waitsFor
-        let (successors, first, next) = (successors, firstChoice, next)
+        let successors = successors
+        let first = firstChoice
+        let next = next
         let servers = settings.servers.map { server in
             var status = status(server)
             status.zone = server.zone.isEmpty ? nil : server.zone
@@ -53,7 +59,8 @@ package struct ServerOverview: Sendable {
             servers: servers, primary: PrimaryAnswer(settings), automatic: settings.isAutomatic, waitsFor: waitsFor.isEmpty ? nil : waitsFor
         )
         answer.next = next
-        (answer.failoverSeconds, answer.commitDelaySeconds) = (failoverSeconds, commitDelaySeconds)
+        answer.failoverSeconds = failoverSeconds
+        answer.commitDelaySeconds = commitDelaySeconds
         answer.paused = settings.isAutomatic && settings.openPrimary != nil ? decision.reasonNotToReplace : nil
         answer.settings = FailoverSettingsAnswer(settings.policy)
         answer.maintenance = settings.maintenanceStatuses(at: view.now)
@@ -63,7 +70,7 @@ package struct ServerOverview: Sendable {
     private func status(_ server: RegisteredServer) -> ServerStatus {
         let facts = view[server.name].facts
         let reachedBy = cluster.members(reaching: server.name)
-        // The primary executes a transaction only after the log has it.
+        // A writable primary commits a transaction only after the cluster log has it. It would seem to lag, so it is compared with nothing.
         let log = isPrimary(server) && facts?.isReadOnly == false && !view.isBarred ? GTIDSet() : view.log
         let role: ServerStatus.Role =
             server.standing != .member ? .left : reachedBy.isEmpty ? .gone : isPrimary(server) ? .primary : .replica
@@ -73,36 +80,38 @@ package struct ServerOverview: Sendable {
             standing: ServerStatus.Standing(server.standing), priority: server.priority, version: facts?.version,
             readOnly: facts?.isReadOnly, lagSeconds: lagSeconds(of: server.name, behind: log),
             missingGTIDSet: facts.map { "\(log.subtracting($0.executed))" },
-            surplusGTIDSet: facts.map { "\(surplus(of: server, $0))" }, reachedBy: reachedBy, problems: problems.map(\.text))
+            surplusGTIDSet: facts.map { "\(errantGTIDs(of: server, $0))" }, reachedBy: reachedBy, problems: problems.map(\.text))
         status.problemCodes = problems.map(\.code.rawValue)
         return status
     }
 
-    /// The log of a follower may be some milliseconds behind. But a primary whose commits wait has executed nothing that the cluster lacks.
-    private func surplus(of server: RegisteredServer, _ facts: ObservedServer) -> GTIDSet {
-        let surplus = server.errant(in: facts.executed, log: view.log)
-        guard cluster.leader != cluster.own.name, cluster.upstream.state == .running, view.bypasses.isEmpty,
-            server.standing == .member, let primary = settings.openPrimary, let seen = view[primary.name].facts, seen.waitsForACK,
-            seen.weaknesses.isEmpty
-        else { return surplus }
-        return surplus.subtracting(surplus.committed(at: primary.serverUUID))
+    /// The transactions that a server has, but the cluster log does not.
+    ///
+    /// A follower's log may lag by some milliseconds, so the primary's newest transactions would look errant there. A follower leaves them
+    /// out if the primary's commits wait for the cluster's ACK, because the leader's log then has all of them.
+    private func errantGTIDs(of server: RegisteredServer, _ facts: ObservedServer) -> GTIDSet {
+        let errant = server.errant(in: facts.executed, log: view.log)
+        guard cluster.leader != cluster.own.name, server.standing == .member, let primary = settings.openPrimary else { return errant }
+        let waitsForCluster = view[primary.name].facts.map { $0.waitsForACK && $0.weaknesses.isEmpty } == true
+        guard waitsForCluster, cluster.upstream.state == .running, view.bypasses.isEmpty else { return errant }
+        return errant.subtracting(errant.committed(at: primary.serverUUID))
     }
 
     func isPrimary(_ server: RegisteredServer) -> Bool { settings.openPrimary?.name == server.name }
 
-    /// Whether a change has chosen the server, and has not opened it yet.
+    /// Whether a failover or switchover has chosen the server, and has not promoted it yet.
     func isChosen(_ server: RegisteredServer) -> Bool { settings.primary?.server == server.name && settings.primary?.step == .chosen }
 
-    /// The column of the table of requirements for a server.
+    /// The role whose requirements a server must meet. A server that can be promoted needs the settings of a primary.
     func role(of server: RegisteredServer) -> Requirement.Role { server.priority > 0 || isPrimary(server) ? .primary : .registered }
 
     private func lagSeconds(of name: String, behind log: GTIDSet) -> UInt64? {
-        // The primary has no lag.
+        // Lag is measured against the cluster log. If the primary is ahead of the log, as in a bypass, the lag of the replicas is unknown.
         guard name == settings.openPrimary?.name || !settings.isAhead(of: view.log, view.allFacts) else { return nil }
         return view[name].facts.flatMap { view[name].progress.lagSeconds(of: $0, behind: log) }
     }
 
-    /// The alerts about a server with their hints, a failure that they do not name, and advice.
+    /// What `servers list` shows under a server: its alerts, the last failed task unless an alert already has it, and advice.
     private func problems(of server: RegisteredServer) -> [ServerProblem] {
         var problems = alerts(about: server).map(\.problem)
         if server.name != added, let failure = cluster.failover.problems[server.name],
@@ -126,114 +135,6 @@ package struct ServerOverview: Sendable {
             }
     }
 
-    // MARK: - A person's request for another primary
-
-    /// The longest lag of the next primary in a planned change, in seconds, as Kingbus measures it. Writers have to wait for that
-    /// long. `Seconds_Behind_Source` may be one higher.
-    private static let maxLag: UInt64 = 1
-
-    /// Checks whether a request can be met now.
-    ///
-    /// - Throws: 404 or 409 with the reason.
-    package func check(_ request: FailoverRequest) throws(AdminError) {
-        guard let primary = settings.primary else { throw .noServers }
-        guard settings.openPrimary != nil || request.to != nil else {
-            throw AdminError(
-                .conflict, code: .changeInProgress, message: "a primary change is already in progress",
-                hint: "kingbus-ctl servers list shows what it is waiting for. To promote a different server, specify it with --to.")
-        }
-        try checkBypass(request)
-        if let name = settings.openPrimary?.name, request.force != true, view.isPrimarySilent, let risk = view.lossRisk {
-            throw AdminError(
-                .conflict, code: .lacksTransactions, message: "\(name) may have commits that no other server has: \(risk)",
-                hint: "Start \(name) again. Or accept their loss with --force.")
-        }
-        if let rival = rival(of: request) {
-            throw AdminError(
-                .conflict, code: .changeInProgress, message: "a primary change to \(rival) is already in progress",
-                hint: "kingbus-ctl history shows who requested it. Try again when it has finished.")
-        }
-        if settings.openPrimary != nil, request.force != true, !view.isPrimarySilent, decision.changeable(primary.server) == nil,
-            view.maintenance(of: primary.server) == nil || view[primary.server].facts == nil,
-            loginFailures[primary.server] != nil || view[primary.server].facts != nil
-        {
-            throw AdminError(
-                .conflict, code: .serverRefuses, message: "Kingbus cannot make \(primary.server) read-only",
-                hint: "kingbus-ctl servers list shows why. kingbus-ctl failover --force proceeds without making it read-only.")
-        }
-        try checkCandidates(for: request, after: primary)
-    }
-
-    private func checkCandidates(for request: FailoverRequest, after primary: PrimaryStep) throws(AdminError) {
-        var wanted = settings.servers.filter { $0.name != primary.server }
-        if let name = request.to {
-            guard let server = settings[name] else { throw .unknownServer(name) }
-            try checkReset(of: server, request)
-            wanted = [server]
-        }
-        let reasons = wanted.compactMap { server in
-            reason(not: server, isForced: request.force == true || settings.openPrimary == nil, isNamed: request.to != nil).map {
-                "\(server.name): \($0)"
-            }
-        }
-        guard reasons.count == wanted.count else { return }
-        throw AdminError(
-            .conflict, code: .noCandidate,
-            message: wanted.isEmpty
-                ? "no other server is registered"
-                : "no server can take over from \(settings.openPrimary?.name ?? primary.former): "
-                    + reasons.joined(separator: "; "),
-            hint: wanted.isEmpty
-                ? "Add one with kingbus-ctl servers add."
-                : settings.openPrimary.map { "\($0.name) remains the primary." } ?? "The primary change in progress continues.")
-    }
-
-    private func checkReset(of server: RegisteredServer, _ request: FailoverRequest) throws(AdminError) {
-        guard request.force != true, decision.needsReset(server), decision.reasonNotToChoose(server, isNamed: true) == nil else { return }
-        throw AdminError(
-            .conflict, code: .noCandidate,
-            message: "\(server.name) has rolled-back transactions, and there is no primary to inject empty transactions for their GTIDs",
-            hint: "If the primary does not return, run \(Self.resetCommand(for: server.name))")
-    }
-
-    private func checkBypass(_ request: FailoverRequest) throws(AdminError) {
-        guard !view.bypasses.isEmpty, request.force != true else { return }
-        if let old = settings.openPrimary.flatMap({ view[$0.name].facts }), view.hasBypassedCommits(of: old) { return }
-        throw .bypassRunning
-    }
-
-    func reason(not server: RegisteredServer, isForced: Bool, isNamed: Bool) -> String? {
-        let decision = decision
-        if let reason = decision.reasonNotToChoose(server, isNamed: isForced && isNamed) { return reason }
-        guard let primary = settings.openPrimary else { return nil }
-        // If the primary is lost, its clients wait anyway.
-        guard !isForced, view[primary.name].facts != nil else { return decision.obstacleToOpening(server.name) }
-        if let reason = decision.reasonNotToSwitch(to: server) { return reason }
-        guard !decision.canCatchUp(server.name) else { return nil }
-        let record = view[server.name]
-        // It reports no lag then, and writers would wait until the switchover is aborted. A target lag must prevent even the chance of that.
-        if let facts = record.facts, facts.channel?.isApplying == false,
-            settings.policy.targetLagSeconds != nil || !view.required.isSubset(of: facts.executed)
-        {
-            return "its applier is stopped"
-        }
-        // If the primary is ahead of the log, the lag is at least this.
-        guard let facts = record.facts, let lag = record.progress.lagSeconds(of: facts, behind: view.log) else { return nil }
-        // Seconds_Behind_Source is computed from whole seconds, and can be 2 on a replica that is less than one behind.
-        return record.progress.behindSeconds > Self.maxLag || lag > Self.maxLag + 1 ? "it is \(lag) s behind" : nil
-    }
-
-    /// The server to which another request leads, if that goes on without a fault. Naming another one would have no effect then.
-    private func rival(of request: FailoverRequest) -> String? {
-        guard let primary = settings.primary else { return nil }
-        if primary.step == .leaving { return request.force == true ? nil : primary.target.isEmpty ? "the best candidate" : primary.target }
-        guard primary.step == .chosen, let name = request.to, name != primary.server, !decision.isPromotedByHand(name),
-            cluster.failover.problems[primary.server] == nil, let chosen = settings[primary.server],
-            decision.reasonNotToChoose(chosen) == nil,
-            view[chosen.name].facts.map({ view.required.isSubset(of: $0.executed) }) == true
-        else { return nil }
-        return chosen.name
-    }
 }
 
 extension ServerStatus.Standing {

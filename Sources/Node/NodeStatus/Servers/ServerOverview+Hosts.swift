@@ -3,9 +3,11 @@ import LogFormat
 import MySQLClient
 import NodeFailover
 
-/// What the life of a server's machine can cause: a link without the cluster's TLS, and a package that waits.
+/// Alerts about the setup of a server and its host: connections with weaker TLS than configured, and an unfinished MySQL package upgrade.
 extension ServerOverview {
-    func weakLink(_ server: RegisteredServer, _ facts: ObservedServer?) -> ServerAlert? {
+    /// The alert if Kingbus's connection to the server, or the server's replication channel, has weaker TLS than the cluster's settings
+    /// require.
+    func weakLink(_ server: RegisteredServer, _ facts: ObservedServer?) -> ServerAlert? {  // RENAME weakLink=weakLinkAlert
         var links: [String] = []
         if let wanted = tls.servers, let link = LinkTLS(ofURL: server.url), link.isWeaker(than: wanted) {
             links.append("Kingbus connects to it with \(link) instead of \(wanted)")
@@ -21,7 +23,8 @@ extension ServerOverview {
             hint: "Remove the weaker options from the server's URL in that file. Run kingbus-ctl apply.")
     }
 
-    func waitingPackage(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
+    /// The alert if a package's install script has started MySQL temporarily, and waits for it to shut down.
+    func waitingPackage(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {  // RENAME waitingPackage=packageUpdateAlert
         guard facts.isStartedByPackage else { return nil }
         return ServerAlert(
             code: .packageUpdate, predicate: "was started by a MySQL package upgrade, which is waiting for the server to shut down",

@@ -5,24 +5,14 @@ import MySQLClient
 import NodeBase
 import NodeFailover
 
-/// Alerts about what should happen around a change of the primary: the replacement of one that cannot commit, scheduled events, and the hook.
+/// Alerts about the work that follows a failover or switchover: Kingbus enables the former primary's scheduled events on the new primary,
+/// and runs the operator's hook.
 extension ServerOverview {
-    /// How long the failure of a hook is an alert, in seconds. Nothing shows when a person has done its work.
+    /// How long a failed hook raises an alert. The alert must expire, because Kingbus cannot see when an operator has done the hook's work.
     private static let hookAlertSeconds: UInt64 = 3600
 
-    /// What to do about a primary whose commits wait for its disk.
-    var stuckHint: String {
-        let check = "Unless this is one very large transaction, check whether the primary's disk is full or hung"
-        guard let limit = settings.policy.stuckSeconds else {
-            return "\(check), or fail over with kingbus-ctl failover --force. "
-                + "To fail over automatically in this case, set kingbus-ctl failover settings --stuck-after."
-        }
-        let reason =
-            decision.reasonNotToReplace ?? (decision.automaticCandidates.isEmpty ? Self.noCandidate(decision) : nil)
-        return reason.map { "\(check). Kingbus will not fail over: \($0)." } ?? "Kingbus fails over once this has lasted \(limit) s."
-    }
-
-    func stoppedEvents(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
+    /// The alert if scheduled events that ran on a former primary do not run on this primary.
+    func stoppedEvents(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {  // RENAME stoppedEvents=stoppedEventsAlert
         guard case let events = decision.stoppedEvents, !events.isEmpty else { return nil }
         let grant = grantForEvents(facts).map { "Run on the primary: \($0). " } ?? ""
         let isEnabling = settings.policy.enablesEvents
@@ -35,7 +25,9 @@ extension ServerOverview {
                 + "Disable unneeded events with ALTER EVENT.")
     }
 
-    /// Shows before a failover that the scheduled events would stop. A site without events needs no privilege for them.
+    /// Warns before a failover that Kingbus could not enable the scheduled events on this server. A cluster without scheduled events does
+    /// not need these privileges.
+    // RENAME eventPrivileges=eventPrivilegesAlert
     func eventPrivileges(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         guard settings.policy.enablesEvents, !settings.scheduledEvents.names.isEmpty, role(of: server) == .primary,
             let grant = grantForEvents(facts)
@@ -59,10 +51,11 @@ extension ServerOverview {
         return grants.statement(for: ["EVENT", hasOldServer ? "SUPER" : "SET_ANY_DEFINER"])
     }
 
-    /// The hooks that have failed lately, unless the same event has succeeded since.
+    /// An alert for each hook that has failed recently, unless the hook has run again for the same kind of event.
     var hookAlerts: [AlertAnswer] {
         var last: [[String]: HistoryEvent] = [:]
-        // A failover goes on after the hook for `closed`, whatever its result.
+        // A failover continues after the hook for `closed`, whatever its result. An event with a cause is a primary change, and replaces
+        // the earlier ones of its kind for all servers. Other events replace only those of the same server.
         for event in history.events where event.kind.hasHook && event.kind != .closed && event.hook != .due {
             last[[event.kind.rawValue, event.cause == nil ? event.subject : ""]] = event
         }

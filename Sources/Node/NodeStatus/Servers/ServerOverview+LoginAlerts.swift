@@ -1,0 +1,143 @@
+import ClusterAPI
+import Common
+import LogFormat
+import MySQLClient
+import MySQLWire
+import NodeBase
+import NodeFailover
+import NodeUpstream
+
+/// Alerts about a registered server that Kingbus cannot use: it refuses logins, it does not respond, or another server responds at its
+/// address. ``alerts`` collects them for the status.
+extension ServerOverview {
+    /// The alert if Kingbus cannot log in to the server, or if the server would refuse clients.
+    func loginAlert(_ server: RegisteredServer) -> ServerAlert? {
+        let name = server.name
+        guard name != added, let error = loginFailures[name] else {
+            // Only for replicas: Kingbus itself sets `offline_mode` on a former primary, and the primary has `primary_closed`.
+            if server.standing == .member, settings.primary?.server != name, view[name].facts?.isOffline == true {
+                return ServerAlert(
+                    code: .serverLogin, predicate: "has offline_mode=ON and refuses client connections",
+                    hint: Remedy(["SET GLOBAL offline_mode = OFF"]).hint(at: name))
+            }
+            guard view[name].facts?.hasFreeConnection == false else { return nil }
+            return ServerAlert(code: .serverLogin, predicate: "has reached max_connections", hint: maxConnectionsHint(server))
+        }
+        guard !error.isDiskFull else {
+            return ServerAlert(
+                code: .serverLogin, predicate: "cannot respond to Kingbus because its disk is full: \(error.reason)",
+                hint: "Free space on the disks of its data directory and its tmpdir.")
+        }
+        let hint =
+            switch error.code {
+            case .refused(.accessDenied), .refused(.accessDeniedNoPassword):
+                (server.standing == .member && !isPrimary(server)
+                    ? "\(AlertAnswer.snapshotHint(for: server.address)) Otherwise run" : "Run")
+                    + " kingbus-ctl servers add \(name) \(ShellText.word(server.url)) --password-file FILE."
+                    + (server.standing == .member
+                        ? "" : " If the password was changed while the server was away, it keeps the old password until it replicates.")
+                    + (isPrimary(server)
+                        ? " \(UpstreamFailure.passwordCaution)" : view[name].facts != nil ? "" : " \(Self.replacementHint(server))")
+            case .refused(.accountLocked) where isPrimary(server): accountHint(server, "ACCOUNT UNLOCK")
+            case .refused(.passwordExpired) where isPrimary(server):
+                "In the following statement, replace the dots with the account's current password. "
+                    + accountHint(server, "IDENTIFIED BY '…' PASSWORD EXPIRE NEVER")
+            case .refused(.tooManyConnections): maxConnectionsHint(server)
+            case .tls where error.hint != nil: error.remedy ?? ""
+            case .refused(.hostBlocked): ConnectErrors.remedy.hint(at: name)
+            default:
+                "If this persists, check the Kingbus account on that server, and read the server's error log."
+                    + (isPrimary(server) ? " \(UpstreamFailure.accountCaution)" : "")
+                    + (error.code == .silent ? Self.killAdvice(server) : "")
+            }
+        return ServerAlert(code: .serverLogin, predicate: "does not accept logins from Kingbus: \(error.reason)", hint: hint)
+    }
+
+    /// The hint that repairs the Kingbus account on the primary. The ALTER USER stays out of the binlog. Otherwise it would wait for an
+    /// ACK, and block all logins.
+    ///
+    /// - Parameter change: the end of an ALTER USER.
+    private func accountHint(_ primary: RegisteredServer, _ change: String) -> String {
+        let user = SQLText.quoted((try? MySQLURL(parsing: primary.url).user) ?? "")
+        let account = view[primary.name].facts?.grants?.account ?? user
+        return Remedy(["SET sql_log_bin = 0", "ALTER USER \(account) \(change)"]).hint(at: primary.name)
+            + " Kingbus logs in again within a minute. To make this change on the replicas, or on a server that is read-only after a "
+            + "restart, see runbook-risks.md."
+    }
+
+    /// Advice with a leading space for a former primary that may still have blocked commits; otherwise empty.
+    ///
+    /// A CREATE USER that waits for an ACK there blocks all logins, and without a default role Kingbus cannot kill it. The advice is
+    /// SIGKILL, because a clean shutdown would confirm the blocked commits to their clients.
+    static func killAdvice(_ server: RegisteredServer) -> String {
+        [.left, .fenced].contains(server.standing)
+            ? " If it is running but all logins hang, kill \(server.name) with SIGKILL and restart it." : ""
+    }
+
+    private func maxConnectionsHint(_ server: RegisteredServer) -> String {
+        // A switchover must make the primary read-only, so it is advised only while Kingbus can log in there.
+        let canSwitchOver = isPrimary(server) && loginFailures[server.name] == nil && decision.hasSwitchoverTarget
+        return "If this persists, log in to \(server.name) as an administrator, and kill sessions or raise max_connections. "
+            + "Kill administrators' sessions first: Kingbus needs the connection that MySQL reserves for administrators."
+            + (canSwitchOver ? " Or move the application to another server with kingbus-ctl switchover." : "")
+    }
+
+    /// The alert about a server that has not responded to this node. It depends on whether other nodes reach the server.
+    func noResponseAlert(_ server: RegisteredServer) -> ServerAlert? {
+        let name = server.name
+        if isPrimary(server), view.isPrimarySilent { return primaryGoneAlert(server) }
+        guard loginFailures[name] == nil else { return nil }
+        guard cluster.members(reaching: name).isEmpty else {
+            return ServerAlert(
+                code: .serverUnknown, predicate: "has not responded to \(cluster.own.name) in the last few seconds",
+                hint: "If this persists, check the network between the node and the server, and the server's load.")
+        }
+        return ServerAlert(
+            code: .serverUnsuitable, predicate: "is unreachable",
+            hint: "Start \(name) again.\(Self.killAdvice(server)) "
+                + "If it is permanently gone, remove it with kingbus-ctl servers remove \(name). "
+                + Self.replacementHint(server))
+    }
+
+    /// The alert if Kingbus must not manage the server that responds at a registered address: it has another `server_uuid`, or it is a
+    /// member of a replication group.
+    func unmanagedAlert(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
+        guard let reason = server.reasonToLeaveAlone(facts) else { return nil }
+        let name = server.name
+        var steps = isPrimary(server) && !facts.isGroupMember ? ["Run kingbus-ctl failover --force."] : []
+        // A replacement with the same server_id skips the registered server's transactions. If it lacks some, only a clone can provide
+        // them.
+        let hasSkipped = !facts.isGroupMember && !view.required.subtracting(facts.executed).committed(at: server.serverUUID).isEmpty
+        if hasSkipped { steps.append(Remedy(needsCopy: true).hint(at: name)) }
+        steps.append("Run kingbus-ctl servers remove \(name).")
+        if !facts.isGroupMember {
+            steps.append("Run kingbus-ctl servers add \(name) \(ShellText.word(server.url)) --password-file FILE --yes.")
+        }
+        return ServerAlert(
+            code: .serverOther, predicate: "is not being managed by Kingbus: \(reason)", hint: steps.joined(separator: " "),
+            needsCopy: hasSkipped)
+    }
+
+    /// The alert if the primary refuses new logins of Kingbus for a lasting reason. It comes in addition to `server_login`, and has its own
+    /// code so that monitoring can distinguish it from a refusal by a replica, which blocks no commits.
+    func refusal(_ server: RegisteredServer) -> ServerAlert? {  // RENAME refusal=primaryLoginAlert
+        guard isPrimary(server), server.name != added, let error = loginFailures[server.name] else { return nil }
+        if error.badCertificate != nil {
+            return ServerAlert(
+                code: .primaryLogin,
+                predicate: "is the primary, and new TLS connections to it fail; commits will block once the nodes' existing connections "
+                    + "are used up",
+                hint: "Do not restart any node or server until this is fixed. \(error.remedy ?? "")")
+        }
+        guard case .refused = error.code, !error.isTransient else { return nil }
+        return ServerAlert(
+            code: .primaryLogin,
+            predicate: "is the primary and refuses Kingbus's logins; commits will block once the nodes' existing connections are used up",
+            hint: "Do not restart any node until this is fixed. \(UpstreamFailure.accountCaution)")
+    }
+
+    /// The hint for a server that was reinstalled, or is to be.
+    private static func replacementHint(_ server: RegisteredServer) -> String {
+        "To replace it with an empty server, run \(clone(server)) --login ADMIN."
+    }
+}
