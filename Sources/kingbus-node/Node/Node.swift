@@ -282,9 +282,9 @@ final class Node: Sendable {
             peers.remember(member, ballot: report.ballot, keptIndex: report.keptIndex)
             consensus.setHasReaders(!report.replicas.isEmpty, at: member)
             // This report may complete the majority that a failover waits for.
-            if let seen = report.failover, !seen.silent.isEmpty || seen.refusing?.isEmpty == false { failover.wake() }
-            if member == consensus.leader { failover.watch.take(leaderDigests: report.failover?.digests) }
-            proxies.take(report.proxies ?? [])
+            if !report.failover.silent.isEmpty || report.failover.refusing?.isEmpty == false { failover.wake() }
+            if member == consensus.leader { failover.watch.take(leaderDigests: report.failover.digests) }
+            proxies.take(report.proxies)
         }
         handlers.segment = { [repair] in repair.offer($0) }
         handlers.purgeFloor = { [committed, log] in log.catalog.purgeFloor(committed.snapshot.state) }

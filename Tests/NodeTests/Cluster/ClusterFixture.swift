@@ -3,6 +3,7 @@ import LogFormat
 import NIOCore
 import Raft
 
+@testable import NodeBase
 @testable import NodeStatus
 
 /// A cluster of three members, as n1 sees it.
@@ -19,7 +20,7 @@ enum ClusterFixture {
 
     static func report(
         _ name: String, role: MemberStatus.Role = .follower, matches: [String: UInt64] = [:], replicas: Int = 0, alerts: [AlertAnswer] = [],
-        priority: Int = 50, needs: LogNeeds = LogNeeds(), version: String = "0.2.0", featureLevel: UInt64? = 2
+        priority: Int = 50, needs: LogNeeds = LogNeeds(), version: String = "0.2.0", featureLevel: UInt64 = 2
     ) -> ClusterReport {
         ClusterReport(
             name: name, incarnation: member(name).incarnation, version: version, featureLevel: featureLevel, term: 4, role: role,
@@ -32,7 +33,7 @@ enum ClusterFixture {
                 ReplicaStatus(
                     id: UInt64($0), node: name, user: "repl", address: "127.0.0.1:5000", serverID: 2, serverUUID: nil, state: .waiting,
                     sentGTID: nil, lagTransactions: 0, lagSeconds: 0)
-            }, needs: needs)
+            }, needs: needs, secret: SecretReport(first: "A", check: "A"))
     }
 
     static func view(

@@ -44,13 +44,9 @@ import Testing
         #expect(reports.all[id("n2")]?.at == ClusterFixture.now)
     }
 
-    @Test func `a report of release 0.1.0, which has no feature level, counts as level 1`() throws {
+    @Test func `a reported feature level is limited to those that this build knows`() {
         var report = ClusterFixture.report("n2")
         #expect(report.supportedLevel == .two)
-        report.featureLevel = nil
-        let bytes = report.encoded()
-        #expect(!String(decoding: bytes, as: UTF8.self).contains("featureLevel"))
-        #expect(try #require(ClusterReport(decoding: bytes)).supportedLevel == .one)
         for (number, level) in [(UInt64(0), FeatureLevel.one), (.max, .supported)] {
             report.featureLevel = number
             #expect(report.supportedLevel == level)
@@ -65,7 +61,7 @@ import Testing
         }
         reports.take(ClusterFixture.report("n2").encoded(), from: id("n2"), at: now)
         #expect(highest() == .one)
-        reports.take(ClusterFixture.report("n3", version: "0.1.0", featureLevel: nil).encoded(), from: id("n3"), at: now)
+        reports.take(ClusterFixture.report("n3", version: "0.1.0", featureLevel: 1).encoded(), from: id("n3"), at: now)
         #expect(highest() == .one)
         reports.take(ClusterFixture.report("n3").encoded(), from: id("n3"), at: now)
         #expect(highest() == .two)

@@ -152,17 +152,16 @@ import Testing
     }
 
     @Test func `a member that cannot pull does not take over because of its priority while a semi-synchronous primary waits`() {
-        func preferred(isAwaited: Bool, canPull: Bool?) -> String? {
+        func preferred(isAwaited: Bool, canPull: Bool) -> String? {
             var own = ClusterFixture.report("n1", role: .leader, priority: 10)
             own.upstream.semiSync = isAwaited
             var other = ClusterFixture.report("n2", priority: 90)
             other.canPull = canPull
             return ClusterFixture.view(own: own, leader: "n1", heard: [(other, .zero)]).preferredLeader()?.name
         }
-        #expect(preferred(isAwaited: false, canPull: nil) == "n2")
+        #expect(preferred(isAwaited: false, canPull: false) == "n2")
         #expect(preferred(isAwaited: true, canPull: true) == "n2")
         #expect(preferred(isAwaited: true, canPull: false) == nil)
-        #expect(preferred(isAwaited: true, canPull: nil) == nil)
     }
 
     @Test func `a member that does not reach a registered server takes over because of its priority only if the leader does not, either`() {
@@ -180,7 +179,7 @@ import Testing
 
     @Test func `a voter that is ready to pull, reachable and undamaged can replace a leader that cannot pull`() {
         func pullers(
-            canPull: Bool? = true, ago: TimeAmount = .zero, role: LogFormat.Member.Role = .voter, alerts: [AlertAnswer] = []
+            canPull: Bool = true, ago: TimeAmount = .zero, role: LogFormat.Member.Role = .voter, alerts: [AlertAnswer] = []
         ) -> [String] {
             var other = ClusterFixture.report("n2", alerts: alerts)
             other.canPull = canPull
@@ -190,7 +189,7 @@ import Testing
             ).pullers.map(\.name)
         }
         #expect(pullers() == ["n2"])
-        #expect(pullers(canPull: false).isEmpty && pullers(canPull: nil).isEmpty)
+        #expect(pullers(canPull: false).isEmpty)
         #expect(pullers(ago: .seconds(4)).isEmpty)
         #expect(pullers(role: .learner).isEmpty)
         #expect(pullers(alerts: [AlertAnswer(code: .segmentDamaged, message: "", hint: "")]).isEmpty)
@@ -199,7 +198,7 @@ import Testing
     @Test func `each member's version is shown, and which members hold back the feature level`() throws {
         let view = ClusterFixture.view(
             own: ClusterFixture.report("n1"), leader: "n1",
-            heard: [(ClusterFixture.report("n2", version: "0.1.0", featureLevel: nil), .zero), (ClusterFixture.report("n3"), .seconds(9))])
+            heard: [(ClusterFixture.report("n2", version: "0.1.0", featureLevel: 1), .zero), (ClusterFixture.report("n3"), .seconds(9))])
         #expect(view.members.map(\.version) == ["0.2.0", "0.1.0", "0.2.0"])
         #expect(view.members.map(\.featureLevel) == [2, 1, 2])
         #expect(view.membersAnswer.featureLevel == 1)
@@ -216,7 +215,7 @@ import Testing
     }
 
     @Test func `a member whose release cannot read the log is reported, even if it has stopped`() {
-        let old = ClusterFixture.report("n2", version: "0.1.0", featureLevel: nil)
+        let old = ClusterFixture.report("n2", version: "0.1.0", featureLevel: 1)
         for (level, silence, codes): (FeatureLevel, TimeAmount, [String]) in [
             (.one, .zero, []), (.two, .zero, ["member_outdated"]), (.two, .seconds(60), ["member_outdated"]),
         ] {

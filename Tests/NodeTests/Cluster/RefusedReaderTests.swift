@@ -20,7 +20,7 @@ import Testing
         other.refused = [
             reader("n2", address: "127.0.0.1", serverID: 2, second: 3), reader("n2", address: "10.0.0.9", serverID: 2, second: 2),
         ]
-        // A report of an older release.
+        // A report that was too long for its refused readers.
         let old = ClusterFixture.report("n3")
         #expect(old.refused == nil)
         let heard = try [other, old].map { (try #require(ClusterReport(decoding: $0.encoded())), TimeAmount.seconds(1)) }

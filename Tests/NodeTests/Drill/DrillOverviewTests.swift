@@ -18,8 +18,8 @@ import Testing
 
     init() throws { settings.drill = try SampleDrill.record() }
 
-    private func overview(level: FeatureLevel = .six) throws -> DrillOverview {
-        let view = ClusterFixture.view(own: report, leader: "n1", heard: [], featureLevel: level)
+    private func overview() throws -> DrillOverview {
+        let view = ClusterFixture.view(own: report, leader: "n1", heard: [], featureLevel: .supported)
         let first = LogPart(firstIndex: 500, byteCount: 1, executedBefore: try SampleDrill.set(before))
         return DrillOverview(settings, first: first, lost: try SampleDrill.set(lost), view, at: now)
     }
@@ -147,10 +147,5 @@ import Testing
             alert.code == "drill_holds_log" && alert.message.contains("after 2026-11-18T07:00:00Z") && alert.hint.contains("retention set"))
         try test.archive()
         #expect(try test.overview().alerts.first?.hint.contains("archive set") == true)
-    }
-
-    @Test func `the answer names the members that prevent a report`() throws {
-        #expect(try overview().answer.refusal == nil)
-        #expect(try overview(level: .five).answer.refusal?.contains("0.6.0 or newer; n1 runs 0.2.0; n2 is not reachable") == true)
     }
 }

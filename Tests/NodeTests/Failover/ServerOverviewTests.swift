@@ -124,8 +124,7 @@ import Testing
             var report = ClusterFixture.report(name, role: name == "n1" ? .leader : .follower)
             let isBlind = reach.blind.contains(name)
             report.failover = FailoverReport(silent: reach.silent.contains(name) ? ["db1"] : [], quietSeconds: isBlind ? [:] : ["db1": 4])
-            report.secret = SecretReport(first: "A", check: "A")
-            if isBlind { report.secret?.note(unreadable: "server db1") }
+            if isBlind { report.secret.note(unreadable: "server db1") }
             return report
         }
         let heard = ["n2", "n3"].filter { !reach.unheard.contains($0) }.map { (report: report($0), ago: TimeAmount.seconds(1)) }

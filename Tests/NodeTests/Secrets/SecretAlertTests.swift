@@ -16,8 +16,8 @@ import Testing
         return report
     }
 
-    /// - Parameter secrets: what n1, n2 and n3 report; nil for a release that does not.
-    private func view(_ secrets: SecretReport?..., silent: Set<String> = []) -> ClusterView {
+    /// - Parameter secrets: what n1, n2 and n3 report.
+    private func view(_ secrets: SecretReport..., silent: Set<String> = []) -> ClusterView {
         let reports = zip(["n1", "n2", "n3"], secrets).map { name, secret in
             var report = ClusterFixture.report(name, role: name == "n1" ? .leader : .follower, version: "0.4.0")
             report.secret = secret
@@ -32,7 +32,7 @@ import Testing
 
     @Test func `a cluster with one secret has no alert`() {
         let (old, new) = (secret("A"), secret("B", check: "B"))
-        #expect(messages(view(old, old, old)) == [] && messages(view(new, new, new)) == [] && messages(view(old, nil, nil)) == [])
+        #expect(messages(view(old, old, old)) == [] && messages(view(new, new, new)) == [])
     }
 
     @Test func `the passwords are encrypted again once all members have the same first line`() {
@@ -40,9 +40,8 @@ import Testing
         let begin = "secret_change: the secret file has a new secret in its first line, but the old secrets are still needed: "
         #expect(messages(view(new, old, old)) == [begin + "n2 has a different first line; n3 has a different first line"])
         #expect(messages(view(old, new, new)) == [begin + "n1 has a different first line"])
-        #expect(messages(view(new, new, nil)) == [begin + "n3 runs 0.4.0, which cannot rotate the secret"])
         #expect(messages(view(new, new, new, silent: ["n3"])) == [begin + "n3 is not reachable"])
-        for waiting in [view(new, old, old), view(new, new, nil), view(new, new, new, silent: ["n3"])] { #expect(!waiting.agreesOnSecret) }
+        for waiting in [view(new, old, old), view(new, new, new, silent: ["n3"])] { #expect(!waiting.agreesOnSecret) }
         #expect(view(new, new, new).agreesOnSecret)
         #expect(messages(view(new, new, new)) == [begin + "the leader is re-encrypting the passwords"])
         // The change is committed, and one member is behind.

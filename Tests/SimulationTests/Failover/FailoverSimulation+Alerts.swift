@@ -4,6 +4,7 @@ import LogFormat
 import MySQLClient
 import NIOCore
 
+@testable import NodeBase
 @testable import NodeFailover
 @testable import NodeStatus
 
@@ -19,7 +20,7 @@ extension FailoverSimulation {
             appliedIndex: 1,
             commitIndex: 1,
             diskFreeBytes: 1, kept: (1, 1), addresses: ("n1:1", "n1:3307", "n1:2"), matches: [:], upstream: upstream, alerts: [],
-            replicas: [], needs: LogNeeds())
+            replicas: [], needs: LogNeeds(), secret: SecretReport(first: "A", check: "A"))
         let primary = settings.failover.openPrimary.map {
             FailoverReport.Primary(name: $0.name, ageSeconds: 0, lossRisk: nil, unstored: "", isWritable: false)
         }

@@ -117,7 +117,7 @@ extension ClusterView {
         let reports = membership.members.compactMap(currentReport).filter { $0.secret.first == own.secret.first }
         var differences: [(few: [String], most: [String], nouns: [String])] = []
         for file in SharedFile.allCases {
-            let holders = reports.compactMap { report in report.fingerprints?[file.rawValue].map { (name: report.name, print: $0) } }
+            let holders = reports.compactMap { report in report.fingerprints[file.rawValue].map { (name: report.name, print: $0) } }
             let groups = holders.map { holder in holders.filter { $0.print == holder.print }.map(\.name) }
             guard let most = groups.max(by: { $0.count < $1.count }), most.count < holders.count else { continue }
             let few = holders.map(\.name).filter { !most.contains($0) }

@@ -253,8 +253,11 @@ package struct ClusterView: Sendable {
 
     private var refusalAlerts: [AlertAnswer] {
         refusals.map {
-            // The messages of all other refusals already contain the remedy.
-            AlertAnswer(
+            // The message contains the remedy, except if an empty node refuses its first entry.
+            if $0.code == PeerError.Code.oldRelease.rawValue {
+                return AlertAnswer(code: .memberOutdated, subject: $0.name, message: $0.message, hint: "")
+            }
+            return AlertAnswer(
                 code: .memberRefused, subject: $0.name, message: "member \($0.name) refuses connections from this node: \($0.message)",
                 hint: $0.code == PeerError.Code.notFounded.rawValue ? featureLevel.beginningHint : "")
         }

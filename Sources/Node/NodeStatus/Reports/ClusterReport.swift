@@ -54,9 +54,8 @@ package struct ClusterReport: Codable, Hashable, Sendable {
     /// How long a disk write has been stalled.
     var diskStalledSeconds: Double = 0
     var secret: SecretReport
-    /// The ``Sealer/fingerprint(of:)`` of each ``SharedFile`` that the node has, by its raw value. It is optional so that a report of 0.7.0
-    /// is decoded, and `member_outdated` can name that release.
-    var fingerprints: [String: String]?
+    /// The ``Sealer/fingerprint(of:)`` of each ``SharedFile`` that the node has, by its raw value.
+    var fingerprints: [String: String] = [:]
     /// The free space that `--min-free` requires.
     var diskMinimumBytes: UInt64 = 0
     /// See `LogRoom`. Release 0.8.0 does not report it.
