@@ -50,9 +50,6 @@ package final class MySQLConnection {
         package func interrupt() { channel?.interrupt() }
     }
 
-    /// Nobody sees a space at the end of a password's file.
-    private let hasPaddedPassword: Bool
-
     /// The version in the server's greeting.
     package var serverVersion: String { standIn?.serverVersion ?? handshake.serverVersion }
     /// Whether the account has the plugin mysql_native_password.
@@ -95,7 +92,6 @@ package final class MySQLConnection {
         standIn = try ServerStandIns.provider.get()?(url, password, options).get()
         self.url = url
         self.options = options
-        hasPaddedPassword = password?.withBytes { bytes in " \t".utf8.contains { $0 == bytes.first || $0 == bytes.last } } ?? false
         answerTimeoutMilliseconds = options.answerTimeoutMilliseconds
         let attribute = HandshakeResponse.Attribute(name: "program_name", value: options.programName)
         var configuration = ClientHandshake.Configuration(
@@ -278,8 +274,7 @@ package final class MySQLConnection {
         case .refused(.accessDenied):
             ClientError(
                 .refused(.accessDenied), at: endpoint,
-                "the server rejected the login of '\(url.user)': \(failure.reason)"
-                    + (hasPaddedPassword ? "; the password begins or ends with a space" : ""),
+                "the server rejected the login of '\(url.user)': \(failure.reason)",
                 hint: "check the user and the password (--password-file, MYSQL_PWD or ~/.my.cnf)",
                 needsCertificate: failure.needsCertificate)
         case .refused(let code): ClientError(.refused(code), at: endpoint, "the server rejected the connection: \(failure.reason)")

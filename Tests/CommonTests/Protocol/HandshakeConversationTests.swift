@@ -156,6 +156,11 @@ import Testing
         }
     }
 
+    @Test func `a refusal mentions a space at the end of the password`() {
+        let conversation = run(Fixture.client(user: "repl", password: "secret "), Fixture.server(Fixture.serverConfiguration()))
+        #expect(conversation.clientFailure?.reason.hasSuffix("(error 1045); the password begins or ends with a space") == true)
+    }
+
     @Test("who does not begin TLS where it is required gets error 3159")
     func tlsRequired() {
         let conversation = run(

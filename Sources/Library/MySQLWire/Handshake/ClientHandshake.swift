@@ -137,7 +137,11 @@ public struct ClientHandshake: Sendable {
             if packet.code == .wrongCompressionAlgorithm, compression == nil, !offeredCompression.isEmpty {
                 throw HandshakeFailure(.compressionRequired, "the server refuses connections without compression")
             }
-            throw HandshakeFailure(packet)
+            var failure = HandshakeFailure(packet)
+            // An editor does not show a space at the end of a password file, and the server only reports that access is denied.
+            let isPadded = configuration.password.withBytes { bytes in " \t".utf8.contains { $0 == bytes.first || $0 == bytes.last } }
+            if packet.code == .accessDenied, isPadded { failure.reason += "; the password begins or ends with a space" }
+            throw failure
         }
         switch (state, first) {
         case (.awaitingGreeting, _):
