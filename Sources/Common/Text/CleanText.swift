@@ -31,8 +31,11 @@ extension String {
 }
 
 /// The length of the well-formed UTF-8 sequence at `offset`, 1 to 4; 0 if there is none (Unicode, table 3-7).
-@inline(__always)
-func utf8SequenceLength(_ bytes: UnsafeRawBufferPointer, at offset: Int) -> Int {
+///
+/// This is for loops that escape or convert text character by character, where the standard library's parser takes up to three times as
+/// long. To check a whole text outside such a loop, use `String(validating:as:)`.
+@inlinable @inline(__always)
+package func utf8SequenceLength(_ bytes: UnsafeRawBufferPointer, at offset: Int) -> Int {
     let first = bytes[offset]
     if first < 0x80 { return 1 }
     let left = bytes.count - offset

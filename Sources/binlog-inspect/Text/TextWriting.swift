@@ -141,7 +141,7 @@ extension ByteSink {
     /// Appends the character at `index`, or `?` for a control character. Returns its length in the text.
     private mutating func append(characterOf text: RawSpan, at index: Int) -> Int {
         let byte = text.byte(at: index)
-        let length = byte < 0x80 ? 1 : text.scalarLength(at: index)
+        let length = byte < 0x80 ? 1 : text.withUnsafeBytes { utf8SequenceLength($0, at: index) }
         if byte < 0x20 || byte == 0x7f || length == 0 || length > 1 && text.withUnsafeBytes({ control(in: $0, at: index) != nil }) {
             append(UInt8(ascii: "?"))
         } else {
@@ -166,26 +166,5 @@ struct TimeWriter: ~Copyable {
         }
         bytes.append(text)
         bytes.append(fraction: microseconds)
-    }
-}
-
-extension RawSpan {
-    /// The length of the character beyond ASCII at `index`; 0 if there is none.
-    fileprivate func scalarLength(at index: Int) -> Int {
-        let first = byte(at: index)
-        let length =
-            switch first {
-            case 0xc2...0xdf: 2
-            case 0xe0...0xef: 3
-            case 0xf0...0xf4: 4
-            default: 0
-            }
-        guard length > 0, index + length <= byteCount else { return 0 }
-        for following in index + 1..<index + length where byte(at: following) & 0xc0 != 0x80 { return 0 }
-        let second = byte(at: index + 1)
-        switch first {
-        case 0xe0 where second < 0xa0, 0xed where second > 0x9f, 0xf0 where second < 0x90, 0xf4 where second > 0x8f: return 0
-        default: return length
-        }
     }
 }
