@@ -3,7 +3,6 @@ import BinlogInput
 import ClusterAPI
 import ClusterSetup
 import Common
-import FoundationEssentials
 import Glibc
 import Job
 import Terminal
@@ -60,8 +59,12 @@ extension Flashback {
     }
 
     private static func positions(_ value: String) throws -> Positions {
-        let text = value.hasPrefix("@") ? try? String(contentsOfFile: String(value.dropFirst()), encoding: .utf8) : value
-        guard let text else { throw ValidationError("--position: cannot read \(value.dropFirst())") }
+        var text = value
+        if value.hasPrefix("@") {
+            do { text = try ShortFile.readString(String(value.dropFirst()), maxBytes: 64 << 20) } catch {
+                throw ValidationError("--position: cannot read \(value.dropFirst()): \(error.reason)")
+            }
+        }
         guard let positions = Positions(parsing: text) else { throw ValidationError("--position must look like binlog.000012:157:4711") }
         return positions
     }

@@ -109,6 +109,8 @@ import Testing
         }
         #expect(try selected("\u{feff}# bad\r\n\"0-1-1\"\r\n\r\n0-1-2,0-1-3;0-1-4\r\n") == selected("0-1-1:4"))
         #expect(try selected("0-1-1:4") != nil && selected("\n") == nil && selected("gtid\n0-1-1") == nil)
+        let error = #expect(throws: (any Error).self) { try GTIDFile.text(at: folder.write("gtid\r0-1-1", to: "heading")) }
+        #expect(error.map { "\($0)".contains(/line 1 of .* remove a column heading/) } == true)
     }
 
     @Test("--verify accepts positions that skip bytes before the first transaction of a node's file, and nowhere else", arguments: [1, 2])

@@ -15,6 +15,12 @@ import Testing
         #expect(try PasswordInput.read(file: path).withBytes { String(decoding: $0, as: UTF8.self) } == "password")
     }
 
+    @Test(arguments: [Array(" a b \t".utf8), [0x4d, 0xfc, 0x6c], Array("a\u{2028}b\u{c}#".utf8)], ["", "\n", "\r\n", "\rmore"])
+    func `every byte of the first line is a part of the password`(password: [UInt8], end: String) throws {
+        let folder = try TemporaryFolder()
+        #expect(try PasswordInput.read(file: folder.write(password + end.utf8)) == SecretBytes(password))
+    }
+
     @Test("an empty first line is not a password")
     func empty() throws {
         let folder = try TemporaryFolder()

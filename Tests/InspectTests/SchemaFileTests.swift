@@ -32,7 +32,8 @@ import Testing
     private static let forms: [[UInt8]] = {
         let batch = "Table\tCreate Table\nkunden\t" + table.replacing("\n", with: "\\n") + "\n"
         let texts = [table, "\u{feff}" + table, "\n\nToday's tables\n\n" + table, table.replacing("\n", with: "\r\n"), batch]
-        return texts.map { Array($0.utf8) } + [utf16(table), utf16("\u{feff}" + table)]
+        let withCR = ("-- MySQL dump\n" + table).replacing("\n", with: "\r")
+        return (texts + [withCR]).map { Array($0.utf8) } + [utf16("\u{feff}" + table)]
     }()
 
     @Test("names are the same in every encoding of Windows, below a title, and as mysql prints them", arguments: forms)

@@ -32,7 +32,7 @@ struct OptionFile {
 
     init(parsing text: ArraySlice<UInt8>) {
         home = ""
-        parse(text, of: "")
+        parse(Array(text), of: "")
     }
 
     // MARK: - Files
@@ -41,14 +41,12 @@ struct OptionFile {
         guard !openPaths.contains(path), openPaths.count <= Self.maxIncludeDepth else {
             return skip(path, "files include each other")
         }
-        var bytes: [UInt8]
+        var text: [UInt8]
         // A link to /dev/null is a common way to have no options.
-        do { bytes = try ShortFile.readProtected(path, maxBytes: Self.maxBytes) } catch { return skip(path, error.reason) }
-        defer { explicit_bzero(&bytes, bytes.count) }
-        var text = SavedText.utf8(bytes)
+        do { text = try ShortFile.readProtected(path, maxBytes: Self.maxBytes) } catch { return skip(path, error.reason) }
         defer { explicit_bzero(&text, text.count) }
         openPaths.append(path)
-        parse(text[...], of: path)
+        parse(text, of: path)
         openPaths.removeLast()
     }
 
@@ -73,25 +71,23 @@ struct OptionFile {
 
     // MARK: - Lines
 
-    private mutating func parse(_ text: ArraySlice<UInt8>, of path: String) {
+    private mutating func parse(_ text: [UInt8], of path: String) {
         // An included file does not inherit the group, and does not change it.
         var group: String?
-        for (index, whole) in text.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).enumerated() {
-            for line in whole.split(separator: UInt8(ascii: "\r")).map(Self.trimmed) {
-                guard let first = line.first, first != UInt8(ascii: "#"), first != UInt8(ascii: ";") else { continue }
-                if first == UInt8(ascii: "!") {
-                    include(Self.trimmed(Self.withoutComment(line.dropFirst())))
-                } else if first == UInt8(ascii: "[") {
-                    let end = line.firstIndex(of: UInt8(ascii: "]"))
-                    if end == nil { skip("the group at line \(index + 1) of \(path)", "its name does not end with ]") }
-                    // MySQL's clients ignore spaces after the name, but not before it.
-                    group =
-                        end.map { String(decoding: line[line.startIndex + 1..<Self.trimmed(line[..<$0]).endIndex], as: UTF8.self) } ?? ""
-                } else if let group {
-                    take(line, of: group)
-                } else {
-                    skip("the beginning of \(path)", "write [client] before the options")
-                }
+        for (index, line) in SavedText.lines(text).map(Self.trimmed).enumerated() {
+            guard let first = line.first, first != UInt8(ascii: "#"), first != UInt8(ascii: ";") else { continue }
+            if first == UInt8(ascii: "!") {
+                include(Self.trimmed(Self.withoutComment(line.dropFirst())))
+            } else if first == UInt8(ascii: "[") {
+                let end = line.firstIndex(of: UInt8(ascii: "]"))
+                if end == nil { skip("the group at line \(index + 1) of \(path)", "its name does not end with ]") }
+                // MySQL's clients ignore spaces after the name, but not before it.
+                group =
+                    end.map { String(decoding: line[line.startIndex + 1..<Self.trimmed(line[..<$0]).endIndex], as: UTF8.self) } ?? ""
+            } else if let group {
+                take(line, of: group)
+            } else {
+                skip("the beginning of \(path)", "write [client] before the options")
             }
         }
     }

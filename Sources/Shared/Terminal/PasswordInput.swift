@@ -9,21 +9,25 @@ private let caughtSignal = Atomic<Int32>(0)
 package enum PasswordInput {
     private static let maxBytes = 4096
 
-    /// Reads the first line of a file.
+    /// Reads the first line of a file. Its bytes may have any encoding, and spaces are a part of the password.
     ///
     /// - Throws: ``PasswordFileError`` with a phrase that begins with the path.
     package static func read(file path: String) throws(PasswordFileError) -> SecretBytes {
-        var line: [UInt8]
-        do { line = try ShortFile.read(path, upTo: maxBytes) } catch { throw PasswordFileError("\(path) cannot be read: \(error.reason)") }
-        defer { explicit_bzero(&line, line.count) }
-        var text = SavedText.utf8(line)
+        var bytes: [UInt8] = []
+        defer { explicit_bzero(&bytes, bytes.count) }
+        var text: [UInt8]
+        do {
+            // Only the first line has a limit.
+            bytes = try ShortFile.read(path, upTo: maxBytes)
+            text = try ShortFile.text(of: bytes)
+        } catch { throw PasswordFileError("\(path) cannot be read: \(error.reason)") }
         defer { explicit_bzero(&text, text.count) }
-        let end = text.firstIndex { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
-        guard end ?? text.count > 0 else { throw PasswordFileError("\(path) is empty; put the secret on its first line") }
-        guard end != nil || line.count < maxBytes else {
+        let length = SavedText.lines(text)[0].count
+        guard length > 0 else { throw PasswordFileError("\(path) is empty; put the secret on its first line") }
+        guard length < text.count || bytes.count < maxBytes else {
             throw PasswordFileError("\(path): a secret must be shorter than \(maxBytes) bytes")
         }
-        return SecretBytes(text[..<(end ?? text.count)])
+        return SecretBytes(text[..<length])
     }
 
     /// Asks for a password on the terminal, which does not show it. Returns nil if there is no terminal, or no answer.

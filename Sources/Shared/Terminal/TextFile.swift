@@ -3,22 +3,14 @@ import Glibc
 
 /// Small files of settings and secrets, which are written as a whole or not at all.
 package enum TextFile {
-    private static let maxBytes = 1 << 20
-
     /// Reads a file as editors save it, also with a byte order mark or as UTF-16.
     ///
     /// - Returns: nil if it does not exist.
     package static func read(_ path: String) throws(ToolError) -> String? {
-        let bytes: [UInt8]
-        do { bytes = try ShortFile.read(path, upTo: maxBytes) } catch {
+        do { return try ShortFile.readString(path) } catch {
             guard error.openError == ENOENT else { throw ToolError(.failure, file: path, "cannot be read: \(error.reason)") }
             return nil
         }
-        guard bytes.count < maxBytes else { throw ToolError(.failure, file: path, "the file is larger than 1 MiB") }
-        guard let text = String(validating: SavedText.utf8(bytes), as: UTF8.self) else {
-            throw ToolError(.failure, file: path, "the file is not UTF-8")
-        }
-        return text
     }
 
     /// Replaces a file, and syncs it.

@@ -91,8 +91,7 @@ struct BackupCommand: AsyncParsableCommand {
     private func secrets(in folder: String) throws(ToolError) -> [String] {
         let path = "\(folder)/secret"
         guard FileManager.default.fileExists(atPath: path) else { return [] }
-        guard let bytes = FileManager.default.contents(atPath: path) else { throw ToolError(.failure, "\(path) cannot be read") }
-        return String(decoding: SavedText.utf8(bytes), as: UTF8.self).split(whereSeparator: \.isWhitespace).map(String.init)
+        return try (TextFile.read(path) ?? "").split(whereSeparator: \.isWhitespace).map(String.init)
     }
 
     /// Writes secrets above those that the copy has from earlier runs. The first one encrypts, and the others only decrypt.

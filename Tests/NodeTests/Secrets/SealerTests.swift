@@ -1,3 +1,4 @@
+import Common
 import Foundation
 import Testing
 
@@ -95,7 +96,7 @@ import Testing
             #expect(KeyFile.keys(in: Array(text.utf8)) == keys, "\(text)")
         }
         let wide = try #require("\(one)\r\n\(two)\r\n".data(using: .utf16))
-        #expect(KeyFile.keys(in: Array(wide)) == keys)
+        #expect(KeyFile.keys(in: SavedText.utf8(wide)) == keys)
         for text in ["\(one) \(two)", "\(one)\n# \(two)", "\(one)\n\(two.dropLast())", "+a" + one.dropFirst(2), " \r\n"] {
             #expect(KeyFile.keys(in: Array(text.utf8)) == nil, "\(text)")
         }

@@ -1,6 +1,5 @@
 import Common
 import FoundationEssentials
-import Terminal
 
 /// Finds the cluster configuration file in a directory, for `-c ./shop`.
 extension ClusterFile {
@@ -20,6 +19,9 @@ extension ClusterFile {
         let names = ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).filter {
             $0.hasSuffix(".yaml") || $0.hasSuffix(".yml")
         }
-        return names.sorted().map { "\(folder)/\($0)" }.filter { (try? TextFile.read($0))?.contains(/(?m)^\s*cluster:/) == true }
+        // A file that is not valid UTF-8 counts, too, so that the operator gets the error with its line.
+        return names.sorted().map { "\(folder)/\($0)" }.filter {
+            String(decoding: (try? ShortFile.readText($0, maxBytes: 1 << 20)) ?? [], as: UTF8.self).contains(/(?m)^\s*cluster:/)
+        }
     }
 }

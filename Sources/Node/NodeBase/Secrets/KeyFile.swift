@@ -16,7 +16,7 @@ package enum KeyFile {
     /// - Throws: ``NodeError`` if a line is not a secret.
     static func read(_ path: String, makesKey: Bool) throws(NodeError) -> [SecretKey] {
         var text: [UInt8]
-        do { text = try ShortFile.read(path, upTo: maxBytes) } catch {
+        do { text = try ShortFile.readText(path, maxBytes: maxBytes) } catch {
             guard error.openError == ENOENT else { throw NodeError("the secret file \(path) cannot be read: \(error.reason)") }
             guard makesKey else {
                 throw NodeError(
@@ -30,11 +30,12 @@ package enum KeyFile {
             return try read(path, makesKey: false)
         }
         defer { explicit_bzero(&text, text.count) }
-        guard text.count < maxBytes, let keys = keys(in: text) else {
+        guard let keys = keys(in: text) else {
+            let wrongLine = words(in: text).firstIndex { !$0.isEmpty && decode($0) == nil }.map { ", but line \($0 + 1) has other text" }
             throw NodeError(
                 """
-                the secret file \(path) must have 1 to \(maxKeys) lines, each with a secret of 64 hexadecimal digits; create one with: \
-                \(command(path))
+                the secret file \(path) must have 1 to \(maxKeys) lines, each with a secret of 64 hexadecimal digits\(wrongLine ?? ""); \
+                create one with: \(command(path))
                 """)
         }
         return keys
@@ -62,18 +63,22 @@ package enum KeyFile {
     /// The secrets in a text. Empty lines, spaces around a secret, line ends of Windows and byte-order marks have no meaning.
     ///
     /// - Returns: nil if a line is not a secret, or if there is none.
-    static func keys(in text: some RandomAccessCollection<UInt8>) -> [SecretKey]? {
-        let ends: Set<UInt8> = [UInt8(ascii: "\n"), UInt8(ascii: "\r")]
-        // A file that was put together from several may have a byte-order mark in the middle.
-        let spaces: Set<UInt8> = [UInt8(ascii: " "), UInt8(ascii: "\t"), 0xef, 0xbb, 0xbf]
+    static func keys(in text: [UInt8]) -> [SecretKey]? {
         var keys: [SecretKey] = []
-        for line in SavedText.utf8(text).split(whereSeparator: ends.contains) {
-            guard let start = line.firstIndex(where: { !spaces.contains($0) }) else { continue }
-            let end = line.lastIndex { !spaces.contains($0) } ?? start
-            guard let key = decode(line[start...end]), keys.count < maxKeys else { return nil }
+        for word in words(in: text) where !word.isEmpty {
+            guard let key = decode(word), keys.count < maxKeys else { return nil }
             if !keys.contains(key) { keys.append(key) }
         }
         return keys.isEmpty ? nil : keys
+    }
+
+    /// Each line without the spaces around it.
+    private static func words(in text: [UInt8]) -> [ArraySlice<UInt8>] {
+        // A file that was put together from several may have a byte-order mark in the middle.
+        let spaces: Set<UInt8> = [UInt8(ascii: " "), UInt8(ascii: "\t"), 0xef, 0xbb, 0xbf]
+        return SavedText.lines(text).map { line in
+            line.lastIndex { !spaces.contains($0) }.map { line[...$0].drop(while: spaces.contains) } ?? []
+        }
     }
 
     private static func decode(_ digits: ArraySlice<UInt8>) -> SecretKey? {

@@ -41,10 +41,8 @@ package struct ArchiveKeys: Equatable, Sendable {
             throw Problem(description: "age requires X25519 and ChaCha20-Poly1305, which this host's OpenSSL lacks (as in FIPS mode)")
         }
         guard bytes.count <= Self.maxFileBytes else { throw Problem(description: "the file is too large to be an age-keygen key file") }
-        let text = SavedText.utf8(bytes)
-        let lineEnd = text.contains(UInt8(ascii: "\n")) ? UInt8(ascii: "\n") : UInt8(ascii: "\r")
         var keys: [Key] = []
-        for (number, line) in text.split(separator: lineEnd, omittingEmptySubsequences: false).enumerated() {
+        for (number, line) in SavedText.lines(SavedText.utf8(bytes)).enumerated() {
             // Files that were joined have byte-order marks inside, and text that was pasted has spaces of all kinds.
             let word = line.prefix { $0 != UInt8(ascii: "#") }.filter { $0 > UInt8(ascii: " ") && $0 < 0x7f }
             // age-keygen also prints the public key, and a copy from the terminal has that line.
@@ -64,8 +62,8 @@ package struct ArchiveKeys: Equatable, Sendable {
     /// - Throws: ``Problem`` with a phrase that begins with the path.
     package init(file path: String) throws(Problem) {
         var bytes: [UInt8]
-        do { bytes = try ShortFile.read(path, upTo: Self.maxFileBytes + 1) } catch {
-            throw Problem(description: "\(path) cannot be read: \(error.reason.lowercased())")
+        do { bytes = try ShortFile.readText(path, maxBytes: Self.maxFileBytes) } catch {
+            throw Problem(description: "\(path) cannot be read: \(error.openError == nil ? error.reason : error.reason.lowercased())")
         }
         defer { explicit_bzero(&bytes, bytes.count) }
         do { try self.init(keyFile: bytes) } catch { throw Problem(description: "\(path): \(error)") }

@@ -14,10 +14,8 @@ package enum GTIDFile {
     package static func text(at path: String) throws -> String {
         if let known = texts.withLock({ $0[path] }) { return known }
         let bytes: [UInt8]
-        do { bytes = try ShortFile.read(path, upTo: maxBytes + 1) } catch { throw ValidationError("@\(path): \(error.reason)") }
-        guard bytes.count <= maxBytes else { throw ValidationError("@\(path) exceeds \(maxBytes >> 20) MiB; use ranges such as 1-500") }
-        let lines = String(decoding: SavedText.utf8(bytes), as: UTF8.self).split(
-            omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+        do { bytes = try ShortFile.readText(path, maxBytes: maxBytes) } catch { throw ValidationError("@\(path): \(error.reason)") }
+        let lines = SavedText.lines(bytes).map { String(decoding: $0, as: UTF8.self) }
         var sets: [String] = []
         for (index, line) in lines.enumerated() {
             // jq and spreadsheets write quotes, and some spreadsheets separate values with semicolons or tabs.
@@ -25,7 +23,8 @@ package enum GTIDFile {
             let set = content.split { $0 == "," || $0 == ";" || $0 == "\t" }.joined(separator: ",")
             if set.asTyped.isEmpty { continue }
             guard (try? GTIDSelection(parsing: set))?.isEmpty == false else {
-                throw ValidationError("line \(index + 1) of @\(path) is not a GTID set: '\(line.prefix(100))'; start comments with #")
+                let hint = sets.isEmpty ? "remove a column heading, and start comments with #" : "start comments with #"
+                throw ValidationError("line \(index + 1) of @\(path) is not a GTID set: '\(line.prefix(100))'; \(hint)")
             }
             sets.append(set)
         }

@@ -135,7 +135,8 @@ package final class SchemaStore: @unchecked Sendable {  // Mutable state is used
                 .failure, file: path, "the schema file exceeds \(maxFileBytes >> 20) MiB",
                 hint: "dump it with mysqldump --no-data")
         }
-        let text = SavedText.utf8(bytes.bytes.array)
+        let text: [UInt8]
+        do { text = try ShortFile.text(of: bytes.bytes.array) } catch { throw ToolError(.failure, file: path, error.reason) }
         if let format = CompressionFormat(magic: text) {
             throw ToolError(
                 .failure, file: path, "the file is compressed with \(format)", hint: "decompress it first with \(format.command)")

@@ -4,7 +4,7 @@ import Common
 enum SchemaText {
     /// - Throws: the errors of ``TableSchema/tables(parsing:)``. If a name is not UTF-8, `unsupported` with the offset of the wrong byte.
     static func tables(parsing text: [UInt8]) throws(CodecError) -> [TableSchema] {
-        let text = withDatabasesOfHeaders(withoutDownMigrations(text))
+        let text = withDatabasesOfHeaders(withoutDownMigrations(withLineFeeds(text)))
         let tables: [TableSchema]
         do { tables = try TableSchema.tables(parsing: text) } catch {
             guard let found = tablesAfterTitle(text) ?? tablesOfBatch(text) else { throw error }
@@ -14,6 +14,12 @@ enum SchemaText {
             throw misencoded(name, in: text)
         }
         return tables
+    }
+
+    /// In SQL, only LF ends a comment, so the first comment would hide all tables of a file with CR line ends. A file that has LF between
+    /// its lines stays as it is, because a CR may be a part of a name or a label there.
+    private static func withLineFeeds(_ text: [UInt8]) -> [UInt8] {
+        text.dropLast().contains(UInt8(ascii: "\n")) ? text : text.map { $0 == UInt8(ascii: "\r") ? UInt8(ascii: "\n") : $0 }
     }
 
     // MARK: - Several dumps in one file
@@ -113,18 +119,12 @@ enum SchemaText {
             // ASCII is skipped quickly; only other characters are checked.
             let end = text[start...].firstIndex { $0 >= 0x80 } ?? text.count
             guard end < text.count else { break }
-            let length = characterLength(text, at: end)
+            let length = text.withUnsafeBytes { utf8SequenceLength($0, at: end) }
             if length == 0, text[..<end].suffix(intact.count).elementsEqual(intact) { found = end }
             start = end + max(1, length)
         }
         let byte = found.map { "0x" + String(text[$0], radix: 16) } ?? "a byte"
         let place = intact.isEmpty ? "at the beginning of a name" : "after '\(String(decoding: intact, as: UTF8.self))' in a name"
         return CodecError(.unsupported, at: found ?? 0, "the file is not UTF-8: it has \(byte) \(place)")
-    }
-
-    /// Number of bytes of the character at `offset`; 0 if it is not valid UTF-8.
-    private static func characterLength(_ text: [UInt8], at offset: Int) -> Int {
-        let character = String(decoding: text[offset...].prefix(4), as: UTF8.self).unicodeScalars.first
-        return character.map { $0 == replacement ? 0 : UTF8.width($0) } ?? 0
     }
 }

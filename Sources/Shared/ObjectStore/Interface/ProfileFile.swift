@@ -15,7 +15,7 @@ extension ProfileFile {
         self.init()
         var section = (kind: "profile", name: "default")
         var parent: (name: String, indent: Int)?
-        for whole in text.trimmingPrefix("\u{FEFF}").split(whereSeparator: \.isNewline) {
+        for whole in SavedText.lines(SavedText.utf8(Array(text.utf8))).map({ Substring(decoding: $0, as: UTF8.self) }) {
             let (line, indent) = (trimmed(whole), whole.prefix(while: \.isWhitespace).count)
             if line.hasPrefix("["), let end = line.firstIndex(of: "]") {
                 (section, parent) = (Self.section(trimmed(line[..<end].dropFirst())), nil)
@@ -77,11 +77,7 @@ func trimmed(_ text: Substring) -> String {
 ///
 /// - Parameter failure: the code of the error if it cannot be read.
 func readSmallFile(_ path: String, failure: StoreError.Code) throws(StoreError) -> String {
-    let maxBytes = 1 << 20
-    let bytes: [UInt8]
-    do { bytes = try ShortFile.read(path, upTo: maxBytes + 1) } catch {
-        throw StoreError(failure, "\(path) cannot be read: \(error.reason.lowercased())")
+    do { return String(decoding: try ShortFile.readText(path, maxBytes: 1 << 20), as: UTF8.self) } catch {
+        throw StoreError(failure, "\(path) cannot be read: \(error.openError == nil ? error.reason : error.reason.lowercased())")
     }
-    guard bytes.count <= maxBytes else { throw StoreError(failure, "\(path) exceeds 1 MiB") }
-    return String(decoding: SavedText.utf8(bytes), as: UTF8.self)
 }
