@@ -3,6 +3,8 @@ import PackageDescription
 
 // scripts/test sets this. The build of a user must not fail because a newer compiler has a new warning.
 let isStrict = Context.environment["KINGBUS_STRICT"] == "1"
+// scripts/package sets this. Not every host has libyaml, and its older versions refuse some values without quotes.
+let hasStaticYAML = Context.environment["KINGBUS_STATIC_YAML"] == "1"
 
 let settings: [SwiftSetting] =
     [
@@ -29,7 +31,6 @@ let nioSSL = Target.Dependency.product(name: "NIOSSL", package: "swift-nio-ssl")
 let nioTLS = Target.Dependency.product(name: "NIOTLS", package: "swift-nio")
 let subprocess = Target.Dependency.product(name: "Subprocess", package: "swift-subprocess")
 let unixSignals = Target.Dependency.product(name: "UnixSignals", package: "swift-service-lifecycle")
-let yams = Target.Dependency.product(name: "Yams", package: "Yams")
 
 let pageFiles = ["index.html", "page.css", "elements.js", "api.js", "charts.js", "topology.js", "sections.js", "page.js"]
 
@@ -61,7 +62,6 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-nio-ssl", .upToNextMinor(from: "2.37.6")),
         // SwiftPM passes the names of several traits to the compiler in a random order, so Hummingbird's defaults made builds compile it again.
         .package(url: "https://github.com/hummingbird-project/hummingbird", .upToNextMinor(from: "2.28.1"), traits: []),
-        .package(url: "https://github.com/jpsim/Yams", .upToNextMinor(from: "6.2.2")),
         .package(url: "https://github.com/swift-server/async-http-client", .upToNextMinor(from: "1.37.0")),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", .upToNextMinor(from: "2.13.0")),
         .package(url: "https://github.com/swiftlang/swift-subprocess", .upToNextMinor(from: "1.0.2"), traits: []),
@@ -76,6 +76,10 @@ let package = Package(
         .systemLibrary(name: "CLandlock", path: "Sources/System/CLandlock"),
         // OpenSSL's hashes, ciphers and keys.
         .systemLibrary(name: "CLibcrypto", path: "Sources/System/CLibcrypto", pkgConfig: "libcrypto", providers: [.apt(["libssl-dev"])]),
+        // The parser of YAML.
+        .systemLibrary(
+            name: "CLibyaml", path: "Sources/System/CLibyaml", pkgConfig: hasStaticYAML ? nil : "yaml-0.1",
+            providers: [.apt(["libyaml-dev"])]),
         // The functions of glibc that give freed memory back to the system.
         .systemLibrary(name: "CMalloc", path: "Sources/System/CMalloc"),
         // gzip files, and zlib in connections and in MariaDB's events.
@@ -106,6 +110,8 @@ let package = Package(
         module("Networking", in: "Sources/Shared", ["Common", nioCore, nioPosix, nioSSL]),
         // What a program needs from its process: stderr, progress, password prompts and output files.
         module("Terminal", in: "Sources/Shared", ["Common"]),
+        // YAML files as trees with line numbers.
+        module("YAML", in: "Sources/Shared", ["CLibyaml", "Common"]),
         // The rules of all command lines: errors in one line, and no password in the list of processes.
         module("ToolArguments", in: "Sources/Shared", ["Common", "Terminal", argumentParser]),
         // A client of MySQL servers, what a server reports about itself, and what Kingbus needs from it.
@@ -217,7 +223,7 @@ let package = Package(
             "ClusterSetup", in: "Sources/Jobs",
             [
                 "Archive", "Bypass", "ClusterAPI", "Common", "Job", "LogFormat", "MySQLClient", "MySQLWire", "NodeBase", "ObjectStore",
-                "Terminal", nioCore, nioPosix,
+                "Terminal", "YAML", nioCore, nioPosix,
             ]),
         // Undoes the row changes of a binlog: as SQL, as a binlog, or on a server.
         module(
@@ -235,16 +241,16 @@ let package = Package(
             [
                 "Archive", "CLibcrypto", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Networking",
                 "NodeAdmin", "NodeArchive", "NodeBase", "NodeConsensus", "NodeFailover", "NodeOperations", "NodePeers", "NodeResources",
-                "NodeServing", "NodeStatus", "NodeUpstream", "ObjectStore", "Raft", "Terminal", "ToolArguments", argumentParser, logging,
-                nioCore, nioPosix, nioSSL, lifecycle, unixSignals, yams,
+                "NodeServing", "NodeStatus", "NodeUpstream", "ObjectStore", "Raft", "Terminal", "ToolArguments", "YAML", argumentParser,
+                logging, nioCore, nioPosix, nioSSL, lifecycle, unixSignals,
             ]),
         // Shows and administers a cluster.
         program(
             "kingbus-ctl",
             [
                 "Archive", "BinlogInput", "BinlogReader", "ClusterAPI", "ClusterSetup", "Common", "DataRecovery", "Job", "LogFormat",
-                "LogStore", "MySQLClient", "MySQLWire", "NodeBase", "ObjectStore", "Proxy", "Terminal", "ToolArguments", argumentParser,
-                nioCore,
+                "LogStore", "MySQLClient", "MySQLWire", "NodeBase", "ObjectStore", "Proxy", "Terminal", "ToolArguments", "YAML",
+                argumentParser, nioCore,
             ]),
         // Prints, searches and verifies binlogs.
         program(
@@ -268,7 +274,7 @@ let package = Package(
         // Counts the allocations of a thread.
         .target(name: "CAllocations", path: "Tests/CAllocations", cSettings: cSettings),
         // What several targets of tests need: sample events and logs, a simulated disk, and stores with faults.
-        module("TestSupport", in: "Tests", ["Common", "LogFormat", "LogStore", "ObjectStore"]),
+        module("TestSupport", in: "Tests", ["Common", "LogFormat", "LogStore", "ObjectStore", "YAML"]),
         // The layers of the sources, the public declarations of the library, and those of the programs' options.
         tests(
             "StructureTests", ["CQuickRun", "KingbusBinlog", "binlog-inspect", "flashback", "kingbus-ctl", "kingbus-node", argumentParser],
@@ -295,8 +301,8 @@ let package = Package(
                 "Archive", "CAllocations", "ClusterAPI", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "Networking",
                 "NodeAdmin",
                 "NodeArchive", "NodeBase", "NodeConsensus", "NodeFailover", "NodeOperations", "NodePeers", "NodeResources", "NodeServing",
-                "NodeStatus", "NodeUpstream", "ObjectStore", "Raft", "Terminal", "TestSupport", "kingbus-node", argumentParser, hummingbird,
-                hummingbirdTesting, logging, nioCore, nioEmbedded, nioPosix, nioSSL, lifecycle, yams,
+                "NodeStatus", "NodeUpstream", "ObjectStore", "Raft", "Terminal", "TestSupport", "YAML", "kingbus-node", argumentParser,
+                hummingbird, hummingbirdTesting, logging, nioCore, nioEmbedded, nioPosix, nioSSL, lifecycle,
             ],
             exclude: ["Failover/Scenarios"]),
         // Whole clusters on simulated disks, networks and clocks.
@@ -312,7 +318,8 @@ let package = Package(
             "CtlTests",
             [
                 "Archive", "BinlogInput", "ClusterAPI", "ClusterSetup", "Common", "DataRecovery", "Job", "LogFormat", "MySQLClient",
-                "MySQLWire", "NodeBase", "ObjectStore", "Terminal", "TestSupport", "ToolArguments", "kingbus-ctl", argumentParser, nioHTTP1,
+                "MySQLWire", "NodeBase", "ObjectStore", "Terminal", "TestSupport", "ToolArguments", "YAML", "kingbus-ctl", argumentParser,
+                nioHTTP1,
             ]),
         // The proxy's decisions, and its connections with scripted servers.
         tests("ProxyTests", ["ClusterAPI", "Common", "MySQLWire", "Proxy", "TestSupport", nioCore, nioPosix]),
@@ -343,7 +350,7 @@ let package = Package(
             "IntegrationTests",
             [
                 "Archive", "BinlogInput", "CZlib", "Common", "LogFormat", "LogStore", "MySQLClient", "MySQLWire", "NodeFailover",
-                "ObjectStore", "TestSupport", logging, yams,
+                "ObjectStore", "TestSupport", "YAML", logging,
             ],
             exclude: ["Clients/Python", "Inspection/SQL", "Proxy/Programs"]),
     ],
@@ -354,6 +361,10 @@ let package = Package(
 // NodeUpstream and NodeServing need them: without them, the compiler cannot prove the lifetimes of spans in classes.
 for target in package.targets where ["Raft", "LogStore", "NodeConsensus", "NodePeers"].contains(target.name) {
     target.swiftSettings = (target.swiftSettings ?? []) + [.unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))]
+}
+
+for target in package.targets where target.name == "YAML" {
+    target.linkerSettings = [.linkedLibrary(hasStaticYAML ? ":libyaml.a" : "yaml")]
 }
 
 // scripts/test optimises the modules in which its tests spend their time ("hot"). Its long run checks times, and must meet what only an optimiser

@@ -36,7 +36,9 @@ import Testing
         return nil
     }
 
-    @Test(.enabled(if: runsAllTests), arguments: ["plain", "crlf", "bom", "utf16", "marker", "indented"])
+    @Test(
+        .enabled(if: runsAllTests),
+        arguments: ["plain", "crlf", "bom", "utf16", "marker", "indented", "end", "capital", "next line", "anchor"])
     func `the file is read as people save it`(variant: String) throws {
         let text =
             switch variant {
@@ -44,6 +46,11 @@ import Testing
             case "bom", "utf16": "\u{feff}" + Self.text
             case "marker": "---\n" + Self.text + "\n\n"
             case "indented": "    " + Self.text.replacing("\n", with: "\n    ")
+            case "end": Self.text + "\n...\n"
+            case "capital": Self.text.replacing("mode: auto", with: "mode: Auto")
+            case "next line": Self.text.replacing("retain-bytes: ", with: "retain-bytes:\n  ")
+            case "anchor":
+                Self.text.replacing("cluster: ", with: "cluster: &name ").replacing("cdc: {", with: "cdc: {password-file: *name, ")
             default: Self.text
             }
         let folder = try TemporaryFolder()
@@ -60,6 +67,14 @@ import Testing
         #expect(file.archive?.keyFile == "/archive.key" && file.archive?.settings.retainAge?.amount?.seconds == 730 * 86_400)
     }
 
+    @Test func `a letter of Windows-1252 is named with its line, even if the file is found by its directory`() throws {
+        let folder = try TemporaryFolder()
+        let path = try folder.write(Array("cluster: shop\nnodes: kb1 # Z".utf8) + [0xfc], "shop.yaml")
+        #expect(ClusterFile.paths(in: folder.path("")).count == 1)
+        let error = #expect(throws: ToolError.self) { try ClusterFile(reading: path) }
+        #expect(error?.message.contains("line 2 has a character that is not UTF-8") == true)
+    }
+
     @Test func `init refuses more nodes than a cluster can have`() {
         let error = #expect(throws: ToolError.self) { try ClusterFolder(name: "shop", nodes: (1...10).map { "kb\($0)" }, port: 8707) }
         #expect(error?.reason == "a cluster can have at most 9 nodes")
@@ -69,9 +84,9 @@ import Testing
         ("retain-byte: 1GiB", "line 3: retain-byte is not a valid setting here (did you mean"),
         ("retain-bytes: 400", "line 3: retain-bytes must be a size"), ("cluster: blog", "line 3: cluster is specified twice"),
         ("users:\n" + (0...1000).map { "  u\($0): {}\n" }.joined(), "line 3: a cluster can have at most 1000 users"),
-        ("servers:\n\tdb1: mysql://k@db1", "line 4: the line is indented with a tab"),
+        ("servers:\n\tdb1: mysql://k@db1", "line 4: a tab is used as indentation"),
         ("servers:\n  db1: mysql://k:hidden@db1", "line 4: passwords are not allowed"),
-        ("servers:\n  db1: mysql://k@db1\n   db2: mysql://k@db2", "line 5: the indentation"),
+        ("servers:\n  db1: mysql://k@db1\n   db2: mysql://k@db2", "line 5: unexpected colon"),
         ("servers:\n  db1: {priority: 1}", "line 4: db1 has no url"),
         ("servers:\n  - mysql://k@db1", "line 3: servers must have entries such as"),
         ("servers:\n  a: mysql://k@db1\n  b: mysql://k@db1:3306", "line 5: b has the same URL as a"),

@@ -36,7 +36,11 @@ import Testing
         ("admin http://a:1", "line 1: expected NAME: VALUE"),
         ("token-file: 0123456789abcdef0123456789abcdef", "line 1: tokens are not allowed"), ("token-file:", "line 1: a value is missing"),
         ("admin: *topsecret", "line 1: a value cannot begin with *"), ("tls-ca: 'topsecret", "line 1: the quotes"),
-        ("tls-ca:\n- topsecret", "line 1: tls-ca must be a single value"), ("tls-ca: a\n admin: topsecret", "line 2: the indentation"),
+        ("tls-ca:\n- topsecret", "line 1: tls-ca must be a single value"), ("tls-ca: a\n admin: topsecret", "line 2: unexpected colon"),
+        ("admin: http://a:1\n  - http://b:1", "line 1: the list of addresses is malformed"),
+        ("admin:\n  -http://a:1", "line 1: the list of addresses is malformed"),
+        ("admin: http://a:1\n- http://b:1", "line 2: the indentation"),
+        ("tls-ca: a\n---\nadmin: http://a:1", "line 2: a second YAML document"), ("tls-ca: /a: topsecret", "line 1: unexpected colon"),
     ]) func `an error names the file and the line, and shows no value`(text: String, message: String) throws {
         let error = try #require(throws: ToolError.self) { try parse(text) }
         #expect(error.code == .usage)
@@ -72,16 +76,23 @@ import Testing
     }
 
     @Test(arguments: [
-        "admin: [http://a:1, http://b:1]", "admin: http://a:1 # first\n\n- http://b:1", "admin: # both\n\t-http://a:1\n    - 'http://b:1'",
-        "---\ntls-ca: ''\n---\nadmin: http://a:1,http://b:1\n--- # end",
-    ]) func `addresses are read as YAML, and as older releases read them`(text: String) throws {
+        "admin: [http://a:1, http://b:1]", "admin: # both\n- http://a:1\n\t\n- 'http://b:1'", "admin:\n  http://a:1,http://b:1",
+        "---\ntls-ca: ''\nadmin: http://a:1,http://b:1\n--- # end",
+    ]) func `addresses are a list, or a value with commas`(text: String) throws {
         #expect(try parse(text)[.admin] == "http://a:1,http://b:1")
     }
 
-    @Test(arguments: ["/a: b/ca.pem", "/ca:", "/team's files/ca.pem", "/a#b", "/a 'b #c'/d", "/a\\b"])
+    @Test(arguments: ["/a:b/ca.pem", "/team's files/ca.pem", "/a#b", "/a\\b"])
     func `a path needs no quotes`(path: String) throws { #expect(try parse("tls-ca: \(path)  # ours")[.authority] == path) }
 
-    @Test(arguments: ["/team's files/token", "/a\\b #c/token"]) func `a cluster in any folder becomes known`(path: String) throws {
+    @Test func `the files that init and install write are read`() throws {
+        let file = try parse("admin: https://[::1]:8707,https://kb2:8707\ntoken-file: '/a: b/#c/token'\ntls-ca: ca.pem\n")
+        #expect(file[.admin] == "https://[::1]:8707,https://kb2:8707" && file[.tokenFile] == "/a: b/#c/token")
+    }
+
+    @Test(arguments: ["/team's files/token", "/a\nb/token", "/a\\b #c/token"]) func `a cluster in any folder becomes known`(path: String)
+        throws
+    {
         let folder = FileManager.default.temporaryDirectory.appending(path: "kingbus-ctl-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: folder) }

@@ -1,7 +1,8 @@
 import ArgumentParser
 import Foundation
+import TestSupport
 import Testing
-import Yams
+import YAML
 
 @testable import kingbus_node
 
@@ -51,9 +52,7 @@ import Yams
     }
 
     @Test(arguments: ["n1", "n2", "n3"]) func `the containers' options exist and belong together`(name: String) throws {
-        let file = try #require(try Yams.load(yaml: read("packaging/docker-compose.yml")) as? [String: Any])
-        let services = try #require(file["services"] as? [String: [String: Any]])
-        let environment = try #require(services[name]?["environment"] as? [String: String])
+        let environment = try YAMLNode(parsing: read("packaging/docker-compose.yml")).texts("services.\(name).environment")
         var arguments = ["--insecure"]
         for (variable, value) in environment where variable != "KINGBUS_UPSTREAM_PASSWORD" {
             let option = variable.dropFirst("KINGBUS_".count).lowercased().replacing("_", with: "-")

@@ -53,6 +53,14 @@ import Testing
         }
     }
 
+    /// Foundation links ICU, whose data has 35 MB.
+    @Test func `no module imports more of Foundation than FoundationEssentials`() throws {
+        for (name, files) in try Checkout.modules.get() {
+            let imports = files.flatMap { zip($0.tokens, $0.tokens.dropFirst()).filter { $0.0 == "import" }.map(\.1) }
+            #expect(imports.filter { $0.hasPrefix("Foundation") && $0 != "FoundationEssentials" } == [], "in \(name)")
+        }
+    }
+
     @Test func `the manifest states the purpose of each module, after those that it imports`() throws {
         let listed = try Checkout.text(of: "Package.swift").matches(of: /\/\/ [^\n]+\.\n +(?:module|program)\(\s*"([\w-]+)"/).map {
             "\($0.1)"

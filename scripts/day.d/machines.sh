@@ -17,7 +17,7 @@ prepare_debian() {
     say "Unpack $release into $debian (about a minute, once)"
     rm -rf --one-file-system "$debian.tmp"
     # The package's own dependencies are here, because the machines cannot download anything.
-    debootstrap --variant=minbase --include=systemd-sysv,dbus,sudo,openssl,ca-certificates,libzstd1,zlib1g,curl \
+    debootstrap --variant=minbase --include=systemd-sysv,dbus,sudo,openssl,ca-certificates,libyaml-0-2,libzstd1,zlib1g,curl \
         "$release" "$debian.tmp" "$mirror" >"$log" 2>&1 || fail "debootstrap failed; see $log. KINGBUS_DEBIAN_MIRROR names another mirror"
     {
         echo "127.0.0.1 localhost"

@@ -7,6 +7,7 @@ import LogFormat
 import MySQLClient
 import NodeBase
 import Terminal
+import YAML
 
 /// The folder that `init` makes for a cluster.
 ///

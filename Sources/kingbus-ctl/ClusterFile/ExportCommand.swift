@@ -6,6 +6,7 @@ import Job
 import LogFormat
 import MySQLWire
 import Terminal
+import YAML
 
 struct ExportCommand: CtlCommand {
     static let configuration = CommandConfiguration(

@@ -1,14 +1,12 @@
 import Common
-import Foundation
 import NodeBase
 import Terminal
-import Yams
+import YAML
 
 /// Values of options that are not on the command line: from the environment, or else from the configuration file.
 struct OptionSources {
     private let environment: [String: String]
     private let file: [String: [String]]
-    private let path: String
     private let known: Set<String>
     /// The only option that may have several values.
     private static let listOption = "upstream"
@@ -18,95 +16,47 @@ struct OptionSources {
     ///   - known: the options that the file may contain.
     init(environment: [String: String], path: String?, known: Set<String>) throws {
         self.environment = environment
-        self.path = path ?? ""
         self.known = known
-        guard let path else {
-            file = [:]
-            return
+        file = try path.map { try Self.read($0, known: known) } ?? [:]
+    }
+
+    private static func read(_ path: String, known: Set<String>) throws(NodeError) -> [String: [String]] {
+        let text: String
+        do { text = try ShortFile.readString(path) } catch {
+            throw NodeError("the configuration file \(path) cannot be read: \(error.reason)")
         }
-        let bytes: Data
-        do { bytes = try Data(contentsOf: URL(filePath: path)) } catch {
-            throw NodeError("the configuration file \(path) cannot be read: \(error.localizedDescription)")
+        let root: YAMLNode
+        // An installed node must start again with its file, even if a path in it has an unusual character.
+        do { root = try YAMLNode(parsing: text, refusesLikelyMistakes: false) } catch {
+            throw NodeError("the configuration file \(path) is not valid YAML: line \(error.line): \(error.reason)", exitCode: 64)
         }
-        guard let text = String(validating: SavedText.utf8(bytes), as: UTF8.self) else {
-            throw NodeError("the configuration file \(path) cannot be read: it is not UTF-8")
+        if case .text(let word) = root.content, ["~", "null"].contains(word.lowercased()) { return [:] }
+        guard case .mapping(let entries) = root.content else {
+            throw NodeError(
+                "the configuration file \(path) contains no options; write one per line, as in data-dir: /var/lib/kingbus", exitCode: 64)
         }
         var values: [String: [String]] = [:]
-        let node = try Self.parse(text, of: path)
-        guard let mapping = node?.mapping else {
-            guard node == nil || node?.null != nil else {
-                throw NodeError(
-                    "the configuration file \(path) contains no options; write one per line, as in data-dir: /var/lib/kingbus", exitCode: 64
-                )
+        for entry in entries {
+            let name = entry.key
+            // Other text may be a part of a URL with a password.
+            let isWord = name.wholeMatch(of: /[\w-]+/) != nil
+            let place = "\(isWord ? name : "the key") in line \(entry.value.line) of \(path)"
+            guard known.contains(name) else {
+                let question = isWord ? Similarity.question(String(name.lowercased().trimmingPrefix("--")), among: known.sorted()) : ""
+                throw NodeError("\(place) is not an option of kingbus-node\(question)", exitCode: 64)
             }
-            file = [:]
-            return
-        }
-        for (key, value) in mapping {
-            guard let name = key.string, known.contains(name) else {
-                // Other text may be a part of a URL with a password.
-                let name = key.string.flatMap { $0.wholeMatch(of: /[\w-]+/) == nil ? nil : $0 }
-                let question = name.map { Similarity.question(String($0.lowercased().trimmingPrefix("--")), among: known.sorted()) } ?? ""
-                let place = name ?? "the key in line \(key.mark?.line ?? 1)"
-                throw NodeError("\(place) in \(path) is not an option of kingbus-node\(question)", exitCode: 64)
+            let items = if case .list(let items) = entry.value.content { items } else { [entry.value] }
+            guard items.count < 2 || name == listOption else {
+                throw NodeError("\(place) must have one value, not \(items.count)", exitCode: 64)
             }
-            if let items = value.sequence {
-                guard items.count < 2 || name == Self.listOption else {
-                    throw NodeError("\(name) in \(path) must have one value, not \(items.count)", exitCode: 64)
+            values[name] = try items.map { (item) throws(NodeError) in
+                guard case .text(let text) = item.content else {
+                    throw NodeError("\(place) must be a value or a list of values", exitCode: 64)
                 }
-                values[name] = try items.map { item in
-                    guard let scalar = item.scalar else { throw NodeError("\(name) in \(path) must be a list of values", exitCode: 64) }
-                    return scalar.string
-                }
-            } else if let scalar = value.scalar {
-                values[name] = [scalar.string]
-            } else {
-                throw NodeError("\(name) in \(path) must be a value or a list", exitCode: 64)
+                return text
             }
         }
-        file = values
-    }
-
-    /// Takes the place of `*`, so that an alias is read as plain text. It is one of Unicode's private characters.
-    private static let aliasMark: Unicode.Scalar = "\u{e000}"
-
-    /// Yams expands the aliases in a key to compare it with the others, which can take hours for a few nested anchors. So a first pass
-    /// without aliases checks the keys.
-    private static func parse(_ text: String, of path: String) throws -> Yams.Node? {
-        func compose(_ text: String) throws -> Yams.Node? {
-            do { return try Yams.compose(yaml: text) } catch {
-                throw NodeError("the configuration file \(path) is not valid YAML: \(reason(error))", exitCode: 64)
-            }
-        }
-        if let root = try compose(text.escaping(["*": String(aliasMark)])), let line = lineOfAliasInKey(below: root) {
-            throw NodeError("the key in line \(line) in \(path) contains a YAML alias; use the name of an option", exitCode: 64)
-        }
-        return try compose(text)
-    }
-
-    private static func lineOfAliasInKey(below root: Yams.Node) -> Int? {
-        var unchecked = [(node: root, isInKey: false)]
-        while let (node, isInKey) = unchecked.popLast() {
-            if let scalar = node.scalar, scalar.style == .plain, scalar.string.unicodeScalars.first == aliasMark {
-                // An alias needs no space after its colon, so `[*a:1]` has a key, too.
-                if isInKey || scalar.string.utf8.contains(UInt8(ascii: ":")) { return node.mark?.line ?? 1 }
-            }
-            for item in node.sequence ?? [] { unchecked.append((item, isInKey)) }
-            for (key, value) in node.mapping ?? [:] { unchecked += [(key, true), (value, isInKey)] }
-        }
-        return nil
-    }
-
-    /// What is wrong and where. The library's own text has the whole line, which may contain a password.
-    private static func reason(_ error: any Error) -> String {
-        switch error as? YamlError {
-        case .scanner(_, let problem, let mark, _), .parser(_, let problem, let mark, _), .composer(_, let problem, let mark, _):
-            "line \(mark.line), column \(mark.column): \(problem)"
-        case .reader(let problem, _, _, _): problem
-        case .duplicatedKeysInMapping(let keys, _):
-            "\(keys.first { $0.wholeMatch(of: /[\w-]+/) != nil } ?? "a key") is specified twice"
-        default: "it cannot be parsed"
-        }
+        return values
     }
 
     // MARK: - The environment

@@ -2,7 +2,7 @@ import Common
 import Foundation
 import TestSupport
 import Testing
-import Yams
+import YAML
 
 extension IntegrationTests {
     /// The Helm chart, without Kubernetes.
@@ -55,7 +55,7 @@ extension IntegrationTests {
             #expect(try await RenderedChart(["replicas=5"])["StatefulSet"].at("spec.template") == template)
             #expect(try await RenderedChart(["options.log-format=json"])["StatefulSet"].at("spec.template") != template)
             let outside = try await RenderedChart(["mysqlAdvertise=$(POD_NAME).example.com:3307"])["StatefulSet"]
-            let arguments = outside.list("spec.template.spec.containers")[0].list("args").map { $0.string ?? "" }
+            let arguments = outside.list("spec.template.spec.containers")[0].list("args").map { $0.text }
             #expect(arguments.contains("--mysql-advertise=$(POD_NAME).example.com:3307"))
         }
 

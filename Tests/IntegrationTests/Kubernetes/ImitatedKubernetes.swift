@@ -1,7 +1,7 @@
 import Foundation
 import Glibc
 import TestSupport
-import Yams
+import YAML
 
 /// Runs the pods of the rendered chart as processes, in the way in which the manual of Kubernetes describes it.
 ///
@@ -14,8 +14,8 @@ final class ImitatedKubernetes {
     private(set) var pods: [Int: ChildProcess] = [:]
     private let folder: TemporaryFolder
 
-    private var set: Yams.Node { chart["StatefulSet"] }
-    private var pod: Yams.Node { self.set.at("spec.template.spec") }
+    private var set: YAMLNode { chart["StatefulSet"] }
+    private var pod: YAMLNode { self.set.at("spec.template.spec") }
     private var group: String { pod.text("securityContext.fsGroup") }
 
     init(_ network: NamespaceNetwork, _ chart: RenderedChart) throws {
@@ -35,7 +35,7 @@ final class ImitatedKubernetes {
     /// Creates or changes a Secret.
     func setSecret(_ name: String, _ files: [String: String]) async throws {
         let volume = pod.list("volumes").first { $0.text("secret.secretName") == name }
-        guard let mode = volume?.at("secret.defaultMode").int else { throw CommandFailed(description: "no pod mounts \(name)") }
+        guard let mode = Int(volume?.text("secret.defaultMode") ?? "") else { throw CommandFailed(description: "no pod mounts \(name)") }
         try await project(files, to: "secret-\(name)", mode: mode)
     }
 
@@ -43,7 +43,7 @@ final class ImitatedKubernetes {
     func apply(_ next: RenderedChart) async throws {
         chart = next
         try await project(chart["ConfigMap"].texts("data"), to: "map-" + chart["ConfigMap"].text("metadata.name"), mode: 0o644)
-        try await scale(to: self.set.at("spec.replicas").int ?? 0)
+        try await scale(to: Int(self.set.text("spec.replicas")) ?? 0)
     }
 
     /// Runs the Job that helm runs before an upgrade, once.
@@ -121,8 +121,8 @@ final class ImitatedKubernetes {
 
     /// Pods that are not ready only have a name if the StatefulSet's Service says so.
     private func publishNames(of numbers: [Int]) throws {
-        let service = chart.all("Service").first { $0.text("metadata.name") == self.set.text("spec.serviceName") } ?? ""
-        let hasNames = service.text("spec.clusterIP") == "None" && service.at("spec.publishNotReadyAddresses").bool == true
+        let service = chart.all("Service").first { $0.text("metadata.name") == self.set.text("spec.serviceName") } ?? .empty
+        let hasNames = service.text("spec.clusterIP") == "None" && service.text("spec.publishNotReadyAddresses") == "true"
         let domain = "\(service.text("metadata.name")).\(RenderedChart.namespace).svc.cluster.local"
         let lines = numbers.map { "\(network.members[$0].address) \(name($0)).\(domain)\n" }
         let api = "\(network.outside.address) kubernetes.default.svc.cluster.local\n"
@@ -158,8 +158,8 @@ final class ImitatedKubernetes {
     /// The folder of a pod's volume.
     ///
     /// - Parameter isStart: whether the volume is mounted now. The pod's group then gets access to everything in it.
-    private func source(of volume: String, in pod: Yams.Node, name: String, isStart: Bool) async throws -> String {
-        let found = pod.list("volumes").first { $0.text("name") == volume } ?? ""
+    private func source(of volume: String, in pod: YAMLNode, name: String, isStart: Bool) async throws -> String {
+        let found = pod.list("volumes").first { $0.text("name") == volume } ?? .empty
         if !found.text("secret.secretName").isEmpty { return folder.path("secret-" + found.text("secret.secretName")) }
         if !found.text("configMap.name").isEmpty { return folder.path("map-" + found.text("configMap.name")) }
         guard found["emptyDir"] != nil || self.set.list("spec.volumeClaimTemplates").contains(where: { $0.text("metadata.name") == volume })
@@ -174,7 +174,7 @@ final class ImitatedKubernetes {
 
     /// The program and the arguments that run the container of a pod. The process keeps its id until it is the container's command.
     private func command(
-        _ pod: Yams.Node, name: String, on machine: NamespaceNetwork.Machine, instead: [String]? = nil
+        _ pod: YAMLNode, name: String, on machine: NamespaceNetwork.Machine, instead: [String]? = nil
     ) async throws -> (String, [String]) {
         let container = pod.list("containers")[0]
         var variables: [String: String] = [:]
@@ -183,12 +183,12 @@ final class ImitatedKubernetes {
             variables[variable.text("name")] = isName ? name : variable.text("value")
         }
         let words = (container.list("command") + container.list("args")).map { word in
-            variables.reduce(word.string ?? "") { $0.replacing("$(\($1.key))", with: $1.value) }
+            variables.reduce(word.text) { $0.replacing("$(\($1.key))", with: $1.value) }
         }
         var mounts: [String] = []
         for mount in container.list("volumeMounts") {
             let source = try await source(of: mount.text("name"), in: pod, name: name, isStart: instead == nil)
-            mounts.append("bind '\(source)' '\(mount.text("mountPath"))' \(mount.at("readOnly").bool == true ? "ro" : "rw")")
+            mounts.append("bind '\(source)' '\(mount.text("mountPath"))' \(mount.text("readOnly") == "true" ? "ro" : "rw")")
         }
         let node = try Repository.program("kingbus-node")
         let script = """
@@ -204,7 +204,7 @@ final class ImitatedKubernetes {
             bind "$(dirname '\(node)')" /programs ro
             bind '\(folder.path("etc"))' /etc rw
             \(mounts.joined(separator: "\n"))
-            \(container.at("securityContext.readOnlyRootFilesystem").bool == true ? #"mount -o remount,bind,ro "$root""# : "")
+            \(container.text("securityContext.readOnlyRootFilesystem") == "true" ? #"mount -o remount,bind,ro "$root""# : "")
             exec chroot "$root" setpriv --reuid \(pod.text("securityContext.runAsUser")) --regid \(pod.text("securityContext.runAsGroup")) \
             --groups \(pod.text("securityContext.fsGroup")) --no-new-privs env -i PATH=/programs:/usr/bin:/bin "$@"
             """

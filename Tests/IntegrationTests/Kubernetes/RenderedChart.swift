@@ -1,5 +1,6 @@
 import Foundation
-import Yams
+import TestSupport
+import YAML
 
 /// The objects that `helm template` makes of the chart. No server is asked.
 struct RenderedChart {
@@ -23,7 +24,7 @@ struct RenderedChart {
         return try await Command.run(program, arguments, environment: ["KUBECONFIG": "/dev/null"])
     }
 
-    let objects: [Yams.Node]
+    let objects: [YAMLNode]
 
     /// - Parameter values: as for `--set`.
     /// - Throws: `CommandFailed` if helm refuses them.
@@ -31,24 +32,11 @@ struct RenderedChart {
         let result = try await Self.helm(
             ["template", "kingbus", Self.path, "--namespace", Self.namespace] + values.flatMap { ["--set", $0] })
         guard result.status == .code(0) else { throw CommandFailed(description: result.errors) }
-        objects = Array(try Yams.compose_all(yaml: result.text))
+        objects = try result.text.components(separatedBy: "\n---\n").map { try YAMLNode(parsing: $0).withoutLines }
     }
 
-    func all(_ kind: String) -> [Yams.Node] { objects.filter { $0.text("kind") == kind } }
+    func all(_ kind: String) -> [YAMLNode] { objects.filter { $0.text("kind") == kind } }
 
     /// The only object of a kind.
-    subscript(kind: String) -> Yams.Node { all(kind).count == 1 ? all(kind)[0] : "" }
-}
-
-extension Yams.Node {
-    /// The value at keys with dots between them; an empty text if there is none.
-    func at(_ path: String) -> Yams.Node { path.split(separator: ".").reduce(self) { $0[String($1)] ?? "" } }
-
-    func text(_ path: String) -> String { at(path).string ?? "" }
-
-    func list(_ path: String) -> [Yams.Node] { at(path).array() }
-
-    func texts(_ path: String) -> [String: String] {
-        Dictionary(uniqueKeysWithValues: at(path).mapping?.map { ($0.key.string ?? "", $0.value.string ?? "") } ?? [])
-    }
+    subscript(kind: String) -> YAMLNode { all(kind).count == 1 ? all(kind)[0] : .empty }
 }

@@ -105,7 +105,7 @@ import Testing
     @Test(arguments: [
         ("datadir: /x\n", "datadir in ", "(did you mean 'data-dir'?)"), ("data_dir: /x\n", "data_dir in ", "(did you mean 'data-dir'?)"),
         ("name: n1\nupstream mysql://r:hunter2@db1: 3306\n", "the key in line 2 ", "is not an option of kingbus-node"),
-        ("name: n1\nupstream: mysql://r:hunter2@db1: 3306\n", "the configuration file ", "line 2, column 32"),
+        ("name: n1\nupstream: mysql://r:hunter2@db1: 3306\n", "the configuration file ", "line 2: unexpected colon"),
         ("upstream: mysql://r:hunter2@db1\nupstream: mysql://r:hunter2@db2\n", "the configuration file ", "upstream is specified twice"),
     ])
     func `an error in the file says where it is, and shows no password`(text: String, beginning: String, part: String) throws {

@@ -81,6 +81,14 @@ import Testing
         }
     }
 
+    @Test(arguments: [("0123", "0123"), ("~", "~"), ("", ""), ("!!str on", "on"), ("!own x", "x"), (">-\n  a\n  b", "a b"), ("“a”", "“a”")])
+    func `a value is its text`(written: String, value: String) throws {
+        try withFile("name: \(written)\n") { path in
+            let sources = try OptionSources(environment: [:], path: path, known: ["name"])
+            #expect(sources.value("name") == value)
+        }
+    }
+
     @Test func `only the upstream can have several values`() throws {
         try withFile("name: [n1]\nupstream: [mysql://a@x, mysql://b@y]\n") { path in
             let sources = try OptionSources(environment: [:], path: path, known: ["name", "upstream"])

@@ -5,6 +5,7 @@ import Job
 import LogFormat
 import MySQLWire
 import Terminal
+import YAML
 
 /// The file that describes a cluster, for `apply`. It has no secrets, only the names of files, and never says which server is the primary.
 ///
@@ -189,7 +190,7 @@ package struct ClusterFile {
         let keys = ["mode", "detect-after", "refused-after", "stuck-after", "max-per-hour", "enable-events", "cross-zones"]
         for (key, node) in try node.settings(keys, short: "mode") {
             switch key {
-            case "mode": isAutomatic = try node.parsed("failover", "auto or manual") { ["auto": true, "manual": false][$0] }
+            case "mode": isAutomatic = try node.parsed("failover", "auto or manual") { ["auto": true, "manual": false][$0.lowercased()] }
             case "detect-after": policy.detectAfter = try node.parsed(key, Self.age.wanted, Self.age.parse)
             case "refused-after":
                 policy.refusedAfter = try node.limit(key, ("a duration such as 300ms or 2s", { ShortAgeAmount(parsing: $0) }))
@@ -238,7 +239,7 @@ package struct ClusterFile {
         for (key, node) in entries {
             if key == "replicas" { tls.replicas = try link(entries + node.settings(names), line: node.line) }
             if key == "readers" {
-                tls.isRequired = try node.parsed(key, "required or optional") { ["required": true, "optional": false][$0] }
+                tls.isRequired = try node.parsed(key, "required or optional") { ["required": true, "optional": false][$0.lowercased()] }
             }
         }
         return tls

@@ -3,6 +3,7 @@ import Common
 import Glibc
 import Job
 import Terminal
+import YAML
 
 /// `~/.config/kingbus/ctl.yaml`, which saves typing the same options with every command.
 ///
@@ -38,17 +39,13 @@ package struct ConfigurationFile: Hashable {
 
     /// Reads the file. If it does not exist, or the user may not read it, there are no settings.
     package init(reading path: String, home: String?) throws(ToolError) {
-        let bytes: [UInt8]
-        do { bytes = try ShortFile.read(path, upTo: Self.maxBytes) } catch {
+        let text: String
+        do { text = try ShortFile.readString(path, maxBytes: Self.maxBytes) } catch {
             guard let number = error.openError, [ENOENT, ENOTDIR, EACCES].contains(number) else {
                 throw ToolError(.usage, "\(path) cannot be read: \(error.reason)")
             }
             self.init()
             return
-        }
-        guard bytes.count < Self.maxBytes else { throw ToolError(.usage, "\(path) is too large for a configuration file") }
-        guard let text = String(validating: SavedText.utf8(bytes), as: UTF8.self) else {
-            throw ToolError(.usage, "\(path) is not UTF-8")
         }
         try self.init(parsing: text, path: path, home: home)
     }
@@ -62,10 +59,12 @@ package struct ConfigurationFile: Hashable {
         func problem(in line: Int, _ reason: String, hint: String? = nil) -> ToolError {
             ToolError(.usage, "\(path), line \(line): \(reason)", hint: hint)
         }
-        let lines = Self.asYAML(text)
+        let lines = SavedText.lines(Array(text.utf8))
         let root: YAMLNode
-        do { root = try YAMLNode(parsing: lines.joined(separator: "\n")) } catch { throw problem(in: error.line, error.reason) }
-        guard case .mapping(let entries) = root.content else { throw problem(in: root.line, "only admin can have a list") }
+        do { root = try YAMLNode(parsing: text) } catch { throw problem(in: error.line, error.reason) }
+        guard case .mapping(let entries) = root.content else {
+            throw problem(in: root.line, "expected NAME: VALUE, with a space after the colon")
+        }
         for entry in entries {
             let (name, line) = (entry.key, entry.value.line)
             let value = Self.text(of: entry.value, allowsList: name == Setting.admin.rawValue)
@@ -82,8 +81,13 @@ package struct ConfigurationFile: Hashable {
                     hint: "valid settings: \(names.joined(separator: ", "))")
             }
             guard let value else { throw problem(in: line, "\(name) must be a single value; only admin can have a list") }
-            guard !value.isEmpty || setting == .admin || lines[line - 1].contains(where: { "'\"".contains($0) }) else {
-                throw problem(in: line, "a value is missing")
+            let hasQuotes = lines.dropFirst(line - 1).first?.contains(where: "'\"".utf8.contains) == true
+            guard !value.isEmpty || setting == .admin || hasQuotes else { throw problem(in: line, "a value is missing") }
+            // YAML reads a malformed item of a list as the continuation of the preceding value.
+            guard setting != .admin || !value.contains(/(^|\s)-/) else {
+                throw problem(
+                    in: line, "the list of addresses is malformed",
+                    hint: "write admin: [ADDRESS, ADDRESS], or one '- ADDRESS' per line below admin:")
             }
             values[setting] = value
         }
@@ -100,41 +104,5 @@ package struct ConfigurationFile: Hashable {
         guard allowsList, case .list(let items) = node.content else { return nil }
         let texts = items.compactMap { text(of: $0, allowsList: false) }
         return texts.count == items.count ? texts.filter { !$0.isEmpty }.joined(separator: ",") : nil
-    }
-
-    // MARK: - Files that are not quite YAML
-
-    /// Corrects what releases up to 0.6.0 have accepted: `---` anywhere, items with any spacing, items after a first address, and values
-    /// that need quotes.
-    private static func asYAML(_ text: String) -> [String] {
-        var lines: [String] = []
-        var firstAddress: (index: Int, value: String)?
-        for line in text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline) {
-            let (content, key) = (line.drop(while: \.isWhitespace), line.prefix { !$0.isWhitespace })
-            if key == "---" {
-                lines.append(String(line.dropFirst(key.count)))
-            } else if content.first == "-" {
-                if let first = firstAddress.take() {
-                    lines.replaceSubrange(first.index...first.index, with: ["admin:", "- \(first.value)"])
-                }
-                lines.append("- \(quotedIfPlain(content.dropFirst()))")
-            } else if key.last == ":", Setting(rawValue: String(key.dropLast())) != nil {
-                let value = quotedIfPlain(line.dropFirst(key.count))
-                firstAddress = key == "admin:" && !value.isEmpty && value.first != "#" ? (lines.count, value) : nil
-                lines.append("\(key) \(value)")
-            } else {
-                lines.append(String(line))
-            }
-        }
-        return lines
-    }
-
-    private static func quotedIfPlain(_ text: Substring) -> String {
-        var value = text.drop(while: \.isWhitespace)
-        guard let first = value.first, !"'\"#[{&*!|>%@`".contains(first) else { return String(value) }
-        // No comment begins between quotes inside the value.
-        if value.contains("#"), let match = value.prefixMatch(of: /(?:\s'[^']*'?|\s\x22[^\x22]*\x22?|\s(?!#)|\S)*/) { value = match.output }
-        while value.last?.isWhitespace == true { value.removeLast() }
-        return YAMLNode.quoted(String(value))
     }
 }

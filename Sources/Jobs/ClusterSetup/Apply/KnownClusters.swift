@@ -5,6 +5,7 @@ import Glibc
 import Job
 import LogFormat
 import Terminal
+import YAML
 
 /// The clusters that `-c NAME` finds. Each has a file in the format of ``ConfigurationFile``: `~/.config/kingbus/clusters/NAME.yaml`, or on the
 /// machine of one of its nodes `/etc/kingbus/NAME/ctl.yaml`.
@@ -158,7 +159,7 @@ package struct KnownClusters {
         let lines = files.compactMap { key, file in file.map { "\(key): \(YAMLNode.quoted(TextFile.absolute($0)))\n" } }
         let text = "admin: \(cluster.endpoints.joined(separator: ","))\n" + lines.joined()
         do throws(ToolError) {
-            // A path with a line end cannot be written.
+            // A file that cannot be read again would make every later command with this name fail.
             _ = try ConfigurationFile(parsing: text, path: path, home: nil)
             if try TextFile.read(path) != text {
                 try TextFile.makeFolder(folder, mode: 0o700)
