@@ -26,8 +26,6 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         var lacksCandidate = false
         /// That of the last decision, so that the status and a person's request judge the candidates as the leader does.
         var evidence: [String: ServerRecord.Evidence] = [:]
-        /// The steps of bypasses that this node has committed. Below feature level 7, the log does not have them.
-        var bypasses: [BypassRecord] = []
         /// Whether a change of the primary is under way, or the hook runs.
         var isChanging = false
         /// What ends each task that runs.
@@ -428,7 +426,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
         let answers = watch.answers
         let snapshot = committed.snapshot
         let (state, pull) = (snapshot.state, upstream.status)
-        let (requested, bypasses) = monitor.locked { (shared.requested.servers(in: answers), shared.bypasses) }
+        let requested = monitor.locked { shared.requested.servers(in: answers) }
         let dump = FailoverObservation.Dump(
             isPulling: pull.state == .running && pull.fullDisks.isEmpty, isCut: pull.isCut,
             quietSeconds: Double((.now() - pull.lastArrival).nanoseconds) / 1e9)
@@ -437,7 +435,7 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             settings: state.settings, log: state.executed, required: state.requiredOfServers, purged: snapshot.purged, answers: answers,
             lastAnswers: watch.lastAnswers, formerReaders: watch.formerReaders.mapValues { $0.besides(state) },
             refusingLogins: Set(watch.loginFailures.keys), requested: requested, witnesses: primary == nil ? nil : cluster?(), dump: dump,
-            isPortClosed: primary.map(watch.isPortClosed) ?? false, bypasses: bypasses, address: address, now: UnixTime.now.seconds)
+            isPortClosed: primary.map(watch.isPortClosed) ?? false, bypasses: [], address: address, now: UnixTime.now.seconds)
     }
 
     /// Whether a majority still follows this node. Without this check, a former leader that was suspended for a while could change a server.
@@ -508,16 +506,9 @@ package final class Failover: @unchecked Sendable {  // `monitor` protects `shar
             }
         }
         guard case .committed = outcome else { return false }
-        if case .bypasses(let bypasses) = change { remember(bypasses) }
         log(change, epoch)
         endInTest(after: change.step)
         return true
-    }
-
-    /// Notes the steps of bypasses after their entry is committed.
-    package func remember(_ bypasses: [BypassRecord]) {
-        monitor.locked { shared.bypasses.merge(bypasses) }
-        wake()
     }
 
     /// For tests only: the node exits as soon as it has committed this step as the leader.

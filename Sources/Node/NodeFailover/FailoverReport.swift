@@ -13,14 +13,14 @@ package struct FailoverReport: Codable, Hashable, Sendable {
         package var unstored: String
         /// Whether the answer is recent, and shows that clients can commit there.
         package var isWritable: Bool
-        /// The time of the answer, in seconds since 1970 by the server's clock. Releases before 0.7.0 do not report it.
+        /// The time of the answer, in seconds since 1970 by the server's clock.
         package var answeredAt: UInt64?
-        /// Nil unless it has reported a shutdown to the node since that answer. Releases before 0.8.0 do not report it.
+        /// Nil unless it has reported a shutdown to the node since that answer.
         package var shutdown: Shutdown?
 
         private enum CodingKeys: String, CodingKey {
             case name, ageSeconds, unstored, isWritable, answeredAt, shutdown
-            /// Members of release 0.5.0 read this key.
+            /// Members of release 0.8.0 read this key.
             case lossRisk = "doubt"
         }
     }
@@ -50,31 +50,30 @@ package struct FailoverReport: Codable, Hashable, Sendable {
 
     /// The names of the servers that give it no sign of life.
     package var silent: [String]
-    /// The names of the servers whose machines have refused its connections for ``FailoverPolicy/crashMilliseconds``. Releases before 0.7.0
-    /// do not report it.
+    /// The names of the servers whose machines have refused its connections for ``FailoverPolicy/crashMilliseconds``.
     package var refusing: [String]?
     /// From a leader: what the change of the primary waits for; empty if nothing has to be done.
     package var waitsFor: String
     /// From a leader: what could not be done, by the server's name.
     package var problems: [String: String]
-    /// From a leader: the servers whose problem is a missing privilege. Releases before 0.7.0 do not report it.
-    package var denied: [String]?
+    /// From a leader: the servers whose problem is a missing privilege.
+    package var denied: [String]
     /// How long ago each server gave the node its last sign of life, in seconds.
     package var quietSeconds: [String: Double]?
-    /// Nil if the primary has never answered the node. Release 0.4.0 does not report it.
+    /// Nil if the primary has never answered the node.
     package var primary: Primary?
-    /// From a leader: see ``LeaderDigest``. Releases before 0.7.0 do not report it.
+    /// From a leader: see ``LeaderDigest``.
     package var digests: [String: UInt32]?
     /// From a leader: nil unless it delays ACKs.
     package var throttling: Throttling?
     /// From a leader: nil unless the best candidate exceeds the target lag. Release 0.8.0 does not report it.
     package var missedTarget: MissedTarget?
-    /// From a leader: by the server's name. Releases before 0.8.0 do not report it.
+    /// From a leader: by the server's name.
     package var lagCauses: [String: LagCause]?
 
     package init(
         silent: [String] = [], waitsFor: String = "", problems: [String: String] = [:], quietSeconds: [String: Double]? = nil,
-        primary: Primary? = nil, denied: [String]? = nil, refusing: [String]? = nil
+        primary: Primary? = nil, denied: [String] = [], refusing: [String]? = nil
     ) {
         self.silent = silent
         self.refusing = refusing
@@ -98,10 +97,7 @@ package struct FailoverReport: Codable, Hashable, Sendable {
     }
 
     /// Whether the last task at a server has failed for a missing privilege.
-    package func isDenied(at server: String) -> Bool {
-        // Fallback for a leader before 0.7.0, which sends only the text.
-        denied?.contains(server) ?? (problems[server]?.contains("denied") == true)
-    }
+    package func isDenied(at server: String) -> Bool { denied.contains(server) }
 }
 
 extension ThrottlingPeriod {
