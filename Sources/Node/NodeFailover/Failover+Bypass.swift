@@ -4,10 +4,13 @@ import LogFormat
 import MySQLClient
 import NodeConsensus
 
+/// Serves `kingbus-ctl bypass` on a node. A bypass disables semi-sync on the primary, so that applications can commit while the cluster has
+/// no quorum. ``BypassPlan`` has the rules; this extension gives it what the node knows, and the node's connections to the servers.
 extension Failover {
-    /// Lets the primary commit without the cluster. It needs no leader, and prefers the connections that this node has open.
+    /// Lets the primary commit without the cluster. This needs no leader. It prefers the connections that this node keeps in reserve,
+    /// because blocked commits may have used up the primary's `max_connections`.
     ///
-    /// - Parameter perform: gets the plan on a thread of its own, and takes its steps unless this is a dry run.
+    /// - Parameter perform: gets the plan on a thread of its own, and carries it out unless this is a dry run.
     package func bypass(isForced: Bool, perform: @escaping @Sendable (BypassRun, BypassPlan) throws(BypassRefusal) -> Void)
         async throws(BypassRefusal) -> BypassPlan
     {
@@ -17,11 +20,13 @@ extension Failover {
             primaryUUID: settings.openPrimary?.serverUUID,
             closedUUIDs: Set(settings.servers.filter { $0.standing != .member }.map(\.serverUUID)),
             required: state.requiredOfServers, unsyncedUUIDs: Set(settings.servers.filter { $0.durability != .synced }.map(\.serverUUID)))
+        // Without a leader, a primary change that has started cannot finish. The bypass may then continue with the former primary.
         if consensus.currentRole.leader == nil { known.interruptedUUID = settings.interruptedPrimary?.serverUUID }
         let targets = settings.servers.map { bypassTarget($0, isNeeded: $0.priority > 0 || $0.serverUUID == known.primaryUUID) }
         let result: Result<BypassPlan, BypassRefusal> = await withCheckedContinuation { continuation in
             WorkerThread { [known] in
-                // The next request needs the connections, so the run must have ended before the answer.
+                // The run returns the reserve connections when it is released. The next request needs them, so that must happen before
+                // this request returns.
                 func run() throws(BypassRefusal) -> BypassPlan {
                     let run = BypassRun(targets)
                     let plan = try run.plan(known: known, isForced: isForced)
@@ -36,13 +41,15 @@ extension Failover {
     }
 
     private func bypassTarget(_ server: RegisteredServer, isNeeded: Bool) -> BypassRun.Target {
-        let (target, reserve, isSilent) = (target(server), watch.reserve(at: server.name), watch.silent.contains(server.name))
+        let target = environment.target(server)
+        let reserve = watch.reserve(at: server.name)
+        let isUnreachable = watch.silent.contains(server.name)
         return BypassRun.Target(
             name: server.name, isCandidate: server.priority > 0, serverUUID: server.serverUUID,
             connect: { () throws(ClientError) in
                 if let connection = reserve?.take() { return connection }
                 guard let target else { throw ClientError(.unsupported, at: server.address, "its password cannot be decrypted") }
-                guard !isSilent else { throw ClientError(.unreachable, at: server.address, "it does not respond") }
+                guard !isUnreachable else { throw ClientError(.unreachable, at: server.address, "it does not respond") }
                 return try BypassRun.logIn(to: target.url, password: target.password, isNeeded: isNeeded)
             }, release: { reserve?.takeBack($0) })
     }

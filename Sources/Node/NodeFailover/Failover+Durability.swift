@@ -2,22 +2,27 @@ import LogFormat
 import MySQLClient
 import NodeBase
 
-/// What a person asks for about a server's syncs. Each function may be called from any task, can be repeated, and throws a ``NodeError`` with
-/// the reason as a clause.
+/// Serves an operator's requests about the durability of a MySQL server. A server that does not sync each commit to disk (`sync_binlog`,
+/// `innodb_flush_log_at_trx_commit`) can lose transactions in a power failure. After a crash, it is *suspect*: it may be missing rows.
+///
+/// The admin API calls these functions from any task. Each can be repeated, and throws a ``NodeError`` with the reason as a clause.
 extension Failover {
-    /// The node that has passed a request on waits for six seconds.
-    private static let requestTime = Duration.seconds(4)
+    /// Less than the six seconds for which a follower waits after it has forwarded a request to the leader.
+    private static let requestTimeout = Duration.seconds(4)
 
-    /// Lets a server that is about to be registered sync each commit.
+    /// Makes a server that is about to be registered sync each commit to disk.
     ///
-    /// - Parameter names: see ``ObservedServer/relaxedSyncVariables``.
+    /// - Parameter names: the variables to set; see ``ObservedServer/relaxedSyncVariables``.
     package func startSyncing(_ names: [String], at server: RegisteredServer) async throws(NodeError) {
-        try await change(server, within: Self.requestTime) { (session) throws(ServerTaskError) in try session.startSyncing(names) }
+        try await withLockedSession(server, within: Self.requestTimeout) { (session) throws(ServerTaskError) in
+            try session.startSyncing(names)
+        }
     }
 
-    /// Prepares a suspect server to go on with the rows that it has.
+    /// Prepares a suspect server to continue with the rows that it has, after the operator has accepted the risk. The crash may have left
+    /// gaps in its `gtid_executed`. The nodes refuse a replica with gaps, so the missing GTIDs are marked as executed.
     ///
-    /// - Returns: its durability from now on.
+    /// - Returns: the durability that its current settings give. The caller stores that instead of "suspect".
     package func accept(suspect server: RegisteredServer) async throws(NodeError) -> Durability {
         await awaitNewAnswer(of: server.name)
         guard let facts = watch.answers[server.name]?.facts, let durability = facts.durability else {
@@ -25,7 +30,9 @@ extension Failover {
         }
         if let reason = server.reasonToLeaveAlone(facts) { throw NodeError(reason) }
         let required = view().required
-        try await change(server, within: Self.requestTime) { (session) throws(ServerTaskError) in try session.skipHoles(in: required) }
+        try await withLockedSession(server, within: Self.requestTimeout) { (session) throws(ServerTaskError) in
+            try session.skipHoles(in: required)
+        }
         return durability
     }
 }

@@ -5,49 +5,54 @@ import MySQLWire
 import NodeBase
 import NodeConsensus
 
-/// Takes servers over and gives them back, for a person. Each function may be called from any task, can be repeated after any of its
-/// statements, and throws a ``NodeError`` with the reason as a clause.
+/// Serves the operator's requests that add a MySQL server to the cluster or remove it. A ``Takeover`` gives a server the plugins, settings
+/// and replication source that Kingbus needs. A ``Handback`` restores what the server had before.
+///
+/// The admin API calls these functions from any task. Each can be repeated after an interruption at any of its statements, and throws a
+/// ``NodeError`` with the reason as a clause.
 extension Failover {
-    /// A replica stops only after the transaction that it applies.
-    static let handoverTime = Duration.seconds(30)
-    /// How long the commits that wait for the cluster may need to end, and the leader to connect as a listener.
-    private static let drainTime = Duration.seconds(2)
+    /// This is long because STOP REPLICA waits for the transaction that the replica is applying.
+    static let handoverTimeout = Duration.seconds(30)
+    /// How long pending commits may need to get their ACKs, and the leader to reconnect without semi-sync.
+    private static let drainTimeout = Duration.seconds(2)
 
+    /// Applies a takeover to a server.
+    ///
     /// - Parameter server: it need not be registered.
     /// - Returns: a warning, if there is one.
     package func perform(_ takeover: Takeover, at server: RegisteredServer) async throws(NodeError) -> String? {
         guard !takeover.plugins.isEmpty || takeover.movesReplication || takeover.update != nil || !takeover.tuning.isEmpty else {
             return nil
         }
-        let login = nodeLogin()
-        return try await change(server) { (session) throws(ServerTaskError) in try session.perform(takeover, login) }
+        let login = environment.nodeLogin()
+        return try await withLockedSession(server) { (session) throws(ServerTaskError) in try session.perform(takeover, login) }
     }
 
     /// Prepares a replica in maintenance for an update of Debian's package.
     ///
-    /// - Returns: false if it does not have that package, or does not answer.
+    /// - Returns: false if it does not have that package, does not respond, or is not a read-only replica of a current primary.
     package func allowPackageUpdate(at server: RegisteredServer) async throws(NodeError) -> Bool {
         guard server.standing == .member, watch.answers[server.name]?.facts.isReadOnly == true,
             consensus.committed.snapshot.state.settings.failover.primary.map({ $0.step == .open && $0.server != server.name }) == true
         else { return false }
-        // It does not take the lock: a task that has begun there is finished.
-        return try await visit(server, within: .seconds(3)) { (target) throws(ServerTaskError) in
+        // This does not acquire the `TaskLock`, so that a task that is running on the server can finish.
+        return try await withTarget(server, within: .seconds(3)) { (target) throws(ServerTaskError) in
             try ServerSession(at: target).allowPackageUpdate()
         }
     }
 
-    /// Asks a registered server. Nothing is changed there.
+    /// Reads a registered server's plugins, settings and replication channel. This changes nothing.
     package func inventory(_ server: RegisteredServer) async throws(NodeError) -> ServerInventory {
-        try await visit(server, within: .seconds(4)) { (target) throws(ServerTaskError) in try ServerSession(at: target).inventory() }
+        try await withTarget(server, within: .seconds(4)) { (target) throws(ServerTaskError) in try ServerSession(at: target).inventory() }
     }
 
-    /// Gives a replica the primary as its source.
+    /// Makes a replica replicate directly from the primary, instead of from the nodes.
     ///
-    /// - Returns: why it cannot connect there, if so. It has the nodes as its source again then.
+    /// - Returns: nil on success. Otherwise why the replica cannot connect to the primary; it then replicates from the nodes again.
     package func moveToPrimary(_ handback: Handback, at server: RegisteredServer, password: String) async throws(NodeError) -> String? {
         guard let source = handback.source else { return nil }
-        let login = nodeLogin()
-        return try await change(server) { (session) throws(ServerTaskError) in
+        let login = environment.nodeLogin()
+        return try await withLockedSession(server) { (session) throws(ServerTaskError) in
             let replica = try session.inventory().replica
             do throws(ServerTaskError) {
                 try session.replicate(after: handback.whileStopped + source.statements(at: replica, password: password))
@@ -61,13 +66,16 @@ extension Failover {
         }
     }
 
-    /// Ends the primary's waiting for ACKs, unless its own replicas give them.
+    /// Stops the primary's commits from waiting for the cluster's ACKs. Semi-sync stays enabled if the primary's own replicas send ACKs.
     ///
-    /// - Returns: why that is not safe now, if so. Nothing is changed then.
+    /// - Returns: nil on success. Otherwise why the change is not safe now; nothing is changed then.
+    // RENAME endWaiting=stopWaitingForACKs
     package func endWaiting(_ handback: Handback, at server: RegisteredServer) async throws(NodeError) -> String? {
-        try await change(server) { (session) throws(ServerTaskError) in
-            // MySQL reports all commits as done that wait when the switch goes off. So none may be stuck.
-            let (waiting, end) = (try session.gtidSet("gtid_owned"), ContinuousClock.now + Self.drainTime)
+        try await withLockedSession(server) { (session) throws(ServerTaskError) in
+            // When semi-sync is disabled, MySQL confirms all waiting commits to their clients, even if no node has stored them. So the
+            // commits that are pending now must complete first, which shows that none is stuck.
+            let waiting = try session.gtidSet("gtid_owned")
+            let end = ContinuousClock.now + Self.drainTimeout
             while try !session.gtidSet("gtid_owned").intersection(waiting).isEmpty {
                 guard .now < end, session.stopper.pause(milliseconds: 20) else { return "its pending commits did not complete in time" }
             }
@@ -76,15 +84,15 @@ extension Failover {
         }
     }
 
-    /// Sets the variables and the saved settings back, and uninstalls the plugins.
+    /// Restores the server's former variables and persisted settings, and uninstalls the plugins that Kingbus has installed.
     ///
-    /// - Returns: why a plugin stays, if one does.
+    /// - Returns: a warning if a plugin remains installed.
     package func restore(_ handback: Handback, at server: RegisteredServer) async throws(NodeError) -> String? {
-        try await change(server) { (session) throws(ServerTaskError) in
+        try await withLockedSession(server) { (session) throws(ServerTaskError) in
             try session.run("SET SESSION lock_wait_timeout = 3")
             try session.runTogether(handback.settings + (try session.bypassMark()?.removal ?? []))
-            // The plugin of semi-synchronous replication is in use until the leader's former dump has ended.
-            let end = ContinuousClock.now + Self.drainTime
+            // The semi-sync plugin cannot be uninstalled while the leader's former binlog dump still uses it.
+            let end = ContinuousClock.now + Self.drainTimeout
             var now = try session.inventory()
             while !handback.plugins.isEmpty, now.facts.semiSyncReplicas > 0, .now < end, session.stopper.pause(milliseconds: 100) {
                 now = try session.inventory()
@@ -96,14 +104,15 @@ extension Failover {
         }
     }
 
-    /// Like ``visit(_:within:_:)``, in a session with the ``TaskLock``.
-    func change<Value: Sendable>(
-        _ server: RegisteredServer, within time: Duration = handoverTime,
+    /// Like ``withTarget(_:within:_:)``, in a session that holds the ``TaskLock``, so that no task of the leader changes the server
+    /// meanwhile.
+    func withLockedSession<Value: Sendable>(
+        _ server: RegisteredServer, within time: Duration = handoverTimeout,
         _ body: @escaping @Sendable (ServerSession) throws(ServerTaskError) -> Value
     ) async throws(NodeError) -> Value {
-        noteRequest(at: server.name, isRunning: true)
-        defer { noteRequest(at: server.name, isRunning: false) }
-        return try await visit(server, within: time) { (target) throws(ServerTaskError) in
+        environment.beginRequest(at: server.name)
+        defer { environment.endRequest(at: server.name) }
+        return try await withTarget(server, within: time) { (target) throws(ServerTaskError) in
             try ServerSession.change(target, body)
         }
     }

@@ -4,17 +4,19 @@ import NodeBase
 import NodeConsensus
 
 extension Failover {
-    /// Lets the leader look for ``MisplacedWriters`` and a ``LagCause`` at each of its regular logins, which saves another connection.
+    /// Adds two checks to the logins that the monitor regularly makes to each server, which saves another connection. Only the leader runs
+    /// them: it kills the sessions of ``MisplacedWriters``, and looks for the ``LagCause`` of a replica that lags.
     func examineAtLogins(logger: Logger) {
         let writers = MisplacedWriters(logger: logger)
         watch.onLogin { [weak self] name, connection, facts in
             guard let self else { return }
-            let (role, settings) = (consensus.currentRole, consensus.committed.snapshot.state.settings.failover)
+            let role = consensus.currentRole
+            let settings = consensus.committed.snapshot.state.settings.failover
             guard role.isLeader else { return }
             if MisplacedWriters.areEnded(at: name, facts, settings: settings, now: UnixTime.now.seconds) {
-                writers.end(at: name, over: connection, isCurrent: confirmation(term: role.term, epoch: settings.primary?.epoch))
+                writers.end(at: name, over: connection, isCurrent: consensus.validityCheck(term: role.term, epoch: settings.primary?.epoch))
             }
-            if let answer = watch.answers[name] { lagCauses.examine(name, answer, over: connection, logger: logger) }
+            if let response = watch.answers[name] { lagCauses.examine(name, response, over: connection, logger: logger) }
         }
     }
 }

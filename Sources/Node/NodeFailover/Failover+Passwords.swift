@@ -4,31 +4,35 @@ import MySQLClient
 import MySQLWire
 import NodeBase
 
-/// Changes passwords at the servers, for a person. Each function may be called from any task, can be repeated, and throws a ``NodeError`` with
-/// the reason as a clause.
+/// Serves an operator's rotation of two passwords: that of Kingbus's account on the MySQL servers, and that of the replicas at the nodes.
+///
+/// The first uses MySQL's dual passwords, so that no login fails meanwhile: the primary accepts the new password in addition, the cluster
+/// stores it, and the primary then discards the old one. The *stored* password is the one in the cluster's settings.
+///
+/// The admin API calls these functions from any task. Each can be repeated, and throws a ``NodeError`` with the reason as a clause.
 extension Failover {
-    /// The node that has passed a request on waits for six seconds.
-    private static let changeTime = Duration.seconds(3)
-    private static let loginTime = Duration.milliseconds(1500)
+    /// Less than the six seconds for which a follower waits after it has forwarded a request to the leader.
+    private static let changeTimeout = Duration.seconds(3)
+    private static let loginTimeout = Duration.milliseconds(1500)
 
-    /// The accounts at the primary that have the name of Kingbus's user, and a password. Each node may log in as another one.
+    /// The accounts on the primary that have Kingbus's user name and a password. There may be several, one for the host of each node.
     package func ownAccounts(at primary: RegisteredServer) async throws(NodeError) -> [String] {
-        try await visit(primary, within: Self.loginTime) { (target) throws(ServerTaskError) in
+        try await withTarget(primary, within: Self.loginTimeout) { (target) throws(ServerTaskError) in
             try ServerSession(at: target).ownAccounts().names
         }
     }
 
     /// Whether a login with the password works now.
     package func accepts(_ password: String, at server: RegisteredServer) async -> Bool {
-        let accepts = try? await visit(server, within: Self.loginTime) { (target) throws(ServerTaskError) in
+        let accepts = try? await withTarget(server, within: Self.loginTimeout) { (target) throws(ServerTaskError) in
             target.accepts(password)
         }
         return accepts == true
     }
 
-    /// Lets the primary accept another password beside the stored one. The replicas get that from its binlog.
+    /// Makes the primary accept a new password in addition to the stored one. The replicas get the change from the primary's binlog.
     package func addPassword(_ password: String, at primary: RegisteredServer) async throws(NodeError) {
-        try await visit(primary, within: Self.changeTime) { (target) throws(ServerTaskError) in
+        try await withTarget(primary, within: Self.changeTimeout) { (target) throws(ServerTaskError) in
             let session = try ServerSession(at: target)
             try target.confirm()
             let accounts = try session.ownAccounts()
@@ -37,9 +41,9 @@ extension Failover {
         }
     }
 
-    /// Lets the primary accept only the stored password.
+    /// Makes the primary accept only the stored password.
     package func discardOldPassword(at primary: RegisteredServer) async throws(NodeError) {
-        try await visit(primary, within: Self.changeTime) { (target) throws(ServerTaskError) in
+        try await withTarget(primary, within: Self.changeTimeout) { (target) throws(ServerTaskError) in
             let session = try ServerSession(at: target)
             try target.confirm()
             let accounts = try session.ownAccounts()
@@ -49,10 +53,10 @@ extension Failover {
         }
     }
 
-    /// Gives a replica the present password for the nodes, if it logs in there as ``ClusterSettings/serverUser``.
+    /// Gives a replica the current password for the nodes, if it logs in to them as ``ClusterSettings/serverUser``.
     package func renewLogin(at server: RegisteredServer) async throws(NodeError) {
-        let login = nodeLogin()
-        try await change(server, within: Self.changeTime) { (session) throws(ServerTaskError) in try session.renew(login) }
+        let login = environment.nodeLogin()
+        try await withLockedSession(server, within: Self.changeTimeout) { (session) throws(ServerTaskError) in try session.renew(login) }
     }
 }
 
@@ -69,7 +73,9 @@ extension ServerSession {
         try runTogether(["ALTER USER " + accounts.map { "\($0) \(change)" }.joined(separator: ", ")])
     }
 
-    /// Each change keeps only the first of two passwords. After an interrupted change the stored one is the second, and nothing shows that.
+    /// Makes the stored password the primary one of two. RETAIN CURRENT PASSWORD and DISCARD OLD PASSWORD both drop the secondary password.
+    /// After an interrupted rotation, the stored password is the secondary one, and MySQL does not show that. Dropping it would lock the
+    /// nodes out.
     fileprivate func putStoredPasswordFirst(_ accounts: [String]) throws(ServerTaskError) {
         try alter(accounts, "IDENTIFIED BY \(SQLText.quoted(target.password.withBytes { String(decoding: $0, as: UTF8.self) }))")
     }

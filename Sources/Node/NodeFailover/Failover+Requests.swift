@@ -6,10 +6,12 @@ import NodeBase
 import NodeConsensus
 import NodeUpstream
 
-/// What a person asks for at one server. Each function may be called from any task.
+/// Serves an operator's requests that examine one MySQL server, mostly for errant transactions: those that the server has, and the cluster
+/// log lacks. The admin API calls these functions from any task. A thrown ``NodeError`` has the reason as a clause.
 extension Failover {
-    /// Waits for an answer that a server gives after this call, for at most two seconds. A person may have changed the server just now.
-    package func awaitNewAnswer(of name: String) async {
+    /// Polls a server, and waits at most two seconds for a response that is newer than this call. The operator may have changed the server
+    /// just before the request.
+    package func awaitNewAnswer(of name: String) async {  // RENAME awaitNewAnswer=awaitNewResponse
         let begin = NIODeadline.now()
         watch.ask(name)
         while watch.answers[name]?.askedAt ?? begin <= begin, .now() < begin + .seconds(2), !Task.isCancelled {
@@ -17,72 +19,72 @@ extension Failover {
         }
     }
 
-    /// The entry of an adoption, for ``request(_:)``.
+    /// The change of the settings that makes an adopted server the primary, for ``request(_:)``.
     package func step(for adoption: Adoption) -> @Sendable (inout ClusterSettings) -> Bool {
         { [consensus] in adoption.apply(to: &$0, required: consensus.latestState.requiredOfServers, at: UnixTime.now.seconds) }
     }
 
-    /// Asks a server for the transactions that only it has.
+    /// Finds a server's errant transactions. Those that Kingbus has already rolled back do not count.
     ///
     /// - Parameters:
-    ///   - among: only these count; nil for all.
-    ///   - readingTime: how long its binary log is read; nil for not at all.
-    /// - Throws: ``NodeError`` with the reason as a clause.
+    ///   - among: limits the result to these GTIDs; nil for no limit.
+    ///   - readingTime: how long the server's binlog may be read for what the transactions change; nil for the GTIDs alone.
     package func errantTransactions(
         of server: RegisteredServer, among: GTIDSet? = nil, readingTime: Duration?
     ) async throws(NodeError) -> ErrantTransactions {
-        let executed = try await visit(server, within: .seconds(2)) { (target) throws(ServerTaskError) in
+        let executed = try await withTarget(server, within: .seconds(2)) { (target) throws(ServerTaskError) in
             try ServerSession(at: target).gtidSet("gtid_executed")
         }
         let view = view()
         var errant = executed.subtracting(view.log).subtracting(server.standing == .left ? GTIDSet() : server.surplus)
-        // The log of a follower may be behind. After a restore, that of the leader has yet to get what the primary has.
+        // The primary's transactions are not errant, even if this node's log lacks them. A follower's log may lag, and after a restore, the
+        // leader has yet to replicate them.
         if let primary = view.settings.openPrimary {
             errant = errant.subtracting(errant.committed(at: primary.serverUUID))
                 .subtracting(view[primary.name].facts?.executed ?? GTIDSet())
         }
+        // The log has empty transactions for these GTIDs, while the server may have the original ones.
         errant.formUnion(executed.intersection(server.unchecked))
         let found = ErrantTransactions(among.map(errant.intersection) ?? errant)
         guard let readingTime else { return found }
-        return try await visit(server, within: readingTime) { (target) throws(ServerTaskError) in
+        return try await withTarget(server, within: readingTime) { (target) throws(ServerTaskError) in
             var found = found
             try found.read(at: target)
             return found
         }
     }
 
-    /// Those of a server's transactions that its binary log shows to change no data.
-    ///
-    /// - Throws: ``NodeError`` with the reason as a clause.
+    /// The subset of `gtids` that changes no data, according to the server's binlog.
     package func harmlessTransactions(among gtids: GTIDSet, of server: RegisteredServer, readingTime: Duration) async throws(NodeError)
         -> GTIDSet
     {
-        try await visit(server, within: readingTime) { (target) throws(ServerTaskError) in
+        try await withTarget(server, within: readingTime) { (target) throws(ServerTaskError) in
             try ErrantTransactions.harmless(among: gtids, at: target)
         }
     }
 
-    /// A transaction that a held server has applied after one that only it has. The earlier one cannot be undone then.
+    /// A transaction that a held server has applied after an errant one. It may depend on the errant one, so a rollback is not possible.
     ///
-    /// - Returns: nil if there is none, or if that is not found within seconds.
+    /// - Returns: nil if there is none, or if none is found within three seconds.
+    // RENAME transactionAfterSurplus=transactionAfterErrant
     package func transactionAfterSurplus(of server: RegisteredServer) async -> GTID? {
         let log = view().log
-        return try? await visit(server, within: .seconds(3)) { (target) throws(ServerTaskError) in
+        return try? await withTarget(server, within: .seconds(3)) { (target) throws(ServerTaskError) in
             let executed = try ServerSession(at: target).gtidSet("gtid_executed")
-            let own = executed.committed(at: "\(SurplusUndoing.ownSource)")
+            let ofRollback = executed.committed(at: "\(SurplusUndoing.ownSource)")
             let errant = server.errant(in: executed, log: log)
-            let surplus = errant.subtracting(server.surplus).subtracting(own)
-            guard !surplus.isEmpty else { return nil }
-            return try SurplusCopy(of: surplus, at: target).laterChange(besides: errant.union(server.surplus))
+            let toRollBack = errant.subtracting(server.surplus).subtracting(ofRollback)
+            guard !toRollBack.isEmpty else { return nil }
+            return try SurplusCopy(of: toRollBack, at: target).laterChange(besides: errant.union(server.surplus))
         }
     }
 
-    /// Commits empty transactions with these GTIDs at the primary. If there are many, it commits some of them.
+    /// Commits empty transactions with these GTIDs on the primary, so that they are no longer errant. It stops after a second, so the
+    /// caller must repeat it for a large set.
     ///
-    /// - Returns: those that the primary has now.
-    /// - Throws: ``NodeError`` with the reason as a clause.
+    /// - Returns: the subset of `gtids` that the primary has now.
     package func cover(_ gtids: GTIDSet, at primary: RegisteredServer) async throws(NodeError) -> GTIDSet {
-        try await visit(primary, within: .seconds(4)) { (target) throws(ServerTaskError) in
+        try await withTarget(primary, within: .seconds(4)) { (target) throws(ServerTaskError) in
             let session = try ServerSession(at: target)
             try target.confirm()
             try session.cover(gtids, within: .seconds(1))
@@ -92,21 +94,19 @@ extension Failover {
         }
     }
 
-    /// Asks the primary for its long writes, the oldest first.
-    ///
-    /// - Throws: ``NodeError`` with the reason as a clause.
+    /// The long-running writes on the primary, the oldest first.
     package func runningWrites(at primary: RegisteredServer) async throws(NodeError) -> [RunningWrite] {
-        try await visit(primary, within: .seconds(3)) { (target) throws(ServerTaskError) in try RunningWrite.all(at: target) }
+        try await withTarget(primary, within: .seconds(3)) { (target) throws(ServerTaskError) in try RunningWrite.all(at: target) }
     }
 
-    /// Runs `body` on a thread of its own, because each question blocks. The target's stopper ends it when the time is over.
-    func visit<Value: Sendable>(
+    /// Runs `body` on a thread of its own, because each query blocks. After the timeout, the target's stopper interrupts the query.
+    func withTarget<Value: Sendable>(
         _ server: RegisteredServer, within time: Duration, _ body: @escaping @Sendable (ServerTarget) throws(ServerTaskError) -> Value
     ) async throws(NodeError) -> Value {
-        guard var target = target(server) else { throw NodeError("its password cannot be decrypted") }
+        guard var target = environment.target(server) else { throw NodeError("its password cannot be decrypted") }
         let stopper = Stopper()
         target.tools.stopper = stopper
-        target.isCurrent = confirmation(
+        target.isCurrent = consensus.validityCheck(
             term: consensus.currentRole.term, epoch: consensus.committed.snapshot.state.settings.failover.primary?.epoch)
         let timer = Task {
             try await Task.sleep(for: time)
@@ -127,11 +127,11 @@ extension Failover {
 }
 
 extension RegisteredServer {
-    /// Whether it waits for a person only because of transactions that no other server has. Nothing of them is undone yet.
+    /// Whether the server is held only because of its errant transactions, and none of them is rolled back yet.
     package var isHeldForOwnTransactions: Bool {
         guard standing == .held else { return false }
         if let holdCause { return holdCause == .ownTransactions }
-        // Fallback for entries below feature level 7, which have only the text.
+        // A hold that was stored below feature level 7 has only the text.
         return reason.hasPrefix("its binary log no longer has transactions that only it has")
             || reason.hasPrefix("it has transactions that may have been reported to clients, and that no other server has")
     }

@@ -2,24 +2,26 @@ import LogFormat
 import MySQLClient
 import NIOCore
 
+/// What the node reports to `kingbus-ctl proxy` about each MySQL server, so that the proxy can route writers and readers. All of it comes
+/// from the monitor's last responses.
 extension Failover {
-    /// Whether a server's last answer shows that it accepts writes, and when that was asked. Commits that wait do not count: a proxy has no
-    /// better server for them.
+    /// Whether a server's last response shows that it accepts writes, and the time of that poll. A primary whose commits wait for an ACK
+    /// counts as writable, because a proxy has no better server for the writers.
     ///
-    /// - Returns: nil if it does not answer this node.
+    /// - Returns: nil if the server does not respond to this node.
     package func writability(of server: RegisteredServer) -> (isWritable: Bool, askedAt: NIODeadline)? {
-        watch.answers[server.name].map { answer in
-            (answer.facts.serverUUID == server.serverUUID && !answer.facts.isReadOnly && !answer.facts.isOffline, answer.askedAt)
+        watch.answers[server.name].map { response in
+            (response.facts.serverUUID == server.serverUUID && !response.facts.isReadOnly && !response.facts.isOffline, response.askedAt)
         }
     }
 
     /// Whether a server had reached `max_connections` at its last poll.
     package func isFull(_ name: String) -> Bool { healthCheck(of: name).answer?.facts.hasFreeConnection == false }
 
-    /// How far a replica is behind, in seconds; nil if clients should not read from it, or its lag is not known.
+    /// The replication lag of a replica, in seconds; nil if clients should not read from it, or its lag is not known.
     package func lagSeconds(ofReadable name: String) -> UInt64? {
         let check = healthCheck(of: name)
-        guard let answer = check.answer, let lag = answer.progress.lagSeconds(of: answer.facts, behind: check.log) else { return nil }
+        guard let response = check.answer, let lag = response.progress.lagSeconds(of: response.facts, behind: check.log) else { return nil }
         return check.reasonNotToRead(from: name, maxLag: lag) == nil ? lag : nil
     }
 }

@@ -1,21 +1,25 @@
 import NIOCore
 
-/// What a node knows about the registered MySQL servers.
+/// What one node knows about the registered MySQL servers. Each node sends this to the other members as JSON, so the property names are a
+/// part of the peer protocol.
+///
+/// The leader combines the reports to judge whether the primary has failed, and whether a failover could lose confirmed commits. The parts
+/// that are marked "from a leader" let each follower show the leader's work in its status.
 package struct FailoverReport: Codable, Hashable, Sendable {
-    /// What the primary's last answer to the node shows.
+    /// What the primary's last response to the node shows.
     package struct Primary: Codable, Hashable, Sendable {
         package var name: String
-        /// How old the answer is.
+        /// The age of the response.
         package var ageSeconds: Double
-        /// Why its commits may not have waited for the cluster; nil if there is no reason.
+        /// Why the primary may have confirmed commits without the cluster's ACK; nil if there is no reason.
         package var lossRisk: String?
-        /// The GTID set that it had executed and the node's log lacks. The log of a follower may only be behind.
+        /// The GTID set that the primary had executed, and the node's log lacks. On a follower, this may only mean that the log lags.
         package var unstored: String
-        /// Whether the answer is recent, and shows that clients can commit there.
+        /// Whether the response is recent, and shows that clients can commit there.
         package var isWritable: Bool
-        /// The time of the answer, in seconds since 1970 by the server's clock.
+        /// The time of the response, in seconds since 1970 by the server's clock.
         package var answeredAt: UInt64?
-        /// Nil unless it has reported a shutdown to the node since that answer.
+        /// Nil unless the node has seen the primary shut down since that response.
         package var shutdown: Shutdown?
 
         private enum CodingKeys: String, CodingKey {
@@ -27,19 +31,19 @@ package struct FailoverReport: Codable, Hashable, Sendable {
 
     /// A clean shutdown of the primary. MySQL confirms its waiting commits to the clients as soon as no dump is connected.
     package struct Shutdown: Codable, Hashable, Sendable {
-        /// How long ago the node has seen it.
+        /// How long ago the node saw the shutdown.
         package var ageSeconds: Double
-        /// Whether the node has read the primary's binlog through it, and has taken all that it got. It counts only if the node leads.
+        /// Whether the node kept reading the binlog during the shutdown, and has processed all of it. This counts only if the node leads.
         package var isAcknowledged: Bool
 
         package static let risk: String = "it was shut down while the cluster could not acknowledge its commits"
     }
 
-    /// Flow control delays the ACKs.
+    /// A period in which flow control delays the ACKs, to slow the primary's writers until a candidate for promotion catches up.
     package struct Throttling: Codable, Hashable, Sendable {
         /// The candidate that sets the rate.
         package var server: String
-        /// The mean of the last ACKs, up to 100. It is 0 in a gap of a few seconds, as while the server is stalled.
+        /// The mean delay of the last ACKs, up to 100. It is 0 in a pause of a few seconds, as while the server is stalled.
         package var delayMilliseconds: UInt64
         /// The server's catch-up time at the last delayed ACK.
         package var catchUpSeconds: Double
@@ -48,19 +52,19 @@ package struct FailoverReport: Codable, Hashable, Sendable {
         package var secondsAboveTarget: UInt64
     }
 
-    /// The names of the servers that give it no sign of life.
+    /// The names of the servers that the node cannot reach.
     package var silent: [String]
-    /// The names of the servers whose machines have refused its connections for ``FailoverPolicy/crashMilliseconds``.
+    /// The names of the servers whose hosts have refused the node's connections for ``FailoverPolicy/crashMilliseconds``.
     package var refusing: [String]?
-    /// From a leader: what the change of the primary waits for; empty if nothing has to be done.
+    /// From a leader: what the primary change waits for; empty if nothing has to be done.
     package var waitsFor: String
-    /// From a leader: what could not be done, by the server's name.
+    /// From a leader: why the last task failed, by the server's name.
     package var problems: [String: String]
     /// From a leader: the servers whose problem is a missing privilege.
     package var denied: [String]
-    /// How long ago each server gave the node its last sign of life, in seconds.
+    /// The time since the node's last contact with each server, in seconds.
     package var quietSeconds: [String: Double]?
-    /// Nil if the primary has never answered the node.
+    /// Nil if the primary has never responded to the node.
     package var primary: Primary?
     /// From a leader: see ``LeaderDigest``.
     package var digests: [String: UInt32]?
@@ -68,7 +72,7 @@ package struct FailoverReport: Codable, Hashable, Sendable {
     package var throttling: Throttling?
     /// From a leader: nil unless the best candidate exceeds the target lag. Release 0.8.0 does not report it.
     package var missedTarget: MissedTarget?
-    /// From a leader: by the server's name.
+    /// From a leader: why a replica lags, by the server's name.
     package var lagCauses: [String: LagCause]?
 
     package init(
@@ -84,11 +88,12 @@ package struct FailoverReport: Codable, Hashable, Sendable {
         self.denied = denied
     }
 
-    /// The report without what changes with each answer or commit. If this part changes, the members must not wait for the next regular report.
-    var news: FailoverReport {
+    /// The report without what changes with each poll or commit. If this part changes, the node sends its report at once.
+    var urgentPart: FailoverReport {
         var report = self
         report.quietSeconds = nil
-        (report.throttling, report.missedTarget) = (nil, nil)
+        report.throttling = nil
+        report.missedTarget = nil
         report.primary?.ageSeconds = 0
         report.primary?.shutdown?.ageSeconds = 0
         report.primary?.unstored = ""
@@ -96,12 +101,12 @@ package struct FailoverReport: Codable, Hashable, Sendable {
         return report
     }
 
-    /// Whether the last task at a server has failed for a missing privilege.
+    /// Whether the last task on a server has failed for a missing privilege.
     package func isDenied(at server: String) -> Bool { denied.contains(server) }
 }
 
 extension ThrottlingPeriod {
-    /// Nil if no ACK was delayed in the last seconds.
+    /// This period as the leader reports it; nil if no ACK was delayed in the last seconds.
     func report(delay: TimeAmount, at now: NIODeadline) -> FailoverReport.Throttling? {
         guard let times, isActive(at: now) else { return nil }
         func seconds(since time: NIODeadline) -> UInt64 { UInt64(clamping: (times.last - time).nanoseconds / 1_000_000_000) }

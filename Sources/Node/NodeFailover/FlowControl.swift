@@ -3,7 +3,10 @@ import NIOCore
 import NodeUpstream
 import Synchronization
 
-/// Carries out the ``FlowRule`` at the leader. All of its state is in memory. Any thread may call it.
+/// Slows the primary's writers while the best candidate for promotion lags too much, so that a failover or switchover stays short.
+///
+/// ``FlowRule`` computes the allowed commit rate. This type runs the rule on the leader, and passes the rate to ``Upstream``, which delays
+/// its semi-sync ACKs accordingly. All state is in memory, so a new leader starts without a limit. Any thread may call it.
 package final class FlowControl: Sendable {
     private struct State {
         var isLimited = false
@@ -11,14 +14,17 @@ package final class FlowControl: Sendable {
         var rule: FlowRule = FlowRule()
     }
 
-    /// The client repeats its request within this time. If it has ended, the writers get their speed back.
+    /// `kingbus-ctl switchover` repeats its request within this time. If the command is interrupted, the limit for it expires.
     private static let switchoverTime = TimeAmount.seconds(1)
 
     private let upstream: Upstream
-    private let watch: ServerMonitor
+    private let monitor: ServerMonitor
     private let state = Mutex(State())
 
-    init(upstream: Upstream, watch: ServerMonitor) { (self.upstream, self.watch) = (upstream, watch) }
+    init(upstream: Upstream, monitor: ServerMonitor) {
+        self.upstream = upstream
+        self.monitor = monitor
+    }
 
     /// Nil if no ACK was delayed in the last seconds.
     var report: FailoverReport.Throttling? {
@@ -29,17 +35,19 @@ package final class FlowControl: Sendable {
     /// Nil unless the best candidate exceeds the target lag.
     var missedTarget: MissedTarget? { state.withLock { $0.rule.excess.report } }
 
-    /// Lets this server set the writers' rate for the next second, so that it catches up.
+    /// Limits the writers for the next second to a rate at which the target of a switchover catches up.
     package func prepareSwitchover(to server: String) {
         let last = state.withLock { exchange(&$0.switchover, with: (server, .now() + Self.switchoverTime)) }
-        if last?.server != server || last?.until ?? .distantPast < .now() { watch.ask(server) }
+        let isNewRequest = last?.server != server || last?.until ?? .distantPast < .now()
+        if isNewRequest { monitor.ask(server) }
     }
 
-    /// Call this after each poll.
+    /// Computes and applies the limit. The decision loop calls this after each poll.
     func update(_ decision: FailoverDecision) {
         let now = NIODeadline.now()
-        // MySQL ends its dump a few seconds into a shutdown, and confirms the commits that still wait.
-        guard decision.view.settings.openPrimary.flatMap({ watch.shutdownTime(of: $0.name) }) == nil else { return end() }
+        // No ACK may be delayed while the primary shuts down. MySQL kills the binlog dump a few seconds into a shutdown, and confirms the
+        // commits that still wait, even if the cluster has not received them.
+        guard decision.view.settings.openPrimary.flatMap({ monitor.shutdownTime(of: $0.name) }) == nil else { return end() }
         let delay = upstream.status.ackDelay(at: now)
         let rule = state.withLock { state in
             let wanted = state.switchover.flatMap { now < $0.until ? $0.server : nil }
@@ -56,7 +64,7 @@ package final class FlowControl: Sendable {
     }
 
     private func apply(_ limit: ACKPacer.Limit?, polling servers: Set<String>) {
-        watch.pollClosely(servers)
+        monitor.pollClosely(servers)
         let wasLimited = state.withLock { exchange(&$0.isLimited, with: limit != nil) }
         if wasLimited || limit != nil { upstream.limitCommits(to: limit) }
     }

@@ -3,21 +3,22 @@ import MySQLClient
 import NIOCore
 import Synchronization
 
-/// Lets the proxies hold back their writers before a switchover makes the primary read-only. Applications survive a wait, and often a lost
-/// connection, but many ignore error 1290.
+/// Lets each `kingbus-ctl proxy` pause its writers before a switchover makes the primary read-only. Applications survive a wait, and often
+/// a lost connection, but many ignore error 1290 (read-only).
 ///
-/// Safety never rests on it: the leader goes on after ``timeout``, and all of its state is in memory. Any thread may call it.
+/// The proxies poll the nodes. The leader's response has the ``request`` to drain, and a proxy's next poll confirms the request's number.
+/// Safety never depends on a drain: the leader continues after ``timeout``, and all state is in memory. Any thread may call this type.
 package final class ProxyDrain: Sendable {
-    /// What the leader asks the proxies for.
+    /// The leader's request to the proxies to pause their writers.
     package struct Request: Hashable, Sendable {
         /// It is not 0, and differs for each switchover.
         package var number: UInt64
-        /// See ``ProxyDrain/lockTime``.
-        package var cutsWaiting: Bool = false
+        /// Whether the proxies must close the connections with a paused request; see ``ProxyDrain/lockTime``.
+        package var cutsWaiting: Bool = false  // RENAME cutsWaiting=closesPaused
     }
 
     private struct State {
-        /// The last request of each proxy that can drain, by its name.
+        /// The last poll of each proxy that can drain, by its name: the drain that it has completed, and the time.
         var proxies: [String: (drained: UInt64, at: NIODeadline)] = [:]
         var request: Request?
         var beganAt = NIODeadline.distantPast
@@ -25,10 +26,10 @@ package final class ProxyDrain: Sendable {
 
     /// The longest time for which a switchover waits for the proxies. A proxy needs at most 0.55 seconds.
     static let timeout = TimeAmount.seconds(1)
-    /// If the primary is not read-only after this time, a running statement may wait for the row lock of a connection that is held back.
+    /// If the primary is not read-only after this time, a running statement may be waiting for a row lock of a paused connection.
     static let lockTime = TimeAmount.milliseconds(500)
-    /// A proxy asks each node every two seconds.
-    private static let maxSilence = TimeAmount.seconds(4)
+    /// A proxy polls each node every two seconds. After this time without a poll, a switchover no longer waits for it.
+    private static let proxyExpiry = TimeAmount.seconds(4)
     private static let maxProxies = 1024
 
     private let state = Mutex(State())
@@ -36,13 +37,13 @@ package final class ProxyDrain: Sendable {
     /// Nil unless this node leads, and a switchover has come this far.
     package var request: Request? { state.withLock { $0.request } }
 
-    /// Notes a proxy's request to this node.
+    /// Records a proxy's poll of this node.
     ///
     /// - Parameter drained: the number of the last drain that it has completed; nil if it cannot drain, or stops.
-    /// - Returns: whether a switchover may be able to go on now.
-    package func note(_ proxy: String, drained: UInt64?, at now: NIODeadline = .now()) -> Bool {
+    /// - Returns: whether a switchover may be able to continue now.
+    package func note(_ proxy: String, drained: UInt64?, at now: NIODeadline = .now()) -> Bool {  // RENAME note=recordPoll
         state.withLock { state in
-            if state.proxies.count >= Self.maxProxies { state.proxies = state.proxies.filter { now - $0.value.at < Self.maxSilence } }
+            if state.proxies.count >= Self.maxProxies { state.proxies = state.proxies.filter { now - $0.value.at < Self.proxyExpiry } }
             guard state.proxies.count < Self.maxProxies || state.proxies[proxy] != nil else { return false }
             state.proxies[proxy] = drained.map { ($0, now) }
             return state.request != nil
@@ -53,11 +54,11 @@ package final class ProxyDrain: Sendable {
     func isAwaited(at now: NIODeadline) -> Bool {
         state.withLock { state in
             guard state.request == nil || now - state.beganAt < Self.timeout else { return false }
-            return state.proxies.values.contains { now - $0.at < Self.maxSilence && $0.drained != state.request?.number }
+            return state.proxies.values.contains { now - $0.at < Self.proxyExpiry && $0.drained != state.request?.number }
         }
     }
 
-    /// Call this after each decision.
+    /// Starts, escalates or ends the drain. The decision loop calls this after each decision.
     ///
     /// - Returns: whether ``request`` has changed.
     func update(after action: FailoverDecision.Action, in view: FailoverDecision.View, at now: NIODeadline) -> Bool {
@@ -68,7 +69,8 @@ package final class ProxyDrain: Sendable {
                 return before != nil
             }
             if before == nil, action == SwitchoverRules.waitForProxies {
-                (state.request, state.beganAt) = (Request(number: .random(in: 1...UInt64(UInt32.max))), now)
+                state.request = Request(number: .random(in: 1...UInt64(UInt32.max)))
+                state.beganAt = now
             } else if before != nil, now - state.beganAt >= Self.lockTime, view[step.server].facts?.isSuperReadOnly == false {
                 state.request?.cutsWaiting = true
             }
@@ -76,12 +78,13 @@ package final class ProxyDrain: Sendable {
         }
     }
 
-    /// Writers go on while a switchover waits for a server that can take over.
+    /// Whether the primary is still writable, and the switchover waits for a server that can be promoted. The writers are not paused for
+    /// that wait.
     private static func lacksTarget(_ step: PrimaryStep, _ view: FailoverDecision.View) -> Bool {
         guard view[step.server].facts?.isReadOnly == false, view[step.server].task == nil else { return false }
         return FailoverDecision(view).switchoverTarget(named: step.target.isEmpty ? nil : step.target) == nil
     }
 
-    /// This node no longer leads.
+    /// Ends the drain, because the leader has changed.
     func end() { state.withLock { $0.request = nil } }
 }

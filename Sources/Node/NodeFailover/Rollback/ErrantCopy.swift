@@ -3,14 +3,17 @@ import LogStore
 import MySQLClient
 import MySQLWire
 
-/// Transactions that only a former primary has, saved as binlog files on this node.
-struct SurplusCopy {
-    /// A larger surplus is left to a person: its copy could fill the node's disk.
+/// The errant transactions of a former primary, saved as binlog files in this node's data directory.
+///
+/// ``ErrantRollback`` makes the copy before it changes the server. `flashback` reads the files to roll the transactions back, and the files
+/// stay afterwards, so that an operator can inspect them or apply them again.
+struct SurplusCopy {  // RENAME SurplusCopy=ErrantCopy
+    /// Larger transactions are left to an operator, because their copy could fill the node's disk.
     private static let maxBytes = 1 << 30
     private static let chunkBytes = 1 << 20
 
     let gtids: GTIDSet
-    let folder: String
+    let directory: String
     private(set) var files: [String] = []
     private(set) var outline = SurplusOutline()
     private let target: ServerTarget
@@ -20,9 +23,9 @@ struct SurplusCopy {
     init(of gtids: GTIDSet, at target: ServerTarget) throws(ServerTaskError) {
         self.gtids = gtids
         self.target = target
-        // The server may have another surplus later. So the folder's name contains the first GTID.
+        // The server may have other errant transactions later. So the directory's name contains the first GTID.
         let first = gtids.entries.first.flatMap { entry in entry.ranges.first.flatMap { GTID(tsid: entry.tsid, number: $0.lowerBound) } }
-        folder = "\(target.tools.folder)/\(target.name)-\(first.map { "\($0)".replacing(":", with: "-") } ?? "")"
+        directory = "\(target.tools.folder)/\(target.name)-\(first.map { "\($0)".replacing(":", with: "-") } ?? "")"
         do {
             let names = try save(gtids)
             var outline = SurplusOutline()
@@ -44,7 +47,7 @@ struct SurplusCopy {
     }
 
     /// Completes "it is saved …".
-    var place: String { target.tools.place(of: folder) }
+    var place: String { target.tools.place(of: directory) }
 
     /// The first transaction in the server's binlog that changes data after the first change of this copy; nil if there is none.
     ///
@@ -65,7 +68,8 @@ struct SurplusCopy {
         return found
     }
 
-    /// Adds the XA PREPARE of each XA transaction that the saved transactions end. It has the rows.
+    /// Adds the XA PREPARE for each saved XA COMMIT or XA ROLLBACK whose transaction was prepared earlier. The rollback needs the rows, and
+    /// only the prepared part has them.
     ///
     /// - Parameter names: the server's binlog files, the oldest one first.
     /// - Returns: the XID of a transaction whose XA PREPARE the server no longer has; nil if all are saved.
@@ -76,7 +80,7 @@ struct SurplusCopy {
             for name in names[...last].reversed() where prepared.count < outline.endedXIDs.count {
                 let stream = try dump(name, from: UInt64(BinlogMagic.plain.count))
                 _ = try stream.nextFile()
-                // An XID can be used again. Its last use before the surplus counts.
+                // An XID can be used again. Its last use before the errant transactions counts.
                 var inFile: [[UInt8]: GTID] = [:]
                 let reader = OutlineReader(read: stream.read)
                 try reader.forEach { transaction in
@@ -99,9 +103,11 @@ struct SurplusCopy {
         return try DumpStream(DumpRequest(.file(file, position: offset), follows: false), on: connection)
     }
 
+    /// Downloads the transactions into ``files``.
+    ///
     /// - Returns: the server's name of each file.
     private mutating func save(_ wanted: GTIDSet) throws -> [String] {
-        for path in [target.tools.folder, folder] { try disk.createDirectory(path) }
+        for path in [target.tools.folder, directory] { try disk.createDirectory(path) }
         let binlog = try ServerBinlog(
             at: target.url, password: target.password, wanted: .init(included: wanted), follows: false, stopper: target.tools.stopper)
         try target.checkIdentity(binlog.serverIdentity, at: target.name)
@@ -111,15 +117,15 @@ struct SurplusCopy {
         var names: [String] = []
         var byteCount = 0
         while let name = try binlog.nextFile()?.file {
-            // Do not use the server's names of its files: such a name could lead out of the folder.
-            let path = "\(folder)/surplus.\(String(1_000_001 + files.count).dropFirst())"
+            // Do not use the server's names of its files: such a name could lead out of the directory.
+            let path = "\(directory)/surplus.\(String(1_000_001 + files.count).dropFirst())"
             if try disk.exists(path) { try disk.unlink(path) }
             let file = try disk.open(path, .create)
             var offset: UInt64 = 0
             while case let count = try binlog.read(into: buffer), count > 0 {
                 byteCount += count
                 guard byteCount <= Self.maxBytes else {
-                    throw HoldReason(server: target.name).needsCopy("they exceed \(Self.maxBytes >> 30) GiB", savedAt: nil)
+                    throw HoldReason(server: target.name).needsReclone("they exceed \(Self.maxBytes >> 30) GiB", savedAt: nil)
                 }
                 try file.writeFully(Array(buffer[..<count]), at: offset)
                 offset += UInt64(count)
@@ -137,7 +143,7 @@ struct SurplusCopy {
         case let error as ClientError where error.code == .server(.fatalErrorReadingBinlog):
             HoldReason(server: target.name).failed("its binlog cannot be read: \(error.reason)", savedAt: nil)
         case let error as ClientError: ServerTaskError(reason: "its binlog cannot be read: \(error.reason)")
-        case let error as CodecError: HoldReason(server: target.name).needsCopy("its binlog is corrupt: \(error.reason)", savedAt: nil)
+        case let error as CodecError: HoldReason(server: target.name).needsReclone("its binlog is corrupt: \(error.reason)", savedAt: nil)
         default: ServerTaskError(reason: "failed to save its errant transactions \(place): \(error)")
         }
     }

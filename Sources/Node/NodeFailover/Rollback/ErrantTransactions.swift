@@ -3,8 +3,8 @@ import MySQLClient
 import MySQLWire
 import NodeBase
 
-/// The transactions that only one server has, and what its binary log shows about them. It has no values of rows or statements, so it can be shown
-/// to a client that may only read.
+/// A server's errant transactions (those that the cluster log lacks), and what its binlog shows about them. The admin API lists them for
+/// the operator. They have no row values and no full statements, so a client with a read-only token may see them.
 package struct ErrantTransactions: Sendable {
     package struct Transaction: Hashable, Sendable {
         package var gtid: GTID
@@ -20,23 +20,23 @@ package struct ErrantTransactions: Sendable {
     private static let maxParts = 5
 
     package let gtids: GTIDSet
-    /// Those that change rows or definitions.
+    /// The transactions that change rows or definitions.
     package private(set) var changing = GTIDSet()
     package private(set) var listed: [Transaction] = []
-    /// Those that were read to their end.
+    /// The transactions that were read completely.
     private var read = GTIDSet()
     private var current: Transaction?
     private var checksum = ChecksumAlgorithm.none
 
     init(_ gtids: GTIDSet) { self.gtids = gtids }
 
-    /// Those that the binary log no longer has, or for which there was no time. They may change anything.
+    /// The transactions that the binlog no longer has, or that were not reached before the timeout. They may change anything.
     package var unread: GTIDSet { gtids.subtracting(read) }
 
-    /// Takes in the next event of a dump.
+    /// Adds the next event of a binlog dump.
     ///
     /// - Parameter event: the whole event, or its first ``StatementHead/eventBytes``.
-    mutating func take(_ event: RawSpan) throws(CodecError) {
+    mutating func take(_ event: RawSpan) throws(CodecError) {  // RENAME take=add
         let header = try EventHeader(decoding: event)
         switch header.type {
         case .formatDescription: checksum = try FormatDescriptionEvent(decoding: event).checksum ?? .none
@@ -47,16 +47,16 @@ package struct ErrantTransactions: Sendable {
             current = Transaction(gtid: gtid, time: UInt64(header.timestamp))
         case .query:
             guard let statement = try StatementHead(of: event, checksum: checksum) else { return }
-            note(statement.kind, changesData: !statement.isHarmless)
+            addPart(statement.kind, changesData: !statement.isHarmless)
         case .tableMap:
             let table = try? TableMapEvent(decoding: event, checksum: checksum)
-            note(table.map { "rows of \($0.database).\($0.table)" }, changesData: true)
-        case .transactionPayload: note("compressed changes", changesData: true)
-        default: note(nil, changesData: true)
+            addPart(table.map { "rows of \($0.database).\($0.table)" }, changesData: true)
+        case .transactionPayload: addPart("compressed changes", changesData: true)
+        default: addPart(nil, changesData: true)
         }
     }
 
-    /// The last event was the end of a transaction.
+    /// Completes the current transaction. Call this at the end of each file.
     mutating func endTransaction() {
         guard let transaction = current.take() else { return }
         read.insert(transaction.gtid)
@@ -64,7 +64,7 @@ package struct ErrantTransactions: Sendable {
         if listed.count < Self.maxListed { listed.append(transaction) }
     }
 
-    private mutating func note(_ part: String?, changesData: Bool) {
+    private mutating func addPart(_ part: String?, changesData: Bool) {
         if changesData { current?.changesData = true }
         guard let part, let parts = current?.parts, parts.count < Self.maxParts, !parts.contains(part) else { return }
         current?.parts.append(part)
@@ -72,9 +72,9 @@ package struct ErrantTransactions: Sendable {
 }
 
 extension ErrantTransactions {
-    /// Those of a server's transactions that its binary log shows to change no data.
+    /// The subset of `gtids` that changes no data, according to the server's binlog.
     ///
-    /// - Throws: ``ServerTaskError`` if the binary log cannot be read to their end.
+    /// - Throws: ``ServerTaskError`` if the binlog cannot be read completely.
     static func harmless(among gtids: GTIDSet, at target: ServerTarget) throws(ServerTaskError) -> GTIDSet {
         var found = ErrantTransactions(gtids.subtracting(try ServerSession(at: target).gtidSet("gtid_purged")))
         try found.read(at: target)
@@ -82,9 +82,9 @@ extension ErrantTransactions {
         return found.gtids.subtracting(found.changing).subtracting(found.unread)
     }
 
-    /// Reads the transactions from the server, until the target's stopper ends that.
+    /// Reads the transactions from the server, until all are read or the target's stopper interrupts the reading.
     ///
-    /// - Throws: ``ServerTaskError`` if the binary log cannot be read.
+    /// - Throws: ``ServerTaskError`` if the binlog cannot be read.
     mutating func read(at target: ServerTarget) throws(ServerTaskError) {
         guard !gtids.isEmpty else { return }
         do {

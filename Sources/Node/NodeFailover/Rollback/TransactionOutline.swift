@@ -2,7 +2,8 @@ import BinlogReader
 import Common
 import MySQLClient
 
-/// What the undoing must know about a transaction of a binlog, besides its rows.
+/// What the rollback of errant transactions must know about one transaction in a former primary's binlog, besides its rows. ``ErrantCopy``
+/// uses outlines to find later changes that forbid a rollback, and the XA PREPARE that belongs to an XA COMMIT.
 struct TransactionOutline: Hashable {
     var gtid: GTID
     /// The position of its first event in the server's file.
@@ -14,7 +15,7 @@ struct TransactionOutline: Hashable {
 
 /// Reads the outlines of the transactions in one binlog file. Its memory does not grow with the size of events.
 struct OutlineReader {
-    /// Keeps the error of the caller's function, which an input cannot pass on.
+    /// Adapts the caller's read function. A ``ByteSource`` can throw only a ``ToolError``, so the original error is kept here.
     private final class Source: ByteSource {
         private let next: (UnsafeMutableRawBufferPointer) throws -> Int
         private(set) var failure: (any Error)?
@@ -31,10 +32,11 @@ struct OutlineReader {
 
     private let source: Source
 
-    /// - Parameter read: fills a buffer with the next bytes of the file, from its magic number on. It returns their count, and 0 at the end.
+    /// - Parameter read: fills a buffer with the next bytes of the file, from its magic number on. It returns their count, and 0 at the
+    ///   end.
     init(read: @escaping (UnsafeMutableRawBufferPointer) throws -> Int) { source = Source(read) }
 
-    /// Passes on each transaction, until `body` returns false.
+    /// Calls `body` with each transaction, until `body` returns false.
     ///
     /// - Returns: whether the file was read to its end.
     /// - Throws: ``CodecError`` if the bytes are not a binlog, and the errors of `read`.
@@ -52,7 +54,7 @@ struct OutlineReader {
     }
 
     private static func forEach(in reader: inout EventReader, _ body: (TransactionOutline) -> Bool) throws -> Bool {
-        var open: TransactionOutline?
+        var current: TransactionOutline?
         while let header = try reader.next() {
             try reader.loadHead(upTo: StatementHead.eventBytes)
             let checksum = reader.checksum
@@ -62,43 +64,43 @@ struct OutlineReader {
                 reader.adopt(format)
             case .previousGTIDs, .rotate, .stop: break
             case .gtid, .gtidTagged, .anonymousGTID:
-                if let open, !body(open) { return false }
+                if let current, !body(current) { return false }
                 let offset = UInt64(header.endPosition &- header.eventLength)
-                open = try GTIDEvent(decoding: reader.head, checksum: checksum).gtid.map { TransactionOutline(gtid: $0, offset: offset) }
+                current = try GTIDEvent(decoding: reader.head, checksum: checksum).gtid.map { TransactionOutline(gtid: $0, offset: offset) }
             case .query, .transactionPayload:
-                if let statement = try StatementHead(of: reader.head, checksum: checksum) { Self.take(statement, into: &open) }
-                if header.type == .transactionPayload { open?.changesData = true }
+                if let statement = try StatementHead(of: reader.head, checksum: checksum) { Self.add(statement, to: &current) }
+                if header.type == .transactionPayload { current?.changesData = true }
             case .xid: break
-            default: open?.changesData = true
+            default: current?.changesData = true
             }
             try reader.finish(verifying: false)
         }
-        return open.map(body) ?? true
+        return current.map(body) ?? true
     }
 
-    private static func take(_ statement: StatementHead, into open: inout TransactionOutline?) {
+    private static func add(_ statement: StatementHead, to current: inout TransactionOutline?) {
         guard !statement.isHarmless else { return }
         let text = statement.text
-        if open?.changesData == false { open?.xa = XAStatement(text.span.bytes) }
-        open?.changesData = true
+        if current?.changesData == false { current?.xa = XAStatement(text.span.bytes) }
+        current?.changesData = true
     }
 
     private static let truncated = CodecError(.truncated, at: 0, "the file ends inside an event")
 }
 
-/// What the outlines of a surplus show as a whole.
-struct SurplusOutline: Hashable {
-    /// The place of the first transaction that changes data; nil if there is nothing to undo.
+/// The summary of the outlines of a server's errant transactions.
+struct SurplusOutline: Hashable {  // RENAME SurplusOutline=ErrantOutline
+    /// The position of the first transaction that changes data; nil if there is nothing to roll back.
     private(set) var firstChange: BinlogPosition?
     private(set) var hasXA = false
-    /// The XIDs of the transactions that the surplus ends, and that were prepared before it.
+    /// The XIDs that the errant transactions commit or roll back, but that were prepared before them.
     private(set) var endedXIDs: Set<[UInt8]> = []
     private var startedXIDs: Set<[UInt8]> = []
 
-    /// Takes the next transaction.
+    /// Adds the next transaction.
     ///
     /// - Parameter file: the server's name of its file.
-    mutating func take(_ transaction: TransactionOutline, in file: String) {
+    mutating func take(_ transaction: TransactionOutline, in file: String) {  // RENAME take=add
         if transaction.changesData, firstChange == nil { firstChange = BinlogPosition(file: file, offset: transaction.offset) }
         guard let xa = transaction.xa else { return }
         hasXA = true

@@ -7,13 +7,15 @@ import MySQLWire
 import NodeBase
 import NodeUpstream
 
-/// Undoes the transactions that only a former primary has: saves them as binlog files, and runs `flashback --rewind` on the server.
+/// Rolls back the errant transactions of a fenced former primary, so that it can rejoin as a replica. The leader runs this task once it is
+/// known that no client can miss them, or an operator has given them up. The task saves the transactions as an ``ErrantCopy``, and runs
+/// `flashback --rewind` against the server.
 ///
-/// The undoing is not written to the server's binary log. So the server's GTID set has the same surplus afterwards, and the task can be repeated:
-/// ``UndoProgress`` shows what is undone. The exceptions are XA transactions that are rolled back or prepared again. They get GTIDs of
-/// ``ownSource``, which become a new surplus that needs no undoing.
-struct SurplusUndoing {
-    /// The UUID of the transactions that the undoing itself commits.
+/// The rollback is not written to the server's binlog. So `gtid_executed` has the same errant GTIDs afterwards, and ``RollbackProgress``
+/// shows a repeated task what is already rolled back. The exceptions are XA transactions that are rolled back or prepared again. They get
+/// GTIDs of ``ownSource``, which are errant too, but need no rollback.
+struct SurplusUndoing {  // RENAME SurplusUndoing=ErrantRollback
+    /// The UUID of the transactions that the rollback itself commits.
     static let ownSource = SourceID.rewind
 
     private static let flashbackMinutes: UInt64 = 30
@@ -24,43 +26,45 @@ struct SurplusUndoing {
     private let wanted: GTIDSet
     private let hold: HoldReason
 
-    /// - Parameter wanted: the transactions to undo. Those that the server does not have are left out.
+    /// - Parameter wanted: the transactions to roll back. GTIDs that the server does not have are ignored.
     init(_ wanted: GTIDSet, at target: ServerTarget) {
         self.target = target
         self.wanted = wanted
         hold = HoldReason(server: target.name)
     }
 
-    /// Succeeds only if all wanted transactions that the server has are undone.
+    /// Succeeds only if all wanted transactions that the server has are rolled back.
     func run() throws(ServerTaskError) {
         let session = try connect()
         let executed = try session.gtidSet("gtid_executed")
         let own = executed.committed(at: "\(Self.ownSource)")
-        let surplus = executed.intersection(wanted).subtracting(own)
-        guard !surplus.isEmpty else { return }
-        let purged = surplus.intersection(try session.gtidSet("gtid_purged"))
-        guard purged.isEmpty else { throw hold.needsCopy("\(purged) has been purged from its binlog", savedAt: nil) }
+        let errant = executed.intersection(wanted).subtracting(own)
+        guard !errant.isEmpty else { return }
+        let purged = errant.intersection(try session.gtidSet("gtid_purged"))
+        guard purged.isEmpty else { throw hold.needsReclone("\(purged) has been purged from its binlog", savedAt: nil) }
         // No client may read what is about to disappear.
         try session.run("SET GLOBAL offline_mode = ON")
-        let parts = try UndoProgress(session: session).parts()
+        let parts = try RollbackProgress(session: session).parts()
         let begun = parts.reduce(GTIDSet()) { $0.union($1.gtids) }
-        let known = surplus.union(begun).union(own)
-        for part in parts where !part.isUndone {
-            guard part.gtids.isSubset(of: surplus) else {
-                throw hold.needsCopy("an earlier rollback of \(part.gtids) was started and cannot be completed", savedAt: nil)
+        let known = errant.union(begun).union(own)
+        // First complete the parts that an interrupted task has started, each with exactly its original set.
+        for part in parts where !part.isRolledBack {
+            guard part.gtids.isSubset(of: errant) else {
+                throw hold.needsReclone("an earlier rollback of \(part.gtids) was started and cannot be completed", savedAt: nil)
             }
-            // What was written there since is a new surplus. But a person may also have let it apply transactions of the cluster.
+            // Transactions that clients have written on this server since then do not stop the rollback, because they become a new part.
+            // But an operator may also have let the server apply transactions of the cluster, and those do stop it.
             let uuid = try connect().run("SELECT @@GLOBAL.server_uuid").text(row: 0, column: 0) ?? ""
             let copy = try SurplusCopy(of: part.gtids, at: target)
             try check(copy, besides: known.union(executed.committed(at: uuid)), isLate: false)
-            try undo(part, copy, isFirstAttempt: false)
+            try rollBack(part, copy, isFirstAttempt: false)
         }
-        if case let rest = surplus.subtracting(begun), !rest.isEmpty {
-            let part = UndoProgress.Part(number: parts.count + 1, gtids: rest)
+        if case let rest = errant.subtracting(begun), !rest.isEmpty {
+            let part = RollbackProgress.Part(number: parts.count + 1, gtids: rest)
             let copy = try SurplusCopy(of: rest, at: target)
             if copy.outline.firstChange != nil {
                 try check(copy, besides: known, isLate: !parts.isEmpty)
-                try undo(part, copy, isFirstAttempt: parts.isEmpty)
+                try rollBack(part, copy, isFirstAttempt: parts.isEmpty)
             }
         }
         let now = try connect().gtidSet("gtid_executed")
@@ -68,54 +72,57 @@ struct SurplusUndoing {
         if !written.isEmpty { target.tools.logger.warning("\(target.name): a client wrote to it during the rollback: \(written)") }
     }
 
-    /// A new session, which ends the one before. MySQL may close one that is idle, and the stopper interrupts only the newest connection.
+    /// A new session, which kills the previous one. Sessions are not reused: MySQL may close an idle one, and the stopper interrupts only
+    /// the newest connection.
     private func connect() throws(ServerTaskError) -> ServerSession { try ServerSession(changing: target) }
 
-    /// Checks that nothing in the binary log forbids the undoing of some transactions.
+    /// Checks that nothing in the binlog forbids the rollback of the saved transactions.
     ///
     /// - Parameters:
     ///   - known: the transactions that may follow them in the server's binlog.
-    ///   - isLate: whether they were written after the undoing of others had begun. They are then undone in another order than they were made. That
-    ///     is still exact: each step removes a row only if all its columns are as a change left them, and adds the row that was there before. So any
-    ///     order that succeeds leads to the same rows. This does not hold for XA statements.
+    ///   - isLate: whether they were written after the rollback of an earlier part had started. The parts are then not rolled back in
+    ///     reverse commit order. The result is still exact: each step removes a row only if all its columns are as a change left them, and
+    ///     adds the row that was there before. So any order that succeeds leads to the same rows. This does not hold for XA statements.
     private func check(_ copy: SurplusCopy, besides known: GTIDSet, isLate: Bool) throws(ServerTaskError) {
         guard !isLate || !copy.outline.hasXA else {
-            throw hold.needsCopy("a client ran XA statements after the rollback had started: \(copy.gtids)", savedAt: copy.place)
+            throw hold.needsReclone("a client ran XA statements after the rollback had started: \(copy.gtids)", savedAt: copy.place)
         }
         // A later transaction may have written the same values into the same row. Nothing in the rows would show that.
         if let later = try copy.laterChange(besides: known) {
-            throw hold.needsCopy("transaction \(later) was committed after them and may depend on them", savedAt: copy.place)
+            throw hold.needsReclone("transaction \(later) was committed after them and may depend on them", savedAt: copy.place)
         }
     }
 
-    /// - Parameter isFirstAttempt: whether nothing was undone at this server before.
-    private func undo(_ part: UndoProgress.Part, _ saved: SurplusCopy, isFirstAttempt: Bool) throws(ServerTaskError) {
+    /// - Parameter isFirstAttempt: whether nothing was rolled back on this server before.
+    private func rollBack(_ part: RollbackProgress.Part, _ saved: SurplusCopy, isFirstAttempt: Bool) throws(ServerTaskError) {
         var copy = saved
         if !copy.outline.endedXIDs.isEmpty {
             let files = try connect().run("SHOW BINARY LOGS")
             if let xid = try copy.addPreparedXA(from: files.rows.indices.compactMap { files.text(row: $0, column: 0) }) {
-                throw hold.needsCopy(
+                throw hold.needsReclone(
                     "one of them completes XA transaction \(xid), whose XA PREPARE is no longer in the binlog", savedAt: copy.place)
             }
         }
         let refusal = try writingExclusively(logsCommits: copy.outline.hasXA) { [copy] session throws(ServerTaskError) in
             let lines = try session.run("SHOW GRANTS")
             let grants = Grants(lines.rows.indices.compactMap { lines.text(row: $0, column: 0) })
-            if let statement = grants.statement(for: UndoProgress.privileges, database: UndoProgress.database) {
+            if let statement = grants.statement(for: RollbackProgress.privileges, database: RollbackProgress.database) {
                 return RewindRefusal(.privilege, statement)
             }
-            try UndoProgress(session: session).store(part)
+            try RollbackProgress(session: session).store(part)
             if let refusal = try rewind(copy, during: session) { return refusal }
             let next = try connect()
             try next.run("SET SESSION sql_log_bin = OFF, transaction_read_only = OFF")
-            // No binary log has the undoing. If the machine failed, the rows could come back after the log has noted that they are gone.
-            try UndoProgress(session: next).flush()
-            try UndoProgress(session: next).store(UndoProgress.Part(number: part.number, gtids: part.gtids, isUndone: true))
+            // The rollback is in no binlog, so crash recovery cannot repeat it. Without the flush, a power failure could bring the rows
+            // back after the cluster log has recorded that they are gone.
+            try RollbackProgress(session: next).flush()
+            try RollbackProgress(session: next).store(RollbackProgress.Part(number: part.number, gtids: part.gtids, isRolledBack: true))
             return nil
         }
         if let refusal {
             var failure = hold.refused(refusal, savedAt: copy.place)
-            // `flashback` finds this before its first change. So the rows still match the binlog, and an operator can go on with them.
+            // `flashback` refuses an unsuitable transaction before its first change. So the rows still match the binlog, and an operator
+            // can still choose to keep the errant transactions.
             if isFirstAttempt, refusal.kind == .transaction {
                 try connect().removeUndoProgress()
                 failure.holdCause = .ownTransactions
@@ -125,7 +132,7 @@ struct SurplusUndoing {
         target.tools.logger.notice("\(target.name): rolled back \(part.gtids.errantCount); a copy is saved \(copy.place)")
     }
 
-    /// Runs `body` with ``ExclusiveWrites``, and makes the server read-only again, also after a failure.
+    /// Runs `body` with ``ExclusiveWrites``, and makes the server read-only again, even after a failure.
     private func writingExclusively(
         logsCommits: Bool, _ body: (ServerSession) throws(ServerTaskError) -> RewindRefusal?
     ) throws(ServerTaskError) -> RewindRefusal? {
@@ -141,21 +148,21 @@ struct SurplusUndoing {
 
     // MARK: - flashback
 
-    /// - Parameter session: holds the ``TaskLock``. If the next leader has ended it, `flashback` does not begin.
-    /// - Returns: nil if everything is undone.
+    /// - Parameter session: holds the ``TaskLock``. If the next leader has killed it, `flashback` does not start.
+    /// - Returns: nil if everything is rolled back.
     /// - Throws: if another attempt may succeed.
     private func rewind(_ copy: SurplusCopy, during session: ServerSession) throws(ServerTaskError) -> RewindRefusal? {
         var url = target.url
         url.path = ""
-        // Each run replaces the file. It lists what cannot be undone. `flashback` limits the number of these lines.
-        let output = "\(copy.folder)/flashback.log"
+        // Each run replaces the file. It lists what cannot be rolled back. `flashback` limits the number of these lines.
+        let output = "\(copy.directory)/flashback.log"
         try? FileManager.default.removeItem(atPath: output)
-        // The program looks up the server's name again.
+        // `flashback` resolves the host name again, and could reach another server. So it must check the UUID.
         let identity: [String] = target.serverUUID.isEmpty ? [] : ["--target-uuid", target.serverUUID]
         let program = Program(
             path: Program.ownFolder + "flashback",
             arguments: [
-                "--apply", url.withoutPassword, "--rewind", "--disable-log-bin", "--temp-dir", copy.folder, "--log-level", "error",
+                "--apply", url.withoutPassword, "--rewind", "--disable-log-bin", "--temp-dir", copy.directory, "--log-level", "error",
                 "--while-session", "\(session.id)", "--gtid", "\(copy.gtids)",
             ] + identity + copy.files,
             environment: ["MYSQL_PWD": target.password.withBytes { String(decoding: $0, as: UTF8.self) }],

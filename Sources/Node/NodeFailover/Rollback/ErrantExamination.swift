@@ -4,29 +4,33 @@ import MySQLClient
 import MySQLWire
 import NodeBase
 
-/// Finds out from a server's binary log whether a client can miss the transactions that only this server has.
+/// Finds out from a former primary's binlog whether its errant transactions may have been confirmed to a client. The leader rolls them back
+/// automatically only if no client can miss them. Otherwise the server is held for an operator.
 ///
-///     var examination = SurplusExamination(surplus, executed: executed)
-///     examination.beginFile(); try examination.take(event); …
-///     examination.reasonToKeep(unprovedReason: nil)  // nil: they can be undone
+///     var examination = ErrantExamination(errant, executed: executed)
+///     examination.beginFile(); try examination.add(event); …
+///     examination.reasonToKeep(unprovedReason: nil)  // nil: they can be rolled back
 ///
-/// No client can miss a transaction that changes no data. Nor can it miss one whose commit waited for an ACK until the server crashed. The binary log
-/// shows such a crash:
+/// No client can miss a transaction that changes no data. Nor can it miss one whose commit waited for an ACK until the server crashed. The
+/// binlog proves such a crash if all of the following hold:
 ///
-/// - All these transactions are at the end of one file, after which the server has begun another one. That file does not end with the event of a
-///   shutdown, which reports all waiting commits. Nor does it end with that of a rotation, which waits until all commits have ended.
-/// - Before them, the file has a transaction of the cluster. So the server did not write them after a start that Kingbus has not seen.
-/// - No two are from the same connection. A client commits again only after it got an answer.
-/// - They were written soon after its ``LastAnswer``.
-struct SurplusExamination {
-    private let surplus: GTIDSet
+/// - All errant changes are at the end of one file, after which the server has started another file. The file does not end with a STOP
+///   event, because a clean shutdown confirms all waiting commits. Nor does it end with a ROTATE event, which waits until all commits
+///   complete.
+/// - The file has a transaction of the cluster before them. So the server did not write them after a restart that Kingbus has not seen.
+/// - No two are from the same connection. A client commits again only after its previous commit was confirmed.
+/// - They were written soon after the server's last response to Kingbus; see ``LastAnswer``.
+struct SurplusExamination {  // RENAME SurplusExamination=ErrantExamination
+    private let errant: GTIDSet
     /// The transactions of the cluster that the server has.
     private let shared: GTIDSet
-    private let lastAnswer: LastAnswer?
+    private let lastResponse: LastAnswer?
     private var checksum = ChecksumAlgorithm.none
     private var fileNumber = 0
-    /// Whether the server has a transaction of the cluster in the current file, or in a later one.
+    /// Whether the server has a transaction of the cluster in the current file, or in a later one. The dump skips those transactions, but
+    /// the PREVIOUS_GTIDS event shows whether the earlier files have all of them.
     private var fileHasShared = false
+    /// The errant transaction to which the next event belongs, and whether it was written too long after the last response.
     private var current: GTID?
     private var isCurrentLate = false
     private var seen = GTIDSet()
@@ -35,32 +39,37 @@ struct SurplusExamination {
     private var firstFile: Int?
     private var hasLateChange = false
     private var order = CommitOrder()
-    /// Why commits have ended, or may have.
+    /// The first reason that was found why a commit may have been confirmed.
     private var objection: String?
 
     /// - Parameters:
     ///   - executed: all transactions of the server.
-    ///   - answeredAt: see ``RegisteredServer/answeredAt``.
-    init(_ surplus: GTIDSet, executed: GTIDSet, answeredAt: UInt64? = nil) {
-        lastAnswer = answeredAt.map(LastAnswer.init)
-        self.surplus = surplus
-        shared = executed.subtracting(surplus)
+    ///   - respondedAt: see ``RegisteredServer/answeredAt``.
+    init(_ errant: GTIDSet, executed: GTIDSet, answeredAt respondedAt: UInt64? = nil) {  // RENAME answeredAt:=respondedAt:
+        lastResponse = respondedAt.map(LastAnswer.init)
+        self.errant = errant
+        shared = executed.subtracting(errant)
     }
 
-    mutating func beginFile() { (fileNumber, current, fileHasShared, order) = (fileNumber + 1, nil, false, CommitOrder()) }
+    mutating func beginFile() {
+        fileNumber += 1
+        current = nil
+        fileHasShared = false
+        order = CommitOrder()
+    }
 
-    /// Takes in the next event of a dump of the transactions in question. It may also have others, which the server has committed meanwhile.
+    /// Adds the next event of a dump of the errant transactions. The dump may also have others, which the server has committed meanwhile.
     ///
     /// - Parameter event: the whole event, or its first ``StatementHead/eventBytes``.
-    mutating func take(_ event: RawSpan) throws(CodecError) {
+    mutating func take(_ event: RawSpan) throws(CodecError) {  // RENAME take=add
         let header = try EventHeader(decoding: event)
         switch header.type {
         case .formatDescription: checksum = try FormatDescriptionEvent(decoding: event).checksum ?? .none
         case .previousGTIDs: fileHasShared = try !shared.isSubset(of: PreviousGTIDsEvent(decoding: event, checksum: checksum).gtidSet())
         case .gtid, .gtidTagged:
             let transaction = try GTIDEvent(decoding: event, checksum: checksum)
-            isCurrentLate = lastAnswer?.covers(transaction) == false
-            current = transaction.gtid.flatMap { surplus.contains($0) ? $0 : nil }
+            isCurrentLate = lastResponse?.covers(transaction) == false
+            current = transaction.gtid.flatMap { errant.contains($0) ? $0 : nil }
             if let current { seen.insert(current) }
         case .stop: if firstFile == fileNumber { object("it was shut down while commits waited for an ACK") }
         case .rotate: if firstFile == fileNumber { object("their commits completed on this server") }
@@ -71,14 +80,14 @@ struct SurplusExamination {
             if let statement { order.take(statement, of: current) }
             if order.reported != nil { object("a client committed again after one of them, so its earlier commit had been confirmed") }
             if statement == nil { object("the session of a compressed transaction cannot be identified") }
-            if header.type == .transactionPayload || statement?.isHarmless != true { noteChange() }
-        default: noteChange()
+            if header.type == .transactionPayload || statement?.isHarmless != true { recordChange() }
+        default: recordChange()
         }
     }
 
     private mutating func object(_ reason: String) { objection = objection ?? reason }
 
-    private mutating func noteChange() {
+    private mutating func recordChange() {
         guard let current, !changes.contains(current) else { return }
         changes.insert(current)
         hasLateChange = hasLateChange || isCurrentLate
@@ -88,17 +97,18 @@ struct SurplusExamination {
         }
     }
 
-    /// Why a person has to decide about the transactions; nil if no client can miss them.
+    /// Why an operator has to decide about the transactions; nil if no client can miss them.
     ///
     /// - Parameter unprovedReason: why a crash proves nothing; nil if the server's commits waited for the cluster when it was last seen.
     func reasonToKeep(unprovedReason: String?) -> String? {
-        let unseen = surplus.subtracting(seen)
+        let unseen = errant.subtracting(seen)
         guard unseen.isEmpty else {
             return "its binary log no longer has transactions that only it has (errant transactions): \(unseen.brief). "
                 + Remedy(needsCopy: true).hint(at: nil)
         }
         guard let firstFile else { return nil }
         let late = hasLateChange ? LastAnswer.objection : nil
+        // If the changes are in the newest file, the server has not restarted since, so no crash has interrupted their commits.
         let reason = unprovedReason ?? objection ?? (firstFile == fileNumber ? "their commits completed on this server" : late)
         return reason.map {
             "it has transactions that may have been reported to clients, and that no other server has (\($0)): \(changes.brief)"
@@ -107,15 +117,15 @@ struct SurplusExamination {
 }
 
 extension SurplusExamination {
-    /// Reads the transactions from the server. It changes nothing there.
+    /// Reads the transactions from the server, and examines them. This changes nothing there.
     ///
-    /// - Throws: ``ServerTaskError`` that needs a person if a client can miss them.
-    static func run(_ surplus: GTIDSet, unprovedReason: String?, at target: ServerTarget) throws(ServerTaskError) {
+    /// - Throws: ``ServerTaskError`` that needs an operator if a client can miss them.
+    static func run(_ errant: GTIDSet, unprovedReason: String?, at target: ServerTarget) throws(ServerTaskError) {
         var examination = SurplusExamination(
-            surplus, executed: try ServerSession(at: target).gtidSet("gtid_executed"), answeredAt: target.answeredAt)
+            errant, executed: try ServerSession(at: target).gtidSet("gtid_executed"), answeredAt: target.answeredAt)
         do {
             let binlog = try ServerBinlog(
-                at: target.url, password: target.password, wanted: .init(included: surplus), follows: false, stopper: target.tools.stopper)
+                at: target.url, password: target.password, wanted: .init(included: errant), follows: false, stopper: target.tools.stopper)
             while try binlog.nextFile() != nil {
                 examination.beginFile()
                 _ = try binlog.read(Int(BinlogDumpGTIDCommand.firstEventPosition))
@@ -124,10 +134,10 @@ extension SurplusExamination {
         } catch let error as ClientError where error.code != .server(.fatalErrorReadingBinlog) {
             throw ServerTaskError(reason: "its binlog cannot be read: \(error.reason)")
         } catch {
-            // Later attempts would usually fail at the same event.
+            // Later attempts would usually fail at the same event, so the server is held.
             let reason = (error as? ClientError)?.reason ?? "\(error)"
             throw ServerTaskError(
-                reason: "its binlog cannot be read: \(reason). Its errant transactions \(surplus.brief) may have been confirmed to "
+                reason: "its binlog cannot be read: \(reason). Its errant transactions \(errant.brief) may have been confirmed to "
                     + "clients, and a re-clone deletes them. \(Remedy(needsCopy: true).hint(at: nil))", needsPerson: true)
         }
         if let reason = examination.reasonToKeep(unprovedReason: unprovedReason) {

@@ -1,21 +1,23 @@
 import Common
 import MySQLWire
 
-/// The sets of transactions whose undoing was begun at a server. They are stored there, beside the progress of `flashback`.
+/// The sets of errant transactions whose rollback has started on a former primary. They are stored in a table on that server, beside the
+/// progress of `flashback`, so that any leader can continue an interrupted ``ErrantRollback``.
 ///
-/// `flashback` can continue a run only if it gets the same set again. With a larger one, it would undo some transactions twice.
-struct UndoProgress {
+/// `flashback` can continue a run only if it gets the same set again. With a larger set, it would roll back some transactions twice. So
+/// errant transactions that appear later become a part of their own.
+struct RollbackProgress {
     static let database = "kingbus_flashback_local"
     /// The privileges that the node and `flashback` need in that database.
     static let privileges = ["SELECT", "INSERT", "UPDATE", "CREATE", "DROP"]
     private static let table = "\(database).surplus"
 
-    /// One set.
+    /// The transactions of one `flashback` run.
     struct Part: Hashable {
-        /// Counts from 1, in the order in which the parts are undone.
+        /// Counts from 1, in the order in which the parts are rolled back.
         var number: Int
         var gtids: GTIDSet
-        var isUndone = false
+        var isRolledBack = false
     }
 
     let session: ServerSession
@@ -29,12 +31,12 @@ struct UndoProgress {
             guard let number = rows.text(row: row, column: 0).flatMap({ Int($0) }),
                 let gtids = try? GTIDSet(parsing: rows.text(row: row, column: 1) ?? "")
             else { throw ServerTaskError(reason: "its table \(Self.table) cannot be read") }
-            return Part(number: number, gtids: gtids, isUndone: rows.text(row: row, column: 2) == "1")
+            return Part(number: number, gtids: gtids, isRolledBack: rows.text(row: row, column: 2) == "1")
         }
     }
 
-    /// Brings all earlier commits to the disk, whatever `innodb_flush_log_at_trx_commit` is. InnoDB does that for each new table, and FLUSH would
-    /// need another privilege. The session must have ``ExclusiveWrites``.
+    /// Flushes all earlier commits to disk, whatever `innodb_flush_log_at_trx_commit` is. InnoDB does that for each new table, and FLUSH
+    /// would need another privilege. The session must have ``ExclusiveWrites``.
     func flush() throws(ServerTaskError) {
         try session.run("CREATE TABLE IF NOT EXISTS \(Self.database).flushed (id INT PRIMARY KEY) ENGINE = InnoDB")
         try session.run("DROP TABLE \(Self.database).flushed")
@@ -47,21 +49,21 @@ struct UndoProgress {
             "CREATE TABLE IF NOT EXISTS \(Self.table) (number INT PRIMARY KEY, gtids LONGTEXT CHARACTER SET ascii NOT NULL, "
                 + "is_undone BOOL NOT NULL) ENGINE = InnoDB")
         try session.run(
-            "INSERT INTO \(Self.table) VALUES (\(part.number), '\(part.gtids)', \(part.isUndone)) "
-                + "ON DUPLICATE KEY UPDATE is_undone = \(part.isUndone)")
+            "INSERT INTO \(Self.table) VALUES (\(part.number), '\(part.gtids)', \(part.isRolledBack)) "
+                + "ON DUPLICATE KEY UPDATE is_undone = \(part.isRolledBack)")
     }
 }
 
 extension ServerSession {
-    /// Removes the progress of the undoing. It is needed until the log says that everything is undone.
-    func removeUndoProgress() throws(ServerTaskError) {
+    /// Drops the database with the ``RollbackProgress``. Call this only after the cluster log has recorded that the rollback is complete.
+    func removeUndoProgress() throws(ServerTaskError) {  // RENAME removeUndoProgress=removeRollbackProgress
         let writes = ExclusiveWrites(session: self)
         // With skip_show_database, SHOW DATABASES needs a privilege.
-        if try !run("SELECT 1 FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = '\(UndoProgress.database)'").rows.isEmpty {
+        if try !run("SELECT 1 FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = '\(RollbackProgress.database)'").rows.isEmpty {
             try writes.begin()
-            try run("DROP DATABASE IF EXISTS \(UndoProgress.database)")
+            try run("DROP DATABASE IF EXISTS \(RollbackProgress.database)")
         }
-        // An earlier node may have died before it did this.
+        // This is needed even without the database: an earlier leader may have failed before it restored the variables.
         try writes.end()
     }
 }

@@ -1,0 +1,31 @@
+import Common
+import LogFormat
+import NIOCore
+import NodeConsensus
+
+/// Consensus runs on an event loop, while failover works on threads that may block. These functions let such a thread wait for consensus.
+extension Consensus {
+    private static let blockingTimeoutMilliseconds: UInt64 = 10_000
+
+    /// Runs `start` on the event loop, and blocks until the completion that `start` gets is called.
+    ///
+    /// - Returns: nil after a timeout of ten seconds.
+    func waitForResult<Value: Sendable>(of start: @escaping @Sendable (@escaping @Sendable (Value) -> Void) -> Void) -> Value? {
+        loop.preconditionNotInEventLoop()
+        let waiter = Waiter<Value>()
+        loop.execute { start { waiter.answer($0) } }
+        return waiter.wait(until: .inMilliseconds(Self.blockingTimeoutMilliseconds))
+    }
+
+    /// Whether a quorum still follows this node. A node that was suspended for a while may not know yet that another node leads. Without
+    /// this check, it could change a server against the new leader's decisions.
+    func isConfirmedLeader(in term: UInt64) -> Bool {
+        waitForResult { [self] completion in confirmLeadership(term: term, completion: completion) } ?? false
+    }
+
+    /// The value of ``ServerTarget/isCurrent`` for a task that was decided in a term and an epoch. The check fails once another node leads,
+    /// or another primary change has started.
+    func validityCheck(term: UInt64, epoch: UInt64?) -> @Sendable () -> Bool {
+        { [self] in isConfirmedLeader(in: term) && committed.snapshot.state.settings.failover.primary?.epoch == epoch }
+    }
+}

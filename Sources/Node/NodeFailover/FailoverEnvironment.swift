@@ -1,0 +1,120 @@
+import Common
+import LogFormat
+import MySQLClient
+import MySQLWire
+import NIOCore
+import NodeBase
+import NodeConsensus
+import NodeUpstream
+import Synchronization
+
+/// What failover reads from the rest of the node: the cluster log, the leader's binlog dump, the responses of the MySQL servers, and the
+/// reports of the other members. It combines them into the input of a decision, and into the logins that a task on a server needs. Any
+/// thread may call it.
+final class FailoverEnvironment: Sendable {
+    let consensus: Consensus
+    let upstream: Upstream
+    let monitor: ServerMonitor
+    /// The address at which replicas connect to this node.
+    let address: HostPort?
+    private let sealer: Sealer
+    private let tools: ServerTools
+    /// See ``NodeLogin/authority``.
+    private let caFile: String?
+    private let witnessSource = Mutex<(@Sendable () -> any PrimaryWitnesses)?>(nil)
+    private let requested = Mutex(RequestedChanges())
+
+    init(
+        consensus: Consensus, upstream: Upstream, monitor: ServerMonitor, sealer: Sealer, tools: ServerTools, address: HostPort?,
+        caFile: String?
+    ) {
+        self.consensus = consensus
+        self.upstream = upstream
+        self.monitor = monitor
+        self.sealer = sealer
+        self.tools = tools
+        self.address = address
+        self.caFile = caFile
+    }
+
+    func setWitnesses(_ source: @escaping @Sendable () -> any PrimaryWitnesses) { witnessSource.withLock { $0 = source } }
+
+    /// What the members report now; nil while the node starts.
+    private var witnesses: (any PrimaryWitnesses)? { witnessSource.withLock { $0 }?() }
+
+    /// The name of the current primary; nil during a failover, or if no server is registered.
+    var primaryName: String? { consensus.committed.snapshot.state.settings.failover.openPrimary?.name }
+
+    /// The name of the current primary if this node cannot reach it; otherwise nil.
+    var unreachablePrimary: String? { primaryName.flatMap { monitor.silent.contains($0) ? $0 : nil } }
+
+    /// All that this node sees now.
+    func observe() -> FailoverObservation {
+        // Read the responses before the log. Otherwise a transaction that arrives in between would look errant.
+        let responses = monitor.answers
+        let snapshot = consensus.committed.snapshot
+        let state = snapshot.state
+        let status = upstream.status
+        let changedByOperator = requested.withLock { $0.servers(in: responses) }
+        let dump = FailoverObservation.Dump(
+            isPulling: status.state == .running && status.fullDisks.isEmpty, isCut: status.isCut,
+            quietSeconds: Double((.now() - status.lastArrival).nanoseconds) / 1e9)
+        let primary = state.settings.failover.primary?.server
+        return FailoverObservation(
+            settings: state.settings, log: state.executed, required: state.requiredOfServers, purged: snapshot.purged, answers: responses,
+            lastAnswers: monitor.lastAnswers, formerReaders: monitor.formerReaders.mapValues { $0.besides(state) },
+            refusingLogins: Set(monitor.loginFailures.keys), requested: changedByOperator, witnesses: primary == nil ? nil : witnesses,
+            dump: dump, isPortClosed: primary.map(monitor.isPortClosed) ?? false, bypasses: [], address: address, now: UnixTime.now.seconds)
+    }
+
+    // MARK: - Logins
+
+    /// How this node logs in to a server; nil if the server's password cannot be decrypted. The status of the secret reports that failure.
+    func target(_ server: RegisteredServer) -> ServerTarget? {
+        guard let url = try? MySQLURL(parsing: server.url) else { return nil }
+        var target = ServerTarget(name: server.name, url: url, password: SecretBytes([]), tools: tools, serverUUID: server.serverUUID)
+        guard !server.sealedPassword.isEmpty else { return target }
+        guard let password = try? sealer.open(server.sealedPassword, label: Sealer.serverPasswordLabel) else { return nil }
+        target.password = SecretBytes(password)
+        return target
+    }
+
+    /// How a replica logs in to the nodes; nil if the cluster has no login for its servers yet, or knows no node that serves replicas.
+    func nodeLogin() -> NodeLogin? {
+        let settings = consensus.committed.snapshot.state.settings
+        guard let password = sealer.serverLogin(settings), let sources = witnesses?.sources, !sources.serving.isEmpty else { return nil }
+        // The list is rotated by the number of servers, so that each newly added replica connects to another node first.
+        let first = settings.failover.servers.count % sources.serving.count
+        let nodes = sources.serving[first...] + sources.serving[..<first] + sources.lost.sorted { "\($0)" < "\($1)" }
+        let channels = monitor.lastAnswers.sorted { $0.key < $1.key }.compactMap(\.value.facts.channel)
+        let strongestTLS = channels.map(\.tls.withoutNodeAuthority).filter(\.isOn).max { $0.link.isWeaker(than: $1.link) }
+        return NodeLogin(
+            nodes: nodes.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }, password: SecretBytes(password.utf8),
+            staleSource: settings.formerSettings.last(where: \.wasPrimary)?.channel?.source, wanted: wantedChannel,
+            usualTLS: strongestTLS, authority: caFile)
+    }
+
+    /// See ``Failover/wantedChannel``.
+    var wantedChannel: WantedChannel {
+        var wanted = WantedChannel()
+        wanted.nodes = witnesses?.sources.all ?? []
+        wanted.tls = consensus.committed.snapshot.state.settings.tls.ofReplicas
+        return wanted
+    }
+
+    // MARK: - Changes that an operator has requested
+
+    /// Records that an operator's request starts to change a server. The request's session holds the ``TaskLock``, and the leader would
+    /// otherwise kill that session as a leftover of an earlier task.
+    func beginRequest(at name: String) {
+        requested.withLock { $0.begin(at: name) }
+        monitor.ask(name)
+    }
+
+    func endRequest(at name: String) {
+        requested.withLock { $0.end(at: name, .now()) }
+        monitor.ask(name)
+    }
+
+    func isRequestRunning(at name: String) -> Bool { requested.withLock { $0.isRunning(at: name) } }
+}

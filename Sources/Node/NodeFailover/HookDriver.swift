@@ -1,0 +1,63 @@
+import Common
+import LogFormat
+import Logging
+import NIOCore
+import NodeBase
+import NodeConsensus
+
+/// Runs the operator's `--failover-hook` on the leader. ``HookSchedule`` decides which calls are due, and ``HookRunner`` runs the program.
+/// This type passes the calls and their results between the two, and commits the results to the cluster log.
+///
+/// It belongs to the thread of the ``DecisionLoop``.
+struct HookDriver {
+    /// Each view of the leader gets from here whether the primary change must wait for the hook.
+    var schedule: HookSchedule
+    /// Nil without `--failover-hook`.
+    private let runner: HookRunner?
+    private let consensus: Consensus
+    private let writer: StepWriter
+    private let reporter: FailoverReporter
+    private let signal: WakeSignal
+
+    init(hook: FailoverHook?, consensus: Consensus, writer: StepWriter, reporter: FailoverReporter, signal: WakeSignal, logger: Logger) {
+        schedule = HookSchedule(for: hook)
+        runner = hook.map { HookRunner($0, logger: logger) }
+        self.consensus = consensus
+        self.writer = writer
+        self.reporter = reporter
+        self.signal = signal
+    }
+
+    /// Whether the program runs for a call that is due.
+    var isRunning: Bool { schedule.wanted.contains { runner?.isRunning($0) == true } }
+
+    /// Kills the running programs, and forgets all calls. The cluster log shows the next leader which calls it must repeat.
+    mutating func reset() {
+        schedule = HookSchedule(for: runner?.hook)
+        runner?.keep(only: [])
+    }
+
+    /// Commits the results of the calls that have ended, kills the calls that are no longer due, and starts the new ones.
+    ///
+    /// - Returns: whether a result has arrived or was committed, so that the leader should decide again at once.
+    mutating func reconcile(in term: UInt64) -> Bool {
+        guard !signal.isStopped else { return false }
+        let ended = runner?.takeEnded() ?? []
+        for (call, failure) in ended { schedule.ended(call, failure: failure, at: .now()) }
+        let now = UnixTime.now.seconds
+        var trial = consensus.committed.snapshot.state.settings
+        if schedule.record(in: &trial, at: now) {
+            // The hook has canceled a switchover. The command that requested it shows the primary's problems, so the reason goes there.
+            if let reason = schedule.cancellation, let name = trial.failover.openPrimary?.name {
+                reporter.updateStatus { $0.ended(at: name, failure: reason, at: .now()) }
+            }
+            return writer.commit(term: term) { [schedule] in schedule.record(in: &$0, at: now) }
+        }
+        guard ended.isEmpty else { return true }
+        guard let runner else { return false }
+        runner.keep(only: schedule.wanted)
+        let new = schedule.wanted.filter { !runner.isRunning($0) }
+        if !new.isEmpty, consensus.isConfirmedLeader(in: term) { for call in new { runner.start(call) { [signal] in signal.wake() } } }
+        return false
+    }
+}

@@ -1,0 +1,46 @@
+import Common
+
+/// Lets other threads wake or stop the ``DecisionLoop``, which sleeps here between two decisions. A wake-up that comes during a decision is
+/// kept, so the loop never sleeps through an event.
+final class WakeSignal: @unchecked Sendable {  // `lock` protects the two flags.
+    /// How often ``wait(while:)`` checks its condition without a wake-up.
+    private static let checkMilliseconds: UInt64 = 250
+
+    private let lock = Monitor()
+    private var isWoken = false
+    private var hasStopped = false
+
+    /// Whether the node is shutting down.
+    var isStopped: Bool { lock.locked { hasStopped } }
+
+    func wake() {
+        lock.locked {
+            isWoken = true
+            lock.changed()
+        }
+    }
+
+    func stop() {
+        lock.locked {
+            hasStopped = true
+            lock.changed()
+        }
+    }
+
+    /// Sleeps until a wake-up, the stop, or the timeout. Only the decision loop calls this.
+    ///
+    /// - Returns: false if the loop must stop.
+    func sleep(atMostMilliseconds timeout: UInt64) -> Bool {
+        lock.locked {
+            let deadline = MonotonicTime.inMilliseconds(timeout)
+            while !isWoken, !hasStopped, lock.wait(until: deadline) {}
+            isWoken = false
+            return !hasStopped
+        }
+    }
+
+    /// Blocks until the condition is false, even after the stop. The condition is checked at each wake-up, and must not use this signal.
+    func wait(while condition: () -> Bool) {
+        lock.locked { while condition() { _ = lock.wait(until: .inMilliseconds(Self.checkMilliseconds)) } }
+    }
+}
