@@ -9,7 +9,7 @@ extension LogSource {
 
     /// Makes retention keep the transactions after a backup while `body` runs.
     ///
-    /// If the cluster refuses that, this warns and goes on: a recovery that may fail is better than none. Releases before 0.7.0 have no holds.
+    /// If the cluster refuses that, this warns and goes on: a recovery that may fail is better than none.
     ///
     /// - Parameter name: no other command that runs may have it. A hold that a killed command has left under it is replaced.
     package func holdingLog<Value>(
@@ -22,7 +22,7 @@ extension LogSource {
                 "failed to suspend purging of the cluster log, so retention may remove transactions that this command needs: \($0)")
         }
         do throws(ToolError) { try await client.request(API.holdLog, request) } catch {
-            if !error.has(.notFound, .membersTooOld, .leaderTooOld) { warn(error) }
+            warn(error)
             return try await body()
         }
         let renewal = Task { [client] in

@@ -38,7 +38,7 @@ package struct PitrJob: PlannedJob {
         let restored = try mysql.read(RestoredServer.init(of:))
         let client = source.client
         let status: StatusAnswer = try await client.call(API.status)
-        let registered = status.hasServers ? try await client.call(API.servers).servers : []
+        let registered = try await client.call(API.servers).servers
         try restored.check(in: status, registered: registered, log: try status.set(status.executedGTIDSet))
         try restored.check(ServerSessions(of: mysql.connection))
         let events = try mysql.read(ScheduledEvents.init(of:))

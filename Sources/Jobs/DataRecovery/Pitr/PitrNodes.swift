@@ -111,7 +111,7 @@ struct PitrNodes {
             release: answer.text(row: 0, column: 4).map { ServerVersion(parsing: $0) }, serverCollation: answer.text(row: 0, column: 5))
     }
 
-    /// A node of an older release without users accepts a bounded login, and ignores the bound. So does a node with a user of that name.
+    /// A node that has a user with the whole name of the bounded login accepts that login, and ignores the bound.
     private func check(_ node: HostPort, for plan: PitrPlan) throws(ToolError) {
         let executed = try log(at: node).executed
         guard plan.goal.isSubset(of: executed), plan.before.map(executed.contains) ?? true else {
@@ -123,9 +123,7 @@ struct PitrNodes {
             throw (error as? ClientError).map(explained) ?? ToolError(.unreachable, "\(node): \(error)")
         }
         guard !sendsMore else {
-            throw ToolError(
-                .failure, "\(node) does not stop the binlog dump at the recovery point", hint: "upgrade that node to release 0.5.0 or newer"
-            )
+            throw ToolError(.failure, "\(node) does not stop the binlog dump at the recovery point")
         }
     }
 
@@ -171,9 +169,8 @@ struct PitrNodes {
         result.hint =
             error.needsCertificate
             ? "the nodes require a client certificate; set ssl-cert and ssl-key under tls in the cluster configuration file"
-            : "specify the cluster's replication user with --replica-user, and its password with --replica-password-file; "
-                + (clusterName.map { "or, \(NodeBundle.passwordHint(cluster: $0))" }
-                    ?? "nodes older than release 0.5.0 refuse all logins of the form USER+before=GTID")
+            : "specify the cluster's replication user with --replica-user, and its password with --replica-password-file"
+                + (clusterName.map { "; or, \(NodeBundle.passwordHint(cluster: $0))" } ?? "")
         return result
     }
 }

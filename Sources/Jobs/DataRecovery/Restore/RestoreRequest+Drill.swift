@@ -14,11 +14,9 @@ package struct DrillSchedule: Sendable {
 
     package init(every: UInt64?, window: UInt64?, maxAge: UInt64?) { (self.every, self.window, self.maxAge) = (every, window, maxAge) }
 
-    /// - Parameter selection: nil if the cluster has only one record.
-    fileprivate func completing(_ report: DrillReport, of selection: TableSelection?) -> DrillReport {
+    fileprivate func completing(_ report: DrillReport, of selection: TableSelection) -> DrillReport {
         var report = report
         report.everySeconds = every.map(AgeAmount.init(seconds:))
-        guard let selection else { return report }
         (report.selection, report.excluded) = (selection.recordName, TableSelection.text(of: selection.excluded))
         (report.windowSeconds, report.maxAgeSeconds) = (window.map(AgeAmount.init(seconds:)), maxAge.map(AgeAmount.init(seconds:)))
         return report
@@ -36,12 +34,9 @@ extension RestoreRequest {
         let client = log.isCluster ? log.client : nil
         guard var path = backup else { return try await forgetDrills(client) }
         let selection = selection(ignoresLetterCase: false)
-        let recorded = try await client?.checkDrillReports() == false ? nil : selection
-        guard recorded != nil || schedule.window == nil && schedule.maxAge == nil else {
-            throw ToolError(.failure, "--window and --max-age require all members to run 0.7.0 or newer", apiCode: .membersTooOld)
-        }
+        _ = try await client?.checkDrillReports()
         let report: @Sendable (String, String) -> DrillReport = { path, reason in
-            schedule.completing(DrillReport(failed: path, reason: reason), of: recorded)
+            schedule.completing(DrillReport(failed: path, reason: reason), of: selection)
         }
         if !dialogue.isDryRun, let client, case let stopped = report(path, "the drill was terminated by a signal") {
             StopCleanup.change { $0.lastWords["drill"] = { _ = try? await client.request(API.recordDrill, stopped) } }
@@ -60,13 +55,10 @@ extension RestoreRequest {
             }
             guard let proved else { return }
             result = proved
-            // With one record for all, only the name says that some tables are proved. The status shows it if there is no time.
-            let isPartial = recorded == nil && selection != TableSelection(names: [])
             let passed = DrillReport(
-                passed: path + (isPartial ? " (only \(selection.text))" : ""), backupGTIDSet: result.backup.gtidSet,
-                backupTime: isPartial ? nil : result.backup.time, restoredGTIDSet: result.restoredGTIDSet, seconds: result.seconds,
-                compared: result.comparedWith != nil)
-            answer = try await client?.call(API.recordDrill, schedule.completing(passed, of: recorded))
+                passed: path, backupGTIDSet: result.backup.gtidSet, backupTime: result.backup.time, restoredGTIDSet: result.restoredGTIDSet,
+                seconds: result.seconds, compared: result.comparedWith != nil)
+            answer = try await client?.call(API.recordDrill, schedule.completing(passed, of: selection))
         } catch {
             guard !dialogue.isDryRun else { throw error }
             let reason = error.message.replacing("nothing was changed: ", with: "")

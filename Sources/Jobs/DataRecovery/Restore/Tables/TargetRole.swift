@@ -77,9 +77,8 @@ struct TargetRole {
 
     private func role() async throws(ToolError) -> Role {
         let status = try await client.call(API.status)
-        if status.hasServers, case let answer = try await client.call(API.servers),
-            let server = answer.servers.first(where: { $0.serverUUID == target.serverUUID })
-        {
+        let answer = try await client.call(API.servers)
+        if let server = answer.servers.first(where: { $0.serverUUID == target.serverUUID }) {
             guard server.name == answer.primary.server else { return .refused("the server \(server.name), not the current primary") }
             return status.hasLeader ? .primary : .unconfirmed
         }
