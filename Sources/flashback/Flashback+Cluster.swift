@@ -56,8 +56,8 @@ extension Flashback {
         }
         var seconds = min(microseconds / 1_000_000, CompactTime.latest)
         if gtids != nil { seconds -= min(seconds, ClusterLog.secondsBefore) }
-        let cut = try await client.locate(.time(seconds * 1_000_000)).decoded()
-        let skipped = (try? GTIDSet(parsing: cut.gtidSetBefore)) ?? GTIDSet()
-        return gtids == nil && cut.previous == nil && !skipped.isEmpty ? nil : (seconds, skipped)
+        let point = try await client.locate(.time(seconds * 1_000_000)).decoded()
+        let skipped = (try? GTIDSet(parsing: point.gtidSetBefore)) ?? GTIDSet()
+        return gtids == nil && point.previous == nil && !skipped.isEmpty ? nil : (seconds, skipped)
     }
 }

@@ -17,7 +17,7 @@ enum StatementExcerpt {
         var tokens = SQLTokenizer(head, version: DefinitionReader.version, mode: mode)
         var shown: [UInt8] = []
         var end = 0
-        var isCut = head.count < statement.count
+        var isTruncated = head.count < statement.count
         /// The last word that shows what the next string is.
         var word = ""
         do throws(SQLError) {
@@ -44,10 +44,10 @@ enum StatementExcerpt {
             }
         } catch {
             // A quote is not closed, so the rest may be secret.
-            isCut = true
+            isTruncated = true
         }
         let line = String(decoding: shown, as: UTF8.self).split(whereSeparator: \.isWhitespace).joined(separator: " ")
-        return (line.count > maxCharacters ? "\(line.prefix(maxCharacters))…" : isCut ? "\(line)…" : line).onOneLine
+        return (line.count > maxCharacters ? "\(line.prefix(maxCharacters))…" : isTruncated ? "\(line)…" : line).onOneLine
     }
 
     /// Whether there is only white space between two tokens, or the beginning or end of `/*! … */`. Other comments may contain anything.

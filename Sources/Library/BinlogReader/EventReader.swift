@@ -23,7 +23,7 @@ package struct EventReader: ~Copyable {
     /// Bytes of the current event that are buffered.
     @usableFromInline var headCount = 0
     /// Whether an error was thrown because the input ends inside an event.
-    package private(set) var isCut = false
+    package private(set) var isCut = false  // RENAME isCut=isTruncated
     @usableFromInline let entries: EntryCheck
     /// The log's state after the last entry of a segment that was checked.
     package var logState: LogState? { entries.verifier.state }

@@ -147,13 +147,13 @@ final class EventStream {
     private func nextHeader(of source: Source) throws(RowChangeError) -> EventHeader? {
         let size = source.size ?? .max
         guard position.offset < size else { return nil }
-        guard size - position.offset >= EventHeader.byteCount else { throw cut(source) }
+        guard size - position.offset >= EventHeader.byteCount else { throw truncation(source) }
         let header = try read(source) { () throws(ToolError) -> EventHeader? in
             try source.reader.move(to: position.offset)
             return try source.reader.next()
         }
         guard header != nil || source.size == nil else { throw shortened }
-        guard size - position.offset >= header?.eventLength ?? 0 else { throw cut(source) }
+        guard size - position.offset >= header?.eventLength ?? 0 else { throw truncation(source) }
         return header
     }
 
@@ -252,12 +252,12 @@ final class EventStream {
         do throws(ToolError) { return try body() } catch {
             guard source.reader.isCut else { throw RowChangeError(error, path: path, offset: position.offset) }
             let end = position.offset + UInt64(source.reader.header?.eventLength ?? 0)
-            throw end <= source.size ?? 0 ? shortened : cut(source)
+            throw end <= source.size ?? 0 ? shortened : truncation(source)
         }
     }
 
     /// Moves to the end of a file that ends inside the current event.
-    private func cut(_ source: Source) -> RowChangeError {
+    private func truncation(_ source: Source) -> RowChangeError {
         nextPosition.offset = source.size ?? .max
         return error(.incomplete, "the file ends in the middle of an event")
     }

@@ -66,7 +66,7 @@ package struct PeerAdmission: Hashable, Sendable {
         return PeerError(
             .clusterExists,
             "\(hello.name) is already a member of this cluster, but its data directory is now empty: "
-                + Self.wayBack(name: hello.name, address: address))
+                + Self.rejoinAdvice(name: hello.name, address: address))
     }
 
     private func olderCopy(_ hello: PeerHello, _ memory: PeerMemory) -> PeerError {
@@ -87,7 +87,7 @@ package struct PeerAdmission: Hashable, Sendable {
             + "kingbus-ctl members add \(name) \(address) while the node is running"
     }
 
-    private static func wayBack(name: String, address: String) -> String {
+    private static func rejoinAdvice(name: String, address: String) -> String {
         "the node has lost its Raft vote and its log. To rejoin the node: run kingbus-ctl members remove \(name), "
             + "then kingbus-ctl members add \(name) \(address) while the node is running"
     }
@@ -124,7 +124,7 @@ package struct PeerAdmission: Hashable, Sendable {
             message += ", which is empty"
             if hello.expected == nil || hello.expected?.name == local.name {
                 let address = local.peer.isEmpty ? "<peer address>" : local.peer
-                message += ": " + Self.wayBack(name: local.name, address: address)
+                message += ": " + Self.rejoinAdvice(name: local.name, address: address)
             }
         }
         return PeerError(.otherMember, message)

@@ -190,14 +190,14 @@ package struct BypassPlan: Sendable {
         // A former primary or a held replica has transactions of its own, which the cluster has given up already.
         guard !known.closedUUIDs.contains(facts.serverUUID) else { return }
         guard facts.isReplicating || !primaryFacts.isReadOnly || isForced else { throw .changed(name) }
-        let surplus = missing(facts.executed, at: current)
-        guard !surplus.isEmpty else { return }
+        let errant = missing(facts.executed, at: current)
+        guard !errant.isEmpty else { return }
         // A FLUSH gives a replica GTIDs of its own. So does a time as the primary, which only a person or an earlier bypass can rule out.
         let isReplica = facts.isReplicating || facts.bypass != nil && facts.bypass?.record == current.bypass?.record
-        let isOwn = isReplica && surplus == surplus.committed(at: facts.serverUUID)
+        let isOwn = isReplica && errant == errant.committed(at: facts.serverUUID)
         guard !isOwn || !isForced else { return }
         throw BypassRefusal(
-            .unsafe, "\(name) has transactions that \(primary) does not have: \(surplus)",
+            .unsafe, "\(name) has transactions that \(primary) does not have: \(errant)",
             hint: isOwn
                 ? "A FLUSH on a replica creates such errant GTIDs. If \(name) has not been the primary after \(primary), add --force."
                 : "If \(name) is held (excluded from failover), specify only the URLs of the other servers, and add --force.")

@@ -99,7 +99,7 @@ extension ByteSink {
     /// rest.
     ///
     /// - Parameter isCut: whether there is more text, which is not passed.
-    mutating func append(excerpt text: RawSpan, limit: Int = 80, isCut: Bool = false) {
+    mutating func append(excerpt text: RawSpan, limit: Int = 80, isCut isTruncated: Bool = false) {  // RENAME isCut:=isTruncated:
         var written = 0
         var index = 0
         var space = false
@@ -119,7 +119,7 @@ extension ByteSink {
             index += append(characterOf: text, at: index)
             written += 1
         }
-        if isCut { append("…") }
+        if isTruncated { append("…") }
     }
 
     /// A whole text on one line: line ends and tabs are written as `\n`, `\r` and `\t`, and other white space is not changed.

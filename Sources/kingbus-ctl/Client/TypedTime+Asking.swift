@@ -5,11 +5,11 @@ import Common
 import Terminal
 
 extension TypedTime {
-    /// The time of a cut in the log. Without a zone, it is in UTC.
+    /// The time of a recovery point in the log. Without a zone, it is in UTC.
     ///
     /// - Parameter timeZone: the value of `--time-zone`; nil if it was not given.
     /// - Throws: if the time or the zone is not understood, or if the zone is a short name that misleads, such as BST.
-    init(cut text: String, option: String, timeZone: String?) throws(ValidationError) {
+    init(cut text: String, option: String, timeZone: String?) throws(ValidationError) {  // RENAME cut:=recoveryPoint:
         if let refusal = Self.refusal(ofTimeZone: timeZone) { throw ValidationError(refusal) }
         do { try self.init(text, option: option, timeZone: timeZone) } catch { throw ValidationError("\(error)") }
     }

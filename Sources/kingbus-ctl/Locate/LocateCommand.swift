@@ -97,28 +97,28 @@ struct LocateCommand: LogCommand {
         time?.report(connection)
         let answer = try await log.client.locate(target, after: after, listing: listing)
         if !answer.hasLeader { warn("\(answer.endpoint) has no leader, so its log may be missing the newest transactions") }
-        let cut = try answer.decoded()
-        if time != nil, cut.transaction != nil, cut.previous == nil, !cut.purgedGTIDSet.isEmpty {
+        let point = try answer.decoded()
+        if time != nil, point.transaction != nil, point.previous == nil, !point.purgedGTIDSet.isEmpty {
             warn("this is the oldest retained transaction; purged transactions may also have been committed at this time or later")
         }
         guard let table else {
-            try log.checkIsNotAtHole(cut)
-            try print(answer) { Self.text(cut, isAtTime: time != nil) }
+            try log.checkIsNotAtHole(point)
+            try print(answer) { Self.text(point, isAtTime: time != nil) }
             return .success
         }
-        let search = await TableSearch(after: cut, isWhole: all) { gtid async throws(ToolError) in
+        let search = await TableSearch(after: point, isWhole: all) { gtid async throws(ToolError) in
             try await log.client.locate(.gtid(gtid), listing: listing).decoded()
         }
         // What was found before an error helps, too.
         try print(result: search.answer) { search.text(of: table) }
         if let failure = search.failure { throw failure }
-        try log.checkIsNotAtHole(cut)
+        try log.checkIsNotAtHole(point)
         return search.isUndecided ? .undecided : .success
     }
 
-    static func text(_ cut: LocateAnswer, isAtTime: Bool) -> String {
-        let before = cut.earlier ?? [cut.previous].compactMap(\.self)
-        let after = cut.later ?? [cut.transaction].compactMap(\.self)
+    static func text(_ point: LocateAnswer, isAtTime: Bool) -> String {
+        let before = point.earlier ?? [point.previous].compactMap(\.self)
+        let after = point.later ?? [point.transaction].compactMap(\.self)
         var table = Table([""] + LocatedTransaction.headings)
         for transaction in before { table.add(["before"] + transaction.cells) }
         for transaction in after { table.add(["after"] + transaction.cells) }
@@ -126,6 +126,6 @@ struct LocateCommand: LogCommand {
         if after.isEmpty, isAtTime {
             text += "No transaction was committed at this time or later, so the recovery point is the end of the log.\n"
         }
-        return text + "GTIDs before the recovery point: \(cut.gtidSetBefore.isEmpty ? "none" : Wording.briefSet(cut.gtidSetBefore))\n"
+        return text + "GTIDs before the recovery point: \(point.gtidSetBefore.isEmpty ? "none" : Wording.briefSet(point.gtidSetBefore))\n"
     }
 }

@@ -99,14 +99,14 @@ struct PitrCommand: LogCommand {
     var reader: HostPort? { (try? MySQLURL(parsing: server.url)).map { HostPort(host: $0.host, port: $0.port) } }
 
     func validate() throws {
-        let cuts = [until != nil, before != nil, toEnd].count { $0 }
+        let pointCount = [until != nil, before != nil, toEnd].count { $0 }
         guard !abort else {
-            guard cuts == 0, skip.isEmpty, database.isEmpty, acceptErrant.isEmpty, source.from == nil else {
+            guard pointCount == 0, skip.isEmpty, database.isEmpty, acceptErrant.isEmpty, source.from == nil else {
                 throw ValidationError("--abort takes only the server; omit the recovery options")
             }
             return
         }
-        guard cuts == 1 else { throw ValidationError("specify exactly one of --until, --before and --to-end") }
+        guard pointCount == 1 else { throw ValidationError("specify exactly one of --until, --before and --to-end") }
         _ = try time()
         guard (1...1024).contains(workers) else { throw ValidationError("--workers must be from 1 to 1024") }
         guard !database.contains("") else { throw ValidationError("--database needs a name") }

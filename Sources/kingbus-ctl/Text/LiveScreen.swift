@@ -131,7 +131,7 @@ enum LiveScreen {
     }
 
     /// The beginning of a line that fits. Colours take no room.
-    static func cut(_ line: String, to columns: Int) -> String {
+    static func cut(_ line: String, to columns: Int) -> String {  // RENAME cut=truncated
         var result = ""
         var count = 0
         var isColour = false

@@ -174,11 +174,11 @@ struct TopText {
         var excess = sections.reduce(sections.count - 1) { $0 + $1.count } - rows
         for position in sections.indices.reversed() where excess > 0 {
             // The heading and the first row stay, and a line says how many are missing.
-            let surplus = min(excess + 1, sections[position].count - 2)
-            guard surplus > 1 else { continue }
-            sections[position].removeLast(surplus)
-            sections[position].append("… \(surplus) more lines")
-            excess -= surplus - 1
+            let hiddenCount = min(excess + 1, sections[position].count - 2)
+            guard hiddenCount > 1 else { continue }
+            sections[position].removeLast(hiddenCount)
+            sections[position].append("… \(hiddenCount) more lines")
+            excess -= hiddenCount - 1
         }
         return Array(sections.joined(separator: [""]).prefix(max(rows, 0)))
     }

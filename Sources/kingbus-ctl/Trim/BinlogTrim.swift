@@ -50,7 +50,7 @@ struct BinlogTrim {
         guard let earlier = binlog.head.earlier else {
             return Result(reason: "\(binlog.path) does not list the GTIDs of earlier files", needsAttention: true)
         }
-        let surplus: GTIDSet
+        let errant: GTIDSet
         let answer: TrimAnswer
         do throws(ToolError) {
             guard
@@ -62,16 +62,16 @@ struct BinlogTrim {
             }
             let content = BinlogContent(gtidSet: "\(binlog.transactions)", earlierGTIDSet: "\(earlier)")
             answer = try await claim(server.name, content)
-            surplus = try Self.set(answer)
+            errant = try Self.set(answer)
         } catch {
             // A refusal is normal: most servers that start were not the primary.
             return Result(reason: "\(error)", needsAttention: error.code != .failure)
         }
-        guard !surplus.isEmpty else { return Result(reason: "the cluster has all of the server's transactions") }
-        if let reason = try binlog.reasonToKeep(surplus, answeredAt: answer.answeredAt) {
+        guard !errant.isEmpty else { return Result(reason: "the cluster has all of the server's transactions") }
+        if let reason = try binlog.reasonToKeep(errant, answeredAt: answer.answeredAt) {
             return Result(reason: reason, needsAttention: true)
         }
-        return Result(gtidSet: "\(surplus)", keptIn: try binlog.cut(surplus, keepingIn: stopped.directory))
+        return Result(gtidSet: "\(errant)", keptIn: try binlog.cut(errant, keepingIn: stopped.directory))
     }
 
     /// The servers, as soon as a node answers and no automatic failover away from this server is due.

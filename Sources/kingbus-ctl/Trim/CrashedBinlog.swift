@@ -23,8 +23,8 @@ struct CrashedBinlog {
     /// Why a client may have been told about one of these transactions; nil if the file shows no reason.
     ///
     /// - Parameter answeredAt: the time of the server's last answer, in seconds since 1970 by its own clock.
-    func reasonToKeep(_ surplus: GTIDSet, answeredAt: UInt64?) throws(ToolError) -> String? {
-        var scan = try BinlogScan(path, watching: surplus, after: answeredAt.map(LastAnswer.init))
+    func reasonToKeep(_ errant: GTIDSet, answeredAt: UInt64?) throws(ToolError) -> String? {
+        var scan = try BinlogScan(path, watching: errant, after: answeredAt.map(LastAnswer.init))
         while try scan.next() != nil {}
         if let gtid = scan.order.reported {
             return "\(gtid) must have been confirmed to its client, because that client committed again afterwards"
@@ -37,11 +37,11 @@ struct CrashedBinlog {
     /// If this is interrupted, the file still has either all of these transactions or none.
     ///
     /// - Parameters:
-    ///   - surplus: must be the last ones in the file.
+    ///   - errant: must be the last ones in the file.
     ///   - folder: gets the other file.
     /// - Returns: the path of that file.
-    func cut(_ surplus: GTIDSet, keepingIn folder: String) throws(ToolError) -> String {
-        let first = try beginning(of: surplus)
+    func cut(_ errant: GTIDSet, keepingIn folder: String) throws(ToolError) -> String {  // RENAME cut=trim
+        let first = try beginning(of: errant)
         // A GTID is never used twice, so this cannot replace what an earlier cut has kept.
         let copy = "\(folder)/kingbus-cut-\(first.gtid.description.replacing(":", with: "-")).binlog"
         try keep(from: first.offset, in: copy)
@@ -51,11 +51,11 @@ struct CrashedBinlog {
         return copy
     }
 
-    private func beginning(of surplus: GTIDSet) throws(ToolError) -> (gtid: GTID, offset: UInt64) {
+    private func beginning(of errant: GTIDSet) throws(ToolError) -> (gtid: GTID, offset: UInt64) {
         var scan = try BinlogScan(path)
         var first: (gtid: GTID, offset: UInt64)?
         while let found = try scan.next() {
-            if surplus.contains(found.gtid) {
+            if errant.contains(found.gtid) {
                 first = first ?? found
             } else if let first {
                 throw ToolError(
@@ -63,7 +63,7 @@ struct CrashedBinlog {
                     "the cluster has the transaction \(found.gtid), but not \(first.gtid) before it")
             }
         }
-        guard let first else { throw ToolError(.failure, file: path, "the file does not contain the transactions \(surplus)") }
+        guard let first else { throw ToolError(.failure, file: path, "the file does not contain the transactions \(errant)") }
         return first
     }
 

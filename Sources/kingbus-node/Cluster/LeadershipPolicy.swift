@@ -61,7 +61,7 @@ final class LeadershipPolicy: Sendable {
 
     /// Transfers leadership if this node cannot pull from a semi-synchronous primary, because of the network or a full disk, and another one can. The
     /// same holds if only another node reaches a server that could become the next primary.
-    func leaveIfCutOff() {
+    func leaveIfCutOff() {  // RENAME leaveIfCutOff=leaveIfIsolated
         let (isLeader, status) = (consensus.currentRole.isLeader, upstream.status)
         let (silentPrimary, missed) = (failover.silentPrimary, failover.missedCandidates)
         let executed = consensus.committed.snapshot.state.executed

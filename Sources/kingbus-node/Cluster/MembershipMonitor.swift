@@ -87,7 +87,7 @@ final class MembershipMonitor: Sendable {
     /// Disconnects replicas that have everything if there has been no leader for some time. This node may be cut off from a majority that has
     /// new transactions. The replicas reconnect at once, and are refused until they try the next of their sources. A removed node does not wait
     /// for a leader.
-    func disconnectReplicasIfCutOff() {
+    func disconnectReplicasIfCutOff() {  // RENAME disconnectReplicasIfCutOff=disconnectReplicasIfIsolated
         let now = NIODeadline.now()
         let (hasLeader, isRemoved) = (consensus.hasLeader, isRemoved)
         let silence = leaderSeen.withLock { seen in
@@ -95,9 +95,9 @@ final class MembershipMonitor: Sendable {
             return now - seen
         }
         let maxSilence = max(Self.leaderlessTimeout, electionTimeout * 3)
-        let isCutOff = silence >= maxSilence || isRemoved
-        mysql.setCutOff(isCutOff)
-        if isCutOff { mysql.registry.closeWaitingDumps(after: isRemoved ? .zero : maxSilence) }
+        let isIsolated = silence >= maxSilence || isRemoved
+        mysql.setCutOff(isIsolated)
+        if isIsolated { mysql.registry.closeWaitingDumps(after: isRemoved ? .zero : maxSilence) }
     }
 
     /// Stores the new addresses of members that have moved. Otherwise, no node would know them after a restart of all nodes.

@@ -48,11 +48,11 @@ package struct CloneJob: PlannedJob {
                 hint: "wait until it has restarted, and run the command again")
         default:
             let donor = try await checkedDonor(for: found)
-            let surplus = found.surplus(try await client.call(API.status))
+            let errant = found.surplus(try await client.call(API.status))
             let deleted =
                 found.databases.isEmpty ? "it has no databases" : "DELETE its databases \(found.databases.joined(separator: ", "))"
             changes = ["\(deleted); replace all its data and accounts with a clone of \(donor.name), and restart it"]
-            if !surplus.isEmpty { changes.append("LOSE its errant transactions: \(surplus.brief)") }
+            if !errant.isEmpty { changes.append("LOSE its errant transactions: \(errant.brief)") }
             if donor.tls.mode == .verifyIdentity {
                 warnings.append("during the clone, MySQL verifies the certificate of \(donor.name) against the CA, but not its host name")
             }

@@ -80,7 +80,7 @@ struct CloneSubject {
     }
 
     /// The transactions that it has committed itself, and that the cluster does not have.
-    func surplus(_ status: StatusAnswer) -> GTIDSet {
+    func surplus(_ status: StatusAnswer) -> GTIDSet {  // RENAME surplus=errant
         facts.executed.committed(at: facts.serverUUID).subtracting((try? status.set(status.executedGTIDSet)) ?? GTIDSet())
     }
 

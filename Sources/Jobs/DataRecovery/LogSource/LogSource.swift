@@ -27,10 +27,10 @@ package struct LogSource: Sendable {
     ///
     /// - Parameters:
     ///   - held: the transactions that the server has.
-    ///   - cut: where the replay ends.
-    func checkReplay(after held: GTIDSet, to cut: LocateAnswer) throws(ToolError) {
-        try checkIsNotAtHole(cut)
-        let needed = (try? GTIDSet(parsing: cut.gtidSetBefore))?.subtracting(held) ?? GTIDSet()
+    ///   - point: where the replay ends.
+    func checkReplay(after held: GTIDSet, to point: LocateAnswer) throws(ToolError) {
+        try checkIsNotAtHole(point)
+        let needed = (try? GTIDSet(parsing: point.gtidSetBefore))?.subtracting(held) ?? GTIDSet()
         guard let hole = holes.first(where: { $0.gtids?.intersection(needed).isEmpty == false }) else { return }
         throw ToolError(
             .damaged, "the archive has a gap\(hole.withGTIDs) between the backup and the recovery point: \(hole.cause)",
@@ -47,10 +47,10 @@ package struct LogSource: Sendable {
     /// The TLS for connections from this machine to the nodes' MySQL ports.
     func tls(_ status: StatusAnswer) -> LinkTLS { isCluster ? client.tlsOfMySQLPorts(status) : LinkTLS() }
 
-    /// Refuses a cut that only seems to be at the end of the log.
-    package func checkIsNotAtHole(_ cut: LocateAnswer) throws(ToolError) {
-        guard cut.transaction == nil, let lastHole else { return }
-        let last = cut.previous.map { " after \($0.gtid) at \($0.time)" } ?? ""
+    /// Refuses a recovery point that only seems to be at the end of the log.
+    package func checkIsNotAtHole(_ point: LocateAnswer) throws(ToolError) {
+        guard point.transaction == nil, let lastHole else { return }
+        let last = point.previous.map { " after \($0.gtid) at \($0.time)" } ?? ""
         throw ToolError(
             .damaged, "cannot determine the end of the cluster log, because the archive has a gap\(last): \(lastHole)", hint: Self.holeHint)
     }

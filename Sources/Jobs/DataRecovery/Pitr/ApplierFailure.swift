@@ -9,7 +9,7 @@ struct ApplierFailure {
     let number: Int
     let message: String
 
-    /// - Parameter message: the server's. It is cut before a password or its hash, because it repeats the statement.
+    /// - Parameter message: the server's. It is truncated before a password or its hash, because it repeats the statement.
     init(gtid: GTID?, number: Int, message: String) {
         (self.gtid, self.number) = (gtid, number)
         self.message = message.replacing(/(?is)\b(IDENTIFIED|SET\s+PASSWORD)\b.*/) { "\($0.1) …" }

@@ -4,7 +4,7 @@ import Common
 import Job
 import MySQLClient
 
-/// What will happen if a restored server applies the log up to the cut. It decides, and asks nobody.
+/// What will happen if a restored server applies the log up to the recovery point. It decides, and asks nobody.
 struct PitrForecast {
     let plan: PitrPlan
     /// The transactions that the plan applies.
@@ -45,7 +45,7 @@ struct PitrForecast {
         ]
     }
 
-    /// Those of the primary's tables and databases that the server will lack at the cut.
+    /// Those of the primary's tables and databases that the server will lack at the recovery point.
     func lacking(of primary: Set<TableName>) -> Set<TableName> {
         primary.filter { name in
             let isThere = name.table.isEmpty ? contents.databases.contains(name.database) : contents.tables.contains(name)

@@ -6,7 +6,7 @@ import LogFormat
 import MySQLClient
 import MySQLWire
 
-/// `pitr`: brings a server with a restored backup to a cut in the log. It continues a recovery that was interrupted.
+/// `pitr`: brings a server with a restored backup to a recovery point in the log. It continues a recovery that was interrupted.
 package struct PitrJob: PlannedJob {
     /// The plan shows what so many of the skipped transactions are.
     private static let maxShownSkips = 10
@@ -21,15 +21,15 @@ package struct PitrJob: PlannedJob {
     private let plan: PitrPlan
     private let report: PitrReport
     private let events: ScheduledEvents
-    /// The first node to read from, and what the replay will do; nil if the server is at the cut.
+    /// The first node to read from, and what the replay will do; nil if the server is at the recovery point.
     private let replay: (node: HostPort, forecast: PitrForecast)?
 
-    /// Checks the server, and reads the log up to the cut.
+    /// Checks the server, and reads the log up to the recovery point.
     ///
     /// - Parameters:
     ///   - isByHand: whether the statements are only printed. Another command may work on the server then.
     ///   - login: returns the user at the cluster's nodes, and may ask for its password.
-    /// - Throws: if the server may be in use, or cannot reach the cut exactly.
+    /// - Throws: if the server may be in use, or cannot reach the recovery point exactly.
     package init(
         _ request: PitrRequest, on mysql: MySQLSession, from source: LogSource, isByHand: Bool = false, in dialogue: Dialogue,
         login: () throws(ToolError) -> LogSource.Login
@@ -49,19 +49,19 @@ package struct PitrJob: PlannedJob {
             ports: status.mysqlPorts, clusterUUID: status.serverUUID, clusterName: status.clusterName, user: account.user,
             password: account.password,
             tls: source.tls(status))
-        let cut = try await request.cut(after: restored.facts.executed, client)
-        try source.checkReplay(after: restored.facts.executed, to: cut)
+        let point = try await request.cut(after: restored.facts.executed, client)
+        try source.checkReplay(after: restored.facts.executed, to: point)
         let log = try nodes.log()
         try restored.check(lowerCaseTableNames: log.lowerCaseTableNames)
         try restored.check(release: log.release)
-        var plan = try request.plan(for: restored, to: cut, beforeCut: try status.set(cut.gtidSetBefore), log)
+        var plan = try request.plan(for: restored, to: point, beforeCut: try status.set(point.gtidSetBefore), log)
         plan.tls = source.isCluster ? status.tlsSettings.replicas : nil
         if !plan.isAtCut, nodes.tls.isVerified, plan.tls?.isVerified != true {
             dialogue.warn(
                 "\(mysql.endpoint) will not verify the nodes' certificates, because the cluster configuration file sets no ssl-ca"
                     + " for replicas")
         }
-        var report = PitrReport(plan, server: mysql.endpoint, cut: cut, skipped: await Self.describe(plan.skip, client))
+        var report = PitrReport(plan, server: mysql.endpoint, cut: point, skipped: await Self.describe(plan.skip, client))
         if plan.isAtCut {
             if !dialogue.isDryRun { report.executedGTIDSet = restored.facts.executed.compactText }
             replay = nil
@@ -150,12 +150,13 @@ package struct PitrJob: PlannedJob {
         }
         var analysis = LogAnalysis(ignoresLetterCase: ignoresCase)
         analysis.concerns = { filter?.includes($0) ?? true }
-        // The purged ones that the server lacks are after the cut.
+        // The purged ones that the server lacks are after the recovery point.
         try scan.read(after: plan.server.facts.executed.union(plan.skip).union(log.purged), before: plan.before, into: &analysis)
         return PitrForecast(plan: plan, analysis: analysis, contents: contents)
     }
 
-    /// The primary's tables that the server will lack, although the log does not create them after the cut; nil if that is not known.
+    /// The primary's tables that the server will lack, although the log does not create them after the recovery point; nil if that is not
+    /// known.
     private static func missingTables(
         _ forecast: PitrForecast, _ nodes: PitrNodes, at node: HostPort, _ log: PitrNodes.Log
     ) -> [String]? {

@@ -38,7 +38,7 @@ struct PitrNodes {
     /// The transactions of the first node that answers.
     func log() throws(ToolError) -> Log { try first(of: ports, log(at:)) }
 
-    /// The first node that has the log up to the cut, and was seen to end a dump there.
+    /// The first node that has the log up to the recovery point, and was seen to end a dump there.
     ///
     /// - Parameter failed: the node that is tried last.
     func node(for plan: PitrPlan, after failed: HostPort? = nil) throws(ToolError) -> HostPort {

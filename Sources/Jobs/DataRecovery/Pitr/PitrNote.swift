@@ -13,7 +13,7 @@ struct PitrNote: Hashable {
     private static let beginning = "/* \(PitrPlan.channel) "
     private static let end = " */"
 
-    /// The transaction after the cut; nil for the end of the log.
+    /// The transaction after the recovery point; nil for the end of the log.
     var before: GTID?
     /// The transactions that the command may have added to `gtid_purged`. The backup did not have them.
     var skipped: GTIDSet = GTIDSet()
@@ -30,8 +30,8 @@ struct PitrNote: Hashable {
     /// Whether the user had saved that value with `SET PERSIST`.
     var wasSaved: Bool = false
 
-    /// The option that names the same cut.
-    var cutOption: String { before.map { "--before \($0)" } ?? "--to-end" }
+    /// The option that names the same recovery point.
+    var cutOption: String { before.map { "--before \($0)" } ?? "--to-end" }  // RENAME cutOption=recoveryPointOption
 
     /// The value of the variable.
     var text: String {
@@ -52,7 +52,7 @@ extension PitrNote {
             let name = field.prefix { $0 != "=" }
             fields[String(name)] = String(field.dropFirst(name.count + 1))
         }
-        guard let cut = fields.removeValue(forKey: "before"), let saved = fields.removeValue(forKey: "saved"),
+        guard let beforeText = fields.removeValue(forKey: "before"), let saved = fields.removeValue(forKey: "saved"),
             let skipped = fields.removeValue(forKey: "skip").flatMap({ try? GTIDSet(parsing: $0) })
         else { return nil }
         let filter = fields.removeValue(forKey: "filter").map(ReplayFilter.init(word:))
@@ -62,8 +62,8 @@ extension PitrNote {
         let areWords = fields.allSatisfy { name, value in
             RestoredServer.changedVariables.contains(name) && value.wholeMatch(of: /[A-Z0-9_]+/) != nil
         }
-        let before = try? GTID(parsing: cut)
-        guard areWords, before != nil || cut.isEmpty else { return nil }
+        let before = try? GTID(parsing: beforeText)
+        guard areWords, before != nil || beforeText.isEmpty else { return nil }
         self.init(
             before: before, skipped: skipped, filter: filter, unfiltered: unfiltered, hasEnded: hasEnded, formerValues: fields,
             formerText: String(text[end.upperBound...]), wasSaved: saved == "yes")

@@ -4,10 +4,10 @@ import Job
 import LogFormat
 import MySQLClient
 
-/// How a restored backup is brought to a cut in the log. It decides, and asks nobody.
+/// How a restored backup is brought to a recovery point in the log. It decides, and asks nobody.
 ///
 /// The server replicates on a channel of its own, with a bounded login. So the node ends the dump, and the server never receives the
-/// transaction after the cut. `START REPLICA UNTIL` would apply it after a restart.
+/// transaction after the recovery point. `START REPLICA UNTIL` would apply it after a restart.
 ///
 /// Each run makes the channel again, and all statements can be repeated. So a run can follow an interruption at any point.
 struct PitrPlan {
@@ -21,7 +21,7 @@ struct PitrPlan {
     let server: RestoredServer
     /// The first transaction that the server must not get; nil for the end of the log.
     let before: GTID?
-    /// All transactions before the cut.
+    /// All transactions before the recovery point.
     let goal: GTIDSet
     var skip: GTIDSet = GTIDSet()
     var workers: Int = 8
@@ -29,7 +29,8 @@ struct PitrPlan {
     var isWithoutSync: Bool = false
     /// Nil for all data.
     var filter: ReplayFilter?
-    /// Statements about databases that the filter leaves out. MySQL 5.7.20 does not note their GTIDs, and would never reach the cut.
+    /// Statements about databases that the filter leaves out. MySQL 5.7.20 does not note their GTIDs, and would never reach the recovery
+    /// point.
     var filteredOut: GTIDSet = GTIDSet()
     /// XA transactions that the filter leaves out. MySQL stops at one that it has left empty.
     var filteredXA: GTIDSet = GTIDSet()
@@ -46,11 +47,11 @@ struct PitrPlan {
     var missing: GTIDSet { goal.subtracting(server.facts.executed).subtracting(skip) }
 
     /// Whether a run has nothing to do.
-    var isAtCut: Bool { missing.isEmpty && server.note == nil }
+    var isAtCut: Bool { missing.isEmpty && server.note == nil }  // RENAME isAtCut=isAtRecoveryPoint
 
     // MARK: - Refusals
 
-    /// Checks that the log leads from the server's data to the cut.
+    /// Checks that the log leads from the server's data to the recovery point.
     ///
     /// - Parameters:
     ///   - log: the cluster's transactions.
@@ -138,8 +139,8 @@ struct PitrPlan {
 
     /// The name with which the server logs in at the nodes.
     ///
-    /// It has a bound also without a cut, with a UUID that no server has. A bounded reader never replaces another one, and the cluster
-    /// does not miss it when it is gone.
+    /// It has a bound also without a recovery point, with a UUID that no server has. A bounded reader never replaces another one, and the
+    /// cluster does not miss it when it is gone.
     static func login(of user: String, before: GTID?) -> String {
         "\(user)+before=\(before?.description ?? "00000000-0000-0000-0000-000000000000:1")"
     }
@@ -197,7 +198,7 @@ struct PitrPlan {
     /// The statements that end the recovery. The note is removed last.
     var ending: [String] { [dialect.stop, dialect.reset] + cleaning }
 
-    /// The statements that end an unfinished recovery before its cut.
+    /// The statements that end an unfinished recovery before its recovery point.
     var aborting: [String] { removingChannel + cleaning }
 
     private var removingChannel: [String] { server.ownChannel == nil ? [] : [dialect.stop, dialect.reset] }
@@ -223,10 +224,10 @@ struct PitrPlan {
 
     // MARK: - The result
 
-    /// The server's transactions that it must not have. Without a cut, it also gets what the primary commits in the meantime.
-    func surplus(in executed: GTIDSet) -> GTIDSet {
-        let surplus = executed.subtracting(goal).subtracting(acceptedErrant.intersection(server.facts.executed))
-        return before == nil && !stopsApplier ? surplus.committed(at: server.facts.serverUUID) : surplus
+    /// The server's transactions that it must not have. Without a recovery point, it also gets what the primary commits in the meantime.
+    func surplus(in executed: GTIDSet) -> GTIDSet {  // RENAME surplus=errant
+        let errant = executed.subtracting(goal).subtracting(acceptedErrant.intersection(server.facts.executed))
+        return before == nil && !stopsApplier ? errant.committed(at: server.facts.serverUUID) : errant
     }
 }
 

@@ -16,9 +16,9 @@ struct PitrReport: Encodable {
     var server: String
     /// Whether an unfinished recovery is continued.
     var isResumed: Bool
-    /// The last transaction before the cut; nil if it is purged.
+    /// The last transaction before the recovery point; nil if it is purged.
     @Nullable var previous: LocatedTransaction?
-    /// The first transaction after the cut; nil at the end of the log.
+    /// The first transaction after the recovery point; nil at the end of the log.
     @Nullable var next: LocatedTransaction?
     /// How many transactions are to be applied.
     var transactions: UInt64
@@ -31,25 +31,25 @@ struct PitrReport: Encodable {
     /// The last of the removals, in the order of the log.
     var removals: [Removal] = []
     var removalCount: Int = 0
-    /// The primary's tables that the server lacks at the cut; nil if they were not compared.
+    /// The primary's tables that the server lacks at the recovery point; nil if they were not compared.
     @Nullable var missingTables: [String]? = nil
     /// With … for the password.
     var statements: [String] = []
-    /// The statements that follow when the server is at the cut.
+    /// The statements that follow when the server is at the recovery point.
     var finalStatements: [String]
     var serverID: UInt32
     /// The server's transactions afterwards; nil for a plan.
     @Nullable var executedGTIDSet: String? = nil
-    /// The XA transactions that are prepared at the cut; nil for a plan.
+    /// The XA transactions that are prepared at the recovery point; nil for a plan.
     @Nullable var preparedXA: [String]? = nil
     var events: ScheduledEvents = ScheduledEvents() { didSet { eventStatements = events.enabling } }
     /// The statements that enable the events that the log has left disabled.
     private var eventStatements: [String] = []
     private let skippedCount: UInt64
-    private let isAtCut: Bool
+    private let isAtCut: Bool  // RENAME isAtCut=isAtRecoveryPoint
     private let dialect: PitrDialect
 
-    init(_ plan: PitrPlan, server: String, cut: LocateAnswer, skipped: [LocatedTransaction]) {
+    init(_ plan: PitrPlan, server: String, cut point: LocateAnswer, skipped: [LocatedTransaction]) {  // RENAME cut:=point:
         self.server = server
         self.skipped = skipped
         (isAtCut, dialect, databases) = (plan.isAtCut, plan.server.dialect, plan.filter?.databases ?? [])
@@ -60,8 +60,8 @@ struct PitrReport: Encodable {
         skippedCount = plan.skip.count
         finalStatements = isAtCut ? [] : plan.ending
         serverID = isAtCut ? plan.server.facts.serverID : plan.server.newServerID
-        _previous = Nullable(wrappedValue: cut.previous)
-        _next = Nullable(wrappedValue: cut.transaction)
+        _previous = Nullable(wrappedValue: point.previous)
+        _next = Nullable(wrappedValue: point.transaction)
     }
 
     /// Adds what a run will do.
@@ -89,8 +89,8 @@ struct PitrReport: Encodable {
         case preparedXA = "prepared_xa"
     }
 
-    /// The transactions around the cut, and what is to be applied.
-    var cutText: String {
+    /// The transactions around the recovery point, and what is to be applied.
+    var cutText: String {  // RENAME cutText=recoveryPointText
         var table = Table(["", "GTID", "TIME", "CHANGE"])
         func add(_ role: String, _ transaction: LocatedTransaction) {
             table.add([role, transaction.gtid, transaction.time, transaction.summary])
@@ -110,7 +110,7 @@ struct PitrReport: Encodable {
 
     private var place: String { next == nil ? "end of the cluster log" : "recovery point" }
 
-    /// A dump that was cut off has the GTIDs of a whole one.
+    /// A truncated dump has the GTIDs of a complete one.
     private var tablesText: String {
         guard let missingTables else {
             return "The server's list of tables was not compared with the primary's; see pitr.md for how to enable this check.\n"
@@ -123,8 +123,8 @@ struct PitrReport: Encodable {
     /// What `--run` would do.
     var statementText: String {
         func lines(_ statements: [String]) -> String { statements.map { "  \($0.onOneLine);\n" }.joined() }
-        let cut = next.map { "--before \($0.gtid) " } ?? ""
-        return tablesText + "\nNothing was changed. With \(cut)--run, these statements are run on the server:\n" + lines(statements)
+        let option = next.map { "--before \($0.gtid) " } ?? ""
+        return tablesText + "\nNothing was changed. With \(option)--run, these statements are run on the server:\n" + lines(statements)
             + "  -- after the transactions are applied:\n" + lines(finalStatements)
     }
 

@@ -2,15 +2,15 @@ import BinlogInput
 import ClusterAPI
 import Common
 
-/// What the user wants from `pitr`. Without a time and a GTID, the cut is at the end of the log.
+/// What the user wants from `pitr`. Without a time and a GTID, the recovery point is at the end of the log.
 package struct PitrRequest {
-    /// The time of the cut.
+    /// The time of the recovery point.
     let time: TypedTime?
     /// That time as it was typed.
     let until: String?
     /// Its zone as it was typed.
     let timeZone: String?
-    /// The first transaction after the cut.
+    /// The first transaction after the recovery point.
     let before: GTID?
     let skip: [GTIDSet]
     /// The only ones that are changed; empty for all.
@@ -37,26 +37,27 @@ package struct PitrRequest {
 
     private var toEnd: Bool { time == nil && before == nil }
 
-    /// Finds the cut for a server with these transactions.
-    func cut(after executed: GTIDSet, _ client: AdminClient) async throws(ToolError) -> LocateAnswer {
+    /// Finds the recovery point for a server with these transactions.
+    func cut(after executed: GTIDSet, _ client: AdminClient) async throws(ToolError) -> LocateAnswer {  // RENAME cut=recoveryPoint
         let target: LocateTarget = time.map { .time($0.microseconds) } ?? before.map { .gtid($0) } ?? .end
-        let cut: LocateAnswer = try await client.locate(target, after: executed).decoded()
-        guard cut.transaction != nil || toEnd else {
+        let point: LocateAnswer = try await client.locate(target, after: executed).decoded()
+        guard point.transaction != nil || toEnd else {
             throw .refusal(
                 "the cluster log has no transaction at or after that time"
-                    + (cut.previous.map { "; its last transaction was at \($0.time)" } ?? ""),
+                    + (point.previous.map { "; its last transaction was at \($0.time)" } ?? ""),
                 "check --time-zone (\(timeZone ?? "UTC")), or use --to-end")
         }
-        return cut
+        return point
     }
 
-    /// - Throws: if the log does not lead from the server's data to the cut.
-    func plan(
-        for restored: RestoredServer, to cut: LocateAnswer, beforeCut: GTIDSet, _ log: PitrNodes.Log
+    /// - Throws: if the log does not lead from the server's data to the recovery point.
+    func plan(  // RENAME beforeCut:=beforePoint:
+        for restored: RestoredServer, to point: LocateAnswer, beforeCut beforePoint: GTIDSet, _ log: PitrNodes.Log
     ) throws(ToolError) -> PitrPlan {
         let names = Set(databases.map { restored.ignoresLetterCase ? $0.lowercased() : $0 }).sorted()
         let plan = PitrPlan(
-            server: restored, before: try cut.transaction.map(Self.gtid(of:)), goal: toEnd ? beforeCut.union(log.executed) : beforeCut,
+            server: restored, before: try point.transaction.map(Self.gtid(of:)),
+            goal: toEnd ? beforePoint.union(log.executed) : beforePoint,
             skip: skip.reduce(GTIDSet()) { $0.union($1) }, workers: workers, isWithoutSync: isWithoutSync,
             filter: names.isEmpty ? nil : ReplayFilter(databases: names), acceptedErrant: acceptedErrant.reduce(GTIDSet()) { $0.union($1) })
         if let note = restored.note, note.before != plan.before, let until, TimeText.isTimeOfDay(until) {
@@ -64,10 +65,10 @@ package struct PitrRequest {
                 "an unfinished recovery has a different recovery point, and \(until) may now refer to a different day",
                 "continue with \(note.cutOption), or include the date")
         }
-        do { try plan.check(log: log.executed.union(beforeCut), purged: log.purged) } catch {
-            // A forgotten --time-zone moves the cut by hours, or to the day before.
+        do { try plan.check(log: log.executed.union(beforePoint), purged: log.purged) } catch {
+            // A forgotten --time-zone moves the recovery point by hours, or to the day before.
             var error = error
-            if let time, let next = cut.transaction {
+            if let time, let next = point.transaction {
                 error.hint = [error.hint, "the recovery point \(time.understood) is just before \(next.gtid) at \(next.time)"]
                     .compactMap(\.self).joined(separator: "; ")
             }

@@ -25,26 +25,26 @@ struct PitrRun {
 
     private var dialect: PitrDialect { plan.server.dialect }
 
-    /// - Parameter node: a node that was seen to end its dump at the cut.
+    /// - Parameter node: a node that was seen to end its dump at the recovery point.
     /// - Returns: the server's transactions.
     /// - Throws: an error whose message has the facts, and whose hint is for a user of `pitr`.
     func run(from node: HostPort) async throws(ToolError) -> GTIDSet {
         let beginning = plan.beginning(from: node, user: nodes.user, password: nodes.password)
         try mysql.execute(
             recovery: ["SET SESSION lock_wait_timeout = \(Self.stallSeconds)"] + beginning + ["SET SESSION lock_wait_timeout = DEFAULT"])
-        do throws(ToolError) { try await waitForCut(from: node) } catch {
+        do throws(ToolError) { try await waitForRecoveryPoint(from: node) } catch {
             // The first error is the one to report. After a lost connection, the next run restores the settings.
             for statement in plan.pause { try? mysql.execute(recovery: [statement]) }
             throw error
         }
         try mysql.execute(recovery: plan.ending)
         let executed = try sample().executed
-        let surplus = plan.surplus(in: executed)
-        guard surplus.isEmpty else { throw .surplus(surplus) }
+        let errant = plan.surplus(in: executed)
+        guard errant.isEmpty else { throw .surplus(errant) }
         return executed
     }
 
-    private func waitForCut(from first: HostPort) async throws(ToolError) {
+    private func waitForRecoveryPoint(from first: HostPort) async throws(ToolError) {
         var watch = PitrWatch(plan, clusterUUID: nodes.clusterUUID, nodeCount: nodes.ports.count)
         var node = first
         let (start, rate, missing) = (Deadline.now, ProgressRate(), plan.missing)

@@ -26,7 +26,7 @@ struct PitrWatch {
 
     /// How long a node may fail before the next one is tried.
     static let retryTime: Duration = .seconds(2)
-    /// How long a connected node may send nothing. It may be frozen, or cut off from the others.
+    /// How long a connected node may send nothing. It may be frozen, or isolated from the others.
     static let silenceTime: Duration = .seconds(30)
     /// How long all nodes together may send nothing.
     static let giveUpTime: Duration = .seconds(120)
@@ -49,8 +49,8 @@ struct PitrWatch {
 
     /// - Parameter now: the time since the channel was started.
     mutating func take(_ sample: Sample, at now: Duration) -> Action {
-        let surplus = plan.surplus(in: sample.executed)
-        guard surplus.isEmpty else { return .fail(.surplus(surplus)) }
+        let errant = plan.surplus(in: sample.executed)
+        guard errant.isEmpty else { return .fail(.surplus(errant)) }
         guard !plan.goal.isSubset(of: sample.executed) else { return .finish }
         guard let channel = sample.channel, channel.isApplying else {
             guard sample.channel?.applierError.isEmpty ?? true else { return .reportApplierError }
@@ -114,8 +114,8 @@ extension ToolError {
     /// The hint after an interruption.
     static let goOn: String = "run the same command again to resume"
 
-    /// The restored server has transactions that are not before the cut.
-    static func surplus(_ gtids: GTIDSet) -> ToolError {
+    /// The restored server has transactions that are not before the recovery point.
+    static func surplus(_ gtids: GTIDSet) -> ToolError {  // RENAME surplus=errant
         ToolError(
             .failure, "the server executed transactions that are not before the recovery point: \(gtids.briefText)",
             hint: "do not use its data; restore the backup again, and make sure that nothing else writes to the server")

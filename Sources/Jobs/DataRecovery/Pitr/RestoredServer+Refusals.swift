@@ -2,7 +2,7 @@ import ClusterAPI
 import Common
 import MySQLClient
 
-/// The reasons against a recovery on a server, whatever the cut is.
+/// The reasons against a recovery on a server, whatever the recovery point is.
 extension RestoredServer {
     /// Rows of the table of requirements that matter here besides those for all replicas.
     private static let requirements: Set<String> = ["innodb_force_recovery", "innodb_read_only"]

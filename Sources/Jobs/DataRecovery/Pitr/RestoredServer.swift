@@ -29,8 +29,8 @@ struct RestoredServer {
     var facts: ObservedServer { replica.facts }
     var dialect: PitrDialect { PitrDialect(of: facts.release) }
 
-    /// Whether a parallel applier can wait forever there: if the relay logs are full, and a lost connection has cut a transaction (MySQL's bug
-    /// 117407). From 9.3 on, the applier always has workers.
+    /// Whether a parallel applier can wait forever there: if the relay logs are full, and a lost connection has truncated a transaction
+    /// (MySQL's bug 117407). From 9.3 on, the applier always has workers.
     var mayHangWithWorkers: Bool { limitsRelayLogs && facts.release >= ServerVersion(8, 0, 38) && facts.release < ServerVersion(9, 3, 0) }
 
     /// Nil unless a recovery was begun and not finished.
@@ -74,7 +74,7 @@ extension RestoredServer {
         for row in rows.rows.indices { found[rows.text(row: row, column: 0) ?? ""] = rows.text(row: row, column: 1) }
         for name in Self.changedVariables { values[name] = found[dialect.name(of: name)] }
         hasTLS = !dialect.isOld || found["tls_version"]?.contains("TLSv1.2") == true
-        // SHOW VARIABLES would cut a long note.
+        // SHOW VARIABLES would truncate a long note.
         let answer = try connection.query(
             """
             SELECT @@GLOBAL.\(dialect.name(of: PitrNote.variable)), \

@@ -2,10 +2,10 @@ import BinlogInput
 import Common
 import MySQLClient
 
-/// What the log between a backup and a cut needs from the server that applies it, and what it removes there.
+/// What the log between a backup and a recovery point needs from the server that applies it, and what it removes there.
 ///
 ///     var analysis = LogAnalysis(ignoresLetterCase: false)
-///     try scan.read(after: backup, before: cut, into: &analysis)
+///     try scan.read(after: backup, before: point, into: &analysis)
 ///
 /// A ``TableName`` with an empty table stands for a database.
 struct LogAnalysis: LogVisitor {
@@ -52,7 +52,7 @@ struct LogAnalysis: LogVisitor {
     private(set) var removalCount: Int = 0
     /// The tables that are changed before the log creates them, each with its first transaction. The backup must have them.
     private(set) var needed: [TableName: GTID] = [:]
-    /// What the log creates, or gives its name, and leaves until the cut.
+    /// What the log creates, or gives its name, and leaves until the recovery point.
     private(set) var created: Set<TableName> = []
     /// What the log drops or renames, and does not create again.
     private(set) var dropped: Set<TableName> = []

@@ -10,7 +10,7 @@ struct ScannedStatement: Hashable {
     let gtid: GTID
     /// Its commit time, in microseconds since 1970.
     let microseconds: UInt64
-    /// Its beginning, on one line and without passwords. It is cut, so it is only for messages.
+    /// Its beginning, on one line and without passwords. It is truncated, so it is only for messages.
     let text: String
     let outline: StatementOutline
     let threadID: UInt32
@@ -47,7 +47,7 @@ struct LogScan {
     /// Only so many bytes of a statement are read.
     private static let maxEventBytes = 16 << 20
 
-    /// The node, with the user. If the login is bounded, the scan ends at its cut.
+    /// The node, with the user. If the login is bounded, the scan ends at its recovery point.
     let node: MySQLURL
     let password: SecretBytes
 

@@ -11,17 +11,17 @@ struct RestoreJob: PlannedJob {
 
     private let replay: BackupReplay
     private let delivery: TableDelivery
-    private let cut: RestoreLog.Cut
+    private let point: RestoreLog.Cut
     private let plan: ReplayPlan
     private let planned: RestoreReport
 
-    /// Reads the log up to the cut, and what the backup has.
+    /// Reads the log up to the recovery point, and what the backup has.
     ///
     /// - Throws: if the backup cannot give the tables.
-    init(_ replay: BackupReplay, to cut: RestoreLog.Cut, _ delivery: TableDelivery, in dialogue: Dialogue) async throws(ToolError) {
-        let analysis = try replay.analysis(to: cut)
+    init(_ replay: BackupReplay, to point: RestoreLog.Cut, _ delivery: TableDelivery, in dialogue: Dialogue) async throws(ToolError) {
+        let analysis = try replay.analysis(to: point)
         var report = RestoreReport(
-            backup: try await BackupReport(replay), cut: cut, transactions: cut.goal.subtracting(replay.gtids).count)
+            backup: try await BackupReport(replay), cut: point, transactions: point.goal.subtracting(replay.gtids).count)
         report.earlierRemovals = analysis.removals.suffix(Self.maxShownRemovals).map { .init($0.statement) }
         let request = delivery.request
         if replay.path != request.backup { dialogue.show(["Using \(replay.path) …"]) }
@@ -30,12 +30,12 @@ struct RestoreJob: PlannedJob {
         if !dialogue.isDryRun { try replay.startServer(for: analysis) }
         // DROP TABLE IF EXISTS is logged also if there is no such table, and a swap also gives a name to a new one.
         let harms =
-            cut.accident?.harms.values.joined().filter { $0.place == cut.accident?.first.place && !$0.statement.outline.isConditional }
+            point.accident?.harms.values.joined().filter { $0.place == point.accident?.first.place && !$0.statement.outline.isConditional }
             ?? []
         plan = try replay.plan(for: analysis, harmed: Set(harms.map(\.table)).filter { !$0.table.isEmpty })
         report.backup?.add(plan, isSQL: replay.backup.isSQL)
-        report.sameConnection = await Self.action(at: cut, replay, request, in: dialogue)
-        (self.replay, self.delivery, self.cut, planned) = (replay, delivery, cut, report)
+        report.sameConnection = await Self.action(at: point, replay, request, in: dialogue)
+        (self.replay, self.delivery, self.point, planned) = (replay, delivery, point, report)
     }
 
     func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
@@ -51,7 +51,7 @@ struct RestoreJob: PlannedJob {
         let loaded = try replay.load(plan, collations: delivery.target?.collations ?? [:])
         report.backup?.acceptedFaults = loaded.acceptedFaults
         dialogue.show(["Applying \(Wording.transactions(report.transactions)) …"])
-        report.skippedStatements = try await replay.bring(loaded, to: cut)
+        report.skippedStatements = try await replay.bring(loaded, to: point)
         let keeps = delivery.request.keep
         if keeps {
             report.keptServer = .init(
@@ -61,7 +61,7 @@ struct RestoreJob: PlannedJob {
         report.leftOut = loaded.volatile.map(\.plain).sorted()
         do throws(ToolError) {
             let shapes = try await delivery.deliver(
-                from: try replay.server.connect(), replayed: (plan, cut.next), removedKeys: loaded.removedKeys,
+                from: try replay.server.connect(), replayed: (plan, point.next), removedKeys: loaded.removedKeys,
                 aftermath: await aftermath(),
                 trialServer: keeps ? nil : replay.server, into: &report, dialogue)
             if replay.backup.isSQL { report.roundedColumns = shapes.flatMap(\.shortFloats) }
@@ -78,26 +78,26 @@ struct RestoreJob: PlannedJob {
             hint: "the production table is not compatible with the restored table; edit the script")
     }
 
-    /// A hole in an archive may hide the log after the cut. The tables are right without it.
+    /// A hole in an archive may hide the log after the recovery point. The tables are right without it.
     private func aftermath() async -> Aftermath {
         let log = replay.log
         var aftermath = Aftermath(
-            delivery.selection, ignoresLetterCase: log.ignoresLetterCase, next: cut.next, time: delivery.request.time?.microseconds)
-        if let end = try? await log.cut(at: .end), let found = try? log.scan(after: cut.goal, to: end, with: aftermath) {
+            delivery.selection, ignoresLetterCase: log.ignoresLetterCase, next: point.next, time: delivery.request.time?.microseconds)
+        if let end = try? await log.cut(at: .end), let found = try? log.scan(after: point.goal, to: end, with: aftermath) {
             aftermath = found
         }
-        if let accident = cut.accident { aftermath.add(accident) }
+        if let accident = point.accident { aftermath.add(accident) }
         return aftermath
     }
 
-    /// Nil also for a cut at a time, since any connection may have the next transaction. An error is only reported, because the tables are
-    /// right without this.
+    /// Nil also for a recovery point at a time, since any connection may have the next transaction. An error is only reported, because the
+    /// tables are right without this.
     private static func action(
-        at cut: RestoreLog.Cut, _ replay: BackupReplay, _ request: RestoreRequest, in dialogue: Dialogue
+        at point: RestoreLog.Cut, _ replay: BackupReplay, _ request: RestoreRequest, in dialogue: Dialogue
     ) async -> ActionReport? {
         guard request.time == nil else { return nil }
         do throws(ToolError) {
-            let action = try await replay.log.action(at: cut, replay.selection, after: replay.gtids)
+            let action = try await replay.log.action(at: point, replay.selection, after: replay.gtids)
             return action.flatMap { ActionReport($0, replay.selection, arguments: request.arguments) }
         } catch {
             dialogue.warn("cannot determine what else the connection that caused the incident changed: \(error.message)")

@@ -35,11 +35,11 @@ struct RestoreReport: Encodable {
 
     /// Nil for a spare server.
     @Nullable var backup: BackupReport? = nil
-    /// The first transaction after the cut; nil for a spare server.
+    /// The first transaction after the recovery point; nil for a spare server.
     @Nullable var next: Statement? = nil
-    /// How many transactions are between the backup and the cut.
+    /// How many transactions are between the backup and the recovery point.
     var transactions: UInt64 = 0
-    /// The latest of the statements before the cut that remove rows of the selected tables.
+    /// The latest of the statements before the recovery point that remove rows of the selected tables.
     var earlierRemovals: [Statement] = []
     /// What else the accident's connection did; nil if the restore leaves nothing of that out.
     var sameConnection: ActionReport?
@@ -58,7 +58,7 @@ struct RestoreReport: Encodable {
     var tables: [NextSteps] = []
     /// These create the routines, views and events that production lacks.
     var lastStatements: [String] = []
-    /// The way back, as lines for the program mysql.
+    /// The recovery script, as lines for the program mysql.
     private(set) var script: [String] = []
     /// Whether the script has run on the private server without an error.
     private(set) var scriptTried: Bool = false
@@ -88,12 +88,12 @@ struct RestoreReport: Encodable {
         case lastStatements = "last_statements"
     }
 
-    init(backup: BackupReport, cut: RestoreLog.Cut, transactions: UInt64) {
-        moment = "just before \(cut.next?.description ?? "the end of the log")"
+    init(backup: BackupReport, cut point: RestoreLog.Cut, transactions: UInt64) {  // RENAME cut:=point:
+        moment = "just before \(point.next?.description ?? "the end of the log")"
         self.backup = backup
         self.transactions = transactions
-        next = cut.answer.transaction.map {
-            Statement(gtid: $0.gtid, microseconds: $0.microseconds, text: cut.accident?.text ?? $0.summary)
+        next = point.answer.transaction.map {
+            Statement(gtid: $0.gtid, microseconds: $0.microseconds, text: point.accident?.text ?? $0.summary)
         }
     }
 
@@ -102,16 +102,16 @@ struct RestoreReport: Encodable {
     /// Call it after ``tables`` is complete.
     ///
     /// - Parameter copy: gives the name of a table's copy.
-    mutating func add(_ way: WayBack, copy: (TableName) -> TableName) {
-        script = PastedSQL.delimited(way.statements(copy: copy))
-        explanation = way.explanation(Dictionary(tables.map { ($0.table, $0) }) { first, _ in first })
-        hasLeftCopies = way.tables.contains { if case .rename = $0.way { false } else { true } }
-        firstStatements = PastedSQL.delimited(way.databases)
-        lastStatements = way.objects.flatMap { [PastedSQL.characterSet] + PastedSQL.delimited($0.creating) }
+    mutating func add(_ recoveryScript: WayBack, copy: (TableName) -> TableName) {
+        script = PastedSQL.delimited(recoveryScript.statements(copy: copy))
+        explanation = recoveryScript.explanation(Dictionary(tables.map { ($0.table, $0) }) { first, _ in first })
+        hasLeftCopies = recoveryScript.tables.contains { if case .rename = $0.way { false } else { true } }
+        firstStatements = PastedSQL.delimited(recoveryScript.databases)
+        lastStatements = recoveryScript.objects.flatMap { [PastedSQL.characterSet] + PastedSQL.delimited($0.creating) }
     }
 
     /// - Parameters:
-    ///   - isAccident: whether the command has searched for the cut.
+    ///   - isAccident: whether the command has searched for the recovery point.
     ///   - earlierCount: how many earlier removals there are.
     func planText(in zone: Zone, isAccident: Bool, earlierCount: Int) -> String {
         var lines = backup.map { [$0.text(in: zone)] } ?? []

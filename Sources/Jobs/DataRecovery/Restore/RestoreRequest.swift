@@ -10,7 +10,8 @@ import Terminal
 
 /// What the user wants from `restore`.
 package struct RestoreRequest {
-    /// Of a folder, so many backups from before the cut are tried. Each may take long to read, and most causes are the same for all.
+    /// Of a folder, so many backups from before the recovery point are tried. Each may take long to read, and most causes are the same for
+    /// all.
     private static let maxReadBackups = 3
 
     /// A name with an empty table stands for a database. Without names, all tables are selected.
@@ -24,9 +25,9 @@ package struct RestoreRequest {
     let dump: String?
     /// Whether the private server runs on after the command.
     let keep: Bool
-    /// The first transaction after the cut.
+    /// The first transaction after the recovery point.
     let before: GTID?
-    /// The time of the cut.
+    /// The time of the recovery point.
     let time: TypedTime?
     /// The zone of the output.
     let zone: Zone
@@ -85,12 +86,12 @@ package struct RestoreRequest {
         var search = CutChoice(for: self, oldest: backups.compactMap(\.gtids).min { $0.count < $1.count })
         var (refusal, readCount): (ToolError?, Int) = (nil, 0)
         for path in paths where readCount < Self.maxReadBackups {
-            var (isBeforeCut, isPlanned) = (false, false)
+            var (isBeforePoint, isPlanned) = (false, false)
             do throws(ToolError) {
                 return try await withReplay(of: path, log) { replay async throws(ToolError) in
-                    let cut = try await search.cut(for: replay)
-                    isBeforeCut = replay.gtids.isSubset(of: cut.goal)
-                    let job = try await RestoreJob(replay, to: cut, delivery, in: dialogue)
+                    let point = try await search.cut(for: replay)
+                    isBeforePoint = replay.gtids.isSubset(of: point.goal)
+                    let job = try await RestoreJob(replay, to: point, delivery, in: dialogue)
                     isPlanned = true
                     _ = try await job.run(in: dialogue)
                 }
@@ -98,7 +99,7 @@ package struct RestoreRequest {
                 guard error.code == .failure, !isPlanned, paths.count > 1 else { throw error }
                 dialogue.show(["Not using \(path): \(error.message.replacing("nothing was changed: ", with: ""))"])
                 if readCount == 0 { refusal = error }
-                if isBeforeCut { readCount += 1 }
+                if isBeforePoint { readCount += 1 }
             }
         }
         if let refusal { throw refusal }

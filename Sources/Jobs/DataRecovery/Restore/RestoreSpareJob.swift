@@ -2,12 +2,12 @@ import Common
 import Job
 import MySQLClient
 
-/// `restore --spare`: copies the tables from a server that `pitr` has brought to the cut.
+/// `restore --spare`: copies the tables from a server that `pitr` has brought to the recovery point.
 struct RestoreSpareJob: PlannedJob {
     private let source: MySQLSession
     private let delivery: TableDelivery
 
-    /// - Throws: if the server's tables are not at a cut, or can still change.
+    /// - Throws: if the server's tables are not at a recovery point, or can still change.
     init(from source: MySQLSession, _ delivery: TableDelivery) throws(ToolError) {
         (self.source, self.delivery) = (source, delivery)
         let spare = try source.read(RestoredServer.init(of:))

@@ -4,7 +4,7 @@ import Common
 import Job
 import MySQLClient
 
-/// The last step of `restore`: copies the selected tables from a server at the cut to `--into` and `--dump`.
+/// The last step of `restore`: copies the selected tables from a server at the recovery point to `--into` and `--dump`.
 struct TableDelivery {
     let request: RestoreRequest
     let selection: TableSelection
@@ -37,11 +37,11 @@ struct TableDelivery {
         return try dialogue.allows(change)
     }
 
-    /// Copies the tables, and writes the way back.
+    /// Copies the tables, and writes the recovery script.
     ///
     /// - Parameters:
-    ///   - replayed: how the tables got to the cut; nil for a spare server.
-    ///   - aftermath: nil if the log after the cut is not known.
+    ///   - replayed: how the tables got to the recovery point; nil for a spare server.
+    ///   - aftermath: nil if the log after the recovery point is not known.
     ///   - trialServer: the private server, if its tables are not needed afterwards.
     /// - Returns: the tables that were copied.
     @discardableResult
@@ -77,32 +77,35 @@ struct TableDelivery {
         }
         let production = try target.map { target throws(ToolError) in try MySQLSession.copying(at: target.credentials) }
         let asked = try production.map { session throws(ToolError) in (session: session, keys: try ServerForeignKey.all(in: session)) }
-        let way = try wayBack(of: shapes, copies, from: source, to: asked, removedKeys: removedKeys, aftermath)
+        let recoveryScript = try makeRecoveryScript(of: shapes, copies, from: source, to: asked, removedKeys: removedKeys, aftermath)
         if let path = request.dump {
-            let script = PastedSQL.delimited(way.statements(copy: SQLDump.copy))
+            let script = PastedSQL.delimited(recoveryScript.statements(copy: SQLDump.copy))
             let written = try SQLDump.write(shapes, from: source, to: path, moment: report.moment, script: script)
             (copies, report.dump) = (target == nil ? written : copies, path)
         }
-        for (copy, table) in zip(copies, way.tables) {
+        for (copy, table) in zip(copies, recoveryScript.tables) {
             let keys = removedKeys.filter { $0.child == copy.shape.name }.compactMap(\.clause)
             let partitions = if case .merge(let names) = table.way { names } else { [String]() }
             report.tables.append(
                 try NextSteps(for: copy, removedKeys: keys, partitions: partitions, source: source, production: production))
         }
         let copyNames = Dictionary(copies.map { ($0.shape.name, $0.name) }) { first, _ in first }
-        report.add(way) { copyNames[$0] ?? $0 }
-        let gaps = WayBackGaps(way: way, production: production, copies: copyNames)
+        report.add(recoveryScript) { copyNames[$0] ?? $0 }
+        let gaps = WayBackGaps(way: recoveryScript, production: production, copies: copyNames)
         report.orphans = gaps.orphans()
         report.shortfalls += gaps.unmergedColumns() + gaps.mismatchedRows()
-        if way.tables.contains(where: \.mergesDeletedRows) {
+        if recoveryScript.tables.contains(where: \.mergesDeletedRows) {
             let keys = try deleteActions(replayed?.plan, source, production: asked?.keys ?? [])
             report.shortfalls += gaps.cascadedTables(keys, request, before: replayed?.next)
         }
-        if let trialServer, !report.script.isEmpty { report.trial = try ScriptTrial(of: way, on: trialServer).run { copyNames[$0] ?? $0 } }
+        if let trialServer, !report.script.isEmpty {
+            report.trial = try ScriptTrial(of: recoveryScript, on: trialServer).run { copyNames[$0] ?? $0 }
+        }
         return shapes
     }
 
-    /// The foreign keys of the tables that exist at the cut. A private server has only some of these tables, and a spare one has all.
+    /// The foreign keys of the tables that exist at the recovery point. A private server has only some of these tables, and a spare one has
+    /// all.
     private func deleteActions(
         _ plan: ReplayPlan?, _ source: MySQLSession, production: [ServerForeignKey]
     ) throws(ToolError) -> [WayBackGaps.DeleteAction] {
@@ -130,7 +133,7 @@ struct TableDelivery {
         return ["Accepted with --trust characters: \(reason); \(cure)."]
     }
 
-    private func wayBack(
+    private func makeRecoveryScript(
         of shapes: [TableShape], _ copies: [TableCopy], from source: MySQLSession,
         to asked: (session: MySQLSession, keys: [ServerForeignKey])?, removedKeys: [ServerForeignKey], _ aftermath: Aftermath?
     ) throws(ToolError) -> WayBack {

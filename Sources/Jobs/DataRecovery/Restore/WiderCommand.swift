@@ -6,7 +6,7 @@ import Terminal
 enum WiderCommand {
     /// - Parameters:
     ///   - arguments: those of this command, without the program's name.
-    ///   - gtid: replaces the cut, which may be a relative time; nil keeps it.
+    ///   - gtid: replaces the recovery point, which may be a relative time; nil keeps it.
     /// - Returns: a line without passwords.
     static func text(_ arguments: [String], adding names: [TableName], before gtid: GTID? = nil) -> String {
         let end = arguments.firstIndex(of: "--") ?? arguments.endIndex

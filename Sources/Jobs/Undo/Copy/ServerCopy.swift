@@ -97,7 +97,7 @@ final class ServerCopy {
         if buffer.count >= Self.bufferBytes { try flush() }
     }
 
-    private func cut(to end: UInt64) {
+    private func cut(to end: UInt64) {  // RENAME cut=truncate
         files.last?.cut(to: end)
         writtenCount = min(writtenCount, end)
         buffer.truncate(to: Int(end - writtenCount))

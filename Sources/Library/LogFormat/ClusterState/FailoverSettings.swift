@@ -370,9 +370,10 @@ extension ClusterSettings {
         return true
     }
 
-    /// Leaves a server to a person.
-    package mutating func hold(_ name: String, because cause: RegisteredServer.HoldCause, surplus: GTIDSet, reason: String) -> Bool {
-        guard setStanding(.held, of: name, surplus: surplus, reason: reason) else { return false }
+    /// Holds a server until an operator acts.
+    // RENAME surplus:=errant:
+    package mutating func hold(_ name: String, because cause: RegisteredServer.HoldCause, surplus errant: GTIDSet, reason: String) -> Bool {
+        guard setStanding(.held, of: name, surplus: errant, reason: reason) else { return false }
         failover.update(name) { $0.holdCause = cause }
         return true
     }

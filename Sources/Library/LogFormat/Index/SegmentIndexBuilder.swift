@@ -89,7 +89,7 @@ private struct EventScanner: Sendable {
     private var times: ClosedRange<UInt64>?
     private var transactions: [(gtid: GTID?, serverID: UInt32)] = []
     /// The beginning of an event, if the last piece ended inside the part of it that is needed.
-    private var cut: [UInt8] = []
+    private var cut: [UInt8] = []  // RENAME cut=partial
     /// Bytes of the current event that are still to come, and are not needed.
     private var skipping: UInt64 = 0
 

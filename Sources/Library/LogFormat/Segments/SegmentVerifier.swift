@@ -64,7 +64,7 @@ public struct SegmentVerifier: Sendable {
     /// Bytes that are still to come of an event before the first entry, or of an entry after its header.
     private var left: UInt64 = 0
     /// The beginning of a header or event that is checked as a whole, if the last piece ended inside it.
-    private var cut: [UInt8] = []
+    private var cut: [UInt8] = []  // RENAME cut=partial
     /// How many bytes that header or event has.
     private var wanted = 0
     /// CRC-32C of the bytes before the first entry.
@@ -125,7 +125,7 @@ public struct SegmentVerifier: Sendable {
                 let count = min(wanted - cut.count, bytes.byteCount - position)
                 cut.append(bytes.extracting(position..<position + count))
                 position += count
-                if cut.count == wanted { try checkCut() }
+                if cut.count == wanted { try checkPartial() }
             }
             if isAtEntryEnd { break }
         }
@@ -133,7 +133,7 @@ public struct SegmentVerifier: Sendable {
     }
 
     /// Checks a part that came in two pieces or more.
-    private mutating func checkCut() throws(SegmentFlaw) {
+    private mutating func checkPartial() throws(SegmentFlaw) {
         var bytes: [UInt8] = []
         swap(&bytes, &cut)
         let count = try check(bytes.span.bytes)

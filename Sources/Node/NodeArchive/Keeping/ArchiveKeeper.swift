@@ -176,8 +176,8 @@ struct ArchiveKeeper {
         try catalog.checkTimeline()
         let (cluster, now) = (session.host.snapshot.state.settings, rules.clock())
         var drill = cluster.drill
-        let purge = try ArchivePurge(goals, of: catalog, settings, at: now, random: session.host.random) { [rules] parts, surplus in
-            let hold = BackupHold(cluster.drill, of: parts, purging: surplus, at: now, isDiskFull: rules.isDiskFull())
+        let purge = try ArchivePurge(goals, of: catalog, settings, at: now, random: session.host.random) { [rules] parts, excess in
+            let hold = BackupHold(cluster.drill, of: parts, purging: excess, at: now, isDiskFull: rules.isDiskFull())
             let wanted = hold.count
             if cluster.isBackupInArchive { drill = hold.record }
             // What readers need is unknown only for a moment, such as after an election.

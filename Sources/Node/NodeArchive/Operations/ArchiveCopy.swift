@@ -35,7 +35,9 @@ struct ArchiveCopy {
     func flaw(comparedWith original: ArchiveCatalog?) throws(ArchiveError) -> String? {
         if let lack = try lack() { return "\(lack)" }
         guard original?.archive.store.url.isSamePlace(as: catalog.archive.store.url) != true else { return nil }
-        if let piece = try cutPiece(original) { return "\(catalog.archive.location(of: piece.key)) differs in size from the original" }
+        if let piece = try truncatedPiece(original) {
+            return "\(catalog.archive.location(of: piece.key)) differs in size from the original"
+        }
         guard try catalog.tally() != (settings.segmentCount, settings.byteCount) else { return nil }
         let holes = try catalog.walk(from: (settings.floor, settings.purged)).holes.filter { !settings.findings.covers($0.indexes) }
         let known = holes.isEmpty ? [] : (try? self.holes(of: original)) ?? []
@@ -51,7 +53,7 @@ struct ArchiveCopy {
     }
 
     /// The leader uploads missing pieces again, but trusts those that it finds.
-    private func cutPiece(_ original: ArchiveCatalog?) throws(ArchiveError) -> PieceName? {
+    private func truncatedPiece(_ original: ArchiveCatalog?) throws(ArchiveError) -> PieceName? {
         let open = settings.archivedBelow ..< .max
         guard let originals = try? original?.archive.list(PieceName.self, in: catalog.timeline.id, open) else { return nil }
         let sizes = Dictionary(originals.map { ($0.name, $0.byteCount) }) { first, _ in first }

@@ -87,8 +87,8 @@ package struct ArchiveOrder: Sendable {
             let given = (keys?.separated ?? []) + (oldKeys?.separated ?? [])
             let candidates = stored.dropFirst().filter { all.contains($0) && !given.contains($0) }
             let dropped = isNew || candidates.isEmpty ? candidates : try unneeded(candidates, settings)
-            let surplus = dropped.suffix(all.count - ArchiveKeys.maxCount)
-            all.removeAll(where: surplus.contains)
+            let excess = dropped.suffix(all.count - ArchiveKeys.maxCount)
+            all.removeAll(where: excess.contains)
         }
         guard all.count <= ArchiveKeys.maxCount else {
             throw ArchiveRefusal(

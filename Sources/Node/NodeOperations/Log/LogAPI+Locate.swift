@@ -50,10 +50,10 @@ extension LocateAnswer {
     ///
     /// - Throws: ``AdminError`` for a GTID that is not found, and the errors of the search.
     init(_ target: LocateTarget, after held: GTIDSet?, listing: LocateListing? = nil, _ search: CutSearch) throws {
-        let cut: Cut
+        let point: Cut
         switch target {
-        case .time(let time): cut = try search.cut(at: time, after: held)
-        case .end: cut = search.end
+        case .time(let time): point = try search.cut(at: time, after: held)
+        case .end: point = search.end
         case .gtid(let gtid):
             guard !search.purged.contains(gtid) else {
                 throw AdminError(
@@ -65,20 +65,20 @@ extension LocateAnswer {
                     .notFound, code: .gtidUnknown, message: "\(gtid) is not in the cluster log",
                     hint: "The cluster status shows which transactions the log contains.")
             }
-            cut = found
+            point = found
         }
         self.init(
-            transaction: try cut.transaction.map { try LocatedTransaction($0) },
-            previous: try search.transactions(1, before: cut).last.map { try LocatedTransaction($0) }, gtidSetBefore: "\(cut.executed)",
+            transaction: try point.transaction.map { try LocatedTransaction($0) },
+            previous: try search.transactions(1, before: point).last.map { try LocatedTransaction($0) }, gtidSetBefore: "\(point.executed)",
             purgedGTIDSet: "\(search.purged)")
         switch listing {
         case .around(let count):
-            earlier = try search.transactions(count, before: cut).map { try LocatedTransaction($0) }
-            later = try search.transactions(count, after: cut).map { try LocatedTransaction($0) }
+            earlier = try search.transactions(count, before: point).map { try LocatedTransaction($0) }
+            later = try search.transactions(count, after: point).map { try LocatedTransaction($0) }
         case .table(let database, let table):
             var changes = TableChanges<(FoundTransaction, WantedTable.Change)>()
             let wanted = WantedTable(database: database, table: table)
-            let searched = try search.forEachChange(of: wanted, before: cut, maxSegments: LocateListing.maxSegments) { found, change in
+            let searched = try search.forEachChange(of: wanted, before: point, maxSegments: LocateListing.maxSegments) { found, change in
                 changes.add((found, change), effect: change.effect)
                 return !changes.isFull
             }

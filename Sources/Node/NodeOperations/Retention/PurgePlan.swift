@@ -3,7 +3,7 @@ import NodeStatus
 
 /// The segments that are purged, and the holders that prevent the purge of others.
 ///
-///     let plan = PurgePlan(of: parts, purging: parts.surplus(beyondBytes: 10 << 30), holders: holders)
+///     let plan = PurgePlan(of: parts, purging: parts.excess(beyondBytes: 10 << 30), holders: holders)
 ///     if let floor = plan.floor { … }
 ///
 /// The limit of a holder applies to what the holder would keep without the others. So the log grows by no more than the highest limit, even if there

@@ -88,11 +88,11 @@ package struct Purger: Sendable {
         await hearMembers()
         let lacking = observer.clusterView().lackingBytes
         guard consensus.committed.snapshot.state.settings.archive?.whenFull == .purge else { return }
-        try await carryOut(try await purgePlan(acceptsGap: true) { min(self.surplus(of: $0, settings), $0.count(freeing: lacking)) })
+        try await carryOut(try await purgePlan(acceptsGap: true) { min(self.excessCount(of: $0, settings), $0.count(freeing: lacking)) })
     }
 
     /// How many of the first segments exceed the limits. May block.
-    private func surplus(of parts: [LogPart], _ settings: ClusterSettings) -> Int {
+    private func excessCount(of parts: [LogPart], _ settings: ClusterSettings) -> Int {
         max(settings.sizeLimit.map(parts.surplus) ?? 0, settings.retainAge.map { expired(parts, age: $0) } ?? 0)
     }
 
@@ -100,7 +100,7 @@ package struct Purger: Sendable {
     private func backupHold(of parts: [LogPart], _ settings: ClusterSettings) -> BackupHold {
         let drill = settings.isBackupInArchive ? DrillRecord() : settings.drill
         return BackupHold(
-            drill, of: parts, purging: surplus(of: parts, settings), at: observer.reports.medianClock,
+            drill, of: parts, purging: excessCount(of: parts, settings), at: observer.reports.medianClock,
             isDiskFull: drill.heldSince != nil && observer.clusterView().lackingBytes > 0)
     }
 
@@ -127,7 +127,7 @@ package struct Purger: Sendable {
         let holders = state.settings.consumers.moved(to: observer.clusterView().consumerPlaces).map {
             LogHolder(kind: .consumer, name: $0.name, neededIndex: $0.neededIndex, maxBytes: $0.holdBytes)
         }
-        let plan = PurgePlan(of: parts, purging: surplus(of: parts, state.settings), holders: holders)
+        let plan = PurgePlan(of: parts, purging: excessCount(of: parts, state.settings), holders: holders)
         return Dictionary((plan.holding + plan.exceeded).map { ($0.holder.name, $0.byteCount) }) { first, _ in first }
     }
 

@@ -111,13 +111,13 @@ struct ServerAdmission: Sendable {
         try checkSurplus(facts.executed.subtracting(log), at: facts)
     }
 
-    /// - Parameter surplus: the transactions that only this server has.
+    /// - Parameter errant: the transactions that only this server has.
     /// - Throws: 409 unless there are none.
-    func checkSurplus(_ surplus: GTIDSet, at facts: ObservedServer) throws(AdminError) {
-        guard !surplus.isEmpty else { return }
-        let isOwn = !surplus.committed(at: facts.serverUUID).isEmpty
+    func checkSurplus(_ errant: GTIDSet, at facts: ObservedServer) throws(AdminError) {  // RENAME checkSurplus=checkErrant
+        guard !errant.isEmpty else { return }
+        let isOwn = !errant.committed(at: facts.serverUUID).isEmpty
         throw .notAdded(
-            .ownTransactions, "it has transactions that are not in the cluster log: \(surplus.brief)",
+            .ownTransactions, "it has transactions that are not in the cluster log: \(errant.brief)",
             hint: isOwn
                 ? "If it were promoted, these errant transactions would reach all servers. Re-clone it with --clone. "
                     + "If they change no data, it is enough to inject an empty transaction for each of these GTIDs on the primary."

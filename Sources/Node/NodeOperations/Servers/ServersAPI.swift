@@ -196,10 +196,10 @@ extension ClusterSettings {
     /// If the server has cut them, empty transactions get their GTIDs after its start. If it still has them, they are undone like any others.
     ///
     /// - Parameters:
-    ///   - surplus: the transactions in the last file that the cluster does not have.
+    ///   - errant: the transactions in the last file that the cluster does not have.
     ///   - earlier: the same for the files before it.
     /// - Throws: 409 if nothing must be cut.
-    mutating func trim(_ name: String, to surplus: GTIDSet, earlier: GTIDSet) throws(AdminError) {
+    mutating func trim(_ name: String, to errant: GTIDSet, earlier: GTIDSet) throws(AdminError) {
         guard let server = failover[name] else { throw .unknownServer(name) }
         func refuse(_ reason: String) -> AdminError {
             AdminError(
@@ -220,6 +220,6 @@ extension ClusterSettings {
         guard earlier.isEmpty else {
             throw refuse("an earlier binlog file also contains errant transactions: \(earlier.brief)")
         }
-        if !surplus.isEmpty { _ = setStanding(.left, of: name, surplus: surplus) }
+        if !errant.isEmpty { _ = setStanding(.left, of: name, surplus: errant) }
     }
 }

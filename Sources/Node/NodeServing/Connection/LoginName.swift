@@ -10,7 +10,7 @@ struct LoginName {
         var reason: String
     }
 
-    /// MySQL's clients cut a name at this size, and the rest of a GTID's number would be another valid number.
+    /// MySQL's clients truncate a name at this size, and the rest of a GTID's number would be another valid number.
     static let maxBytes = 95
     private static let keys = ["since", "until", "before"]
 

@@ -36,7 +36,7 @@ package final class MySQLService: Sendable {
     package typealias CatchUp = @Sendable (@escaping @Sendable (Bool) -> Void) -> Void
     private let catchUp = Mutex<CatchUp?>(nil)
     private struct Isolation {
-        var isCutOff = false
+        var isCutOff = false  // RENAME isCutOff=isIsolated
         /// How often in a row each replica was sent to another node, by its server_uuid.
         var counts: [String: Int] = [:]
     }
@@ -104,14 +104,14 @@ package final class MySQLService: Sendable {
     }
 
     /// Whether there has been no leader for a long time.
-    package var isCutOff: Bool { isolation.withLock { $0.isCutOff } }
+    package var isCutOff: Bool { isolation.withLock { $0.isCutOff } }  // RENAME isCutOff=isIsolated
 
-    package func setCutOff(_ isCutOff: Bool) {
+    package func setCutOff(_ isIsolated: Bool) {  // RENAME setCutOff=setIsolated
         // Tools make a new UUID for each connection, so their counts would stay forever.
-        isolation.withLock { $0 = Isolation(isCutOff: isCutOff, counts: isCutOff ? $0.counts : [:]) }
+        isolation.withLock { $0 = Isolation(isCutOff: isIsolated, counts: isIsolated ? $0.counts : [:]) }
     }
 
-    /// Whether a replica should ask another node: this one is cut off, and has nothing that the replica lacks.
+    /// Whether a replica should ask another node: this one is isolated, and has nothing that the replica lacks.
     ///
     /// A replica connects to its next source only after SOURCE_RETRY_COUNT failed attempts, and if there is no other source, it then stops
     /// for good. MySQL's default is 10. So every ninth request is granted, because only a success resets the replica's count. Call this
@@ -159,11 +159,11 @@ package final class MySQLService: Sendable {
     func search<Value>(
         in snapshot: CommittedLog.Snapshot, isOver: @escaping @Sendable () -> Bool, _ body: (CutSearch) throws -> Value
     ) throws -> Value {
-        let search = cutSearch(in: snapshot, isOver: isOver)
+        let search = recoveryPointSearch(in: snapshot, isOver: isOver)
         do { return try body(search) } catch { throw search.cause(of: error) }
     }
 
-    private func cutSearch(in snapshot: CommittedLog.Snapshot, isOver: @escaping @Sendable () -> Bool) -> CutSearch {
+    private func recoveryPointSearch(in snapshot: CommittedLog.Snapshot, isOver: @escaping @Sendable () -> Bool) -> CutSearch {
         guard let archive, let settings = snapshot.state.settings.archive else {
             return CutSearch(catalog, snapshot, indexes, isOver: isOver)
         }
@@ -172,11 +172,11 @@ package final class MySQLService: Sendable {
         return CutSearch(catalog, snapshot, indexes, archive: { try archive.open(settings, limits: limits) }, isOver: isOver)
     }
 
-    /// Whether a server was the primary and has not been brought back yet. It must not get new events before its surplus is undone. If it is
-    /// chosen after that, it must catch up although no primary has covered these GTIDs.
+    /// Whether a server was the primary and has not been brought back yet. It must not get new events before its errant transactions are
+    /// rolled back. If it is chosen after that, it must catch up although no primary has covered these GTIDs.
     ///
     /// - Parameter held: the server's transactions.
-    func hasSurplus(_ serverUUID: String, _ held: GTIDSet) -> Bool {
+    func hasSurplus(_ serverUUID: String, _ held: GTIDSet) -> Bool {  // RENAME hasSurplus=hasErrantTransactions
         let failover = committed.snapshot.state.settings.failover
         guard let server = failover.servers.first(where: { $0.serverUUID == serverUUID }), server.standing != .member else { return false }
         let isChosen = failover.primary?.step == .chosen && failover.primary?.server == server.name

@@ -20,9 +20,10 @@ package struct DefinitionSource: Equatable, Sendable {
 
     /// - Parameters:
     ///   - isRead: whether the leader reads from the upstream now. If that changes, the source is another one, and is tried at once.
-    ///   - isCutOff: whether this node has had no leader for a long time. The others may have replaced the primary since.
-    package init(_ settings: ClusterSettings, isRead: Bool, isCutOff: Bool, _ sealer: Sealer) throws(Absence) {
-        guard !isCutOff else { throw Absence(reason: "this node has no leader, so the current upstream is unknown") }
+    ///   - isIsolated: whether this node has had no leader for a long time. The others may have replaced the primary since.
+    // RENAME isCutOff:=isIsolated:
+    package init(_ settings: ClusterSettings, isRead: Bool, isCutOff isIsolated: Bool, _ sealer: Sealer) throws(Absence) {
+        guard !isIsolated else { throw Absence(reason: "this node has no leader, so the current upstream is unknown") }
         let upstream = settings.upstream
         guard !upstream.urls.isEmpty, let url = try? MySQLURL(parsing: upstream.urls[upstream.candidate ?? 0]),
             let serverUUID = upstream.facts["server_uuid"]

@@ -2,20 +2,20 @@ import Common
 
 /// Where the dumps of a bounded login begin and end (``LoginName``).
 ///
-/// Commit times are not ordered. The cut at a time is before the first transaction, in the order of the log, with this time or a later
-/// one. Times are in microseconds since 1970.
+/// Commit times are not ordered. The recovery point at a time is before the first transaction, in the order of the log, with this time or a
+/// later one. Times are in microseconds since 1970.
 struct DumpBounds: Hashable, Sendable {
-    /// The dump begins at the cut at this time. Nil once that cut is known.
+    /// The dump begins at the recovery point at this time. Nil once that recovery point is known.
     var since: UInt64?
-    /// The dump ends at the cut at this time.
+    /// The dump ends at the recovery point at this time.
     var until: UInt64?
     /// The dump ends before this transaction.
     var before: GTID?
 
-    /// The transactions that a search has found to be before the cut at ``since``.
+    /// The transactions that a search has found to be before the recovery point at ``since``.
     var earlier = GTIDSet()
-    /// The transaction that a search has found at the cut at ``until``.
-    var untilCut: GTID?
+    /// The transaction that a search has found at the recovery point at ``until``.
+    var untilCut: GTID?  // RENAME untilCut=untilGTID
 
     enum Verdict {
         case beforeBeginning

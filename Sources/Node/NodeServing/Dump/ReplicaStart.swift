@@ -43,7 +43,7 @@ struct ReplicaStart {
         try Self.refuseHoles(of: request, snapshot.state)
         let supply = SegmentSupply(catalog)
         let archive = catalog.earlierArchive(snapshot.state)
-        // A place that other dumps have passed after the snapshot may be after a cut that no search has seen.
+        // A place that other dumps have passed after the snapshot may be after a recovery point that no search has seen.
         func known(_ checkpoint: DumpCheckpoint?) -> DumpCheckpoint? {
             checkpoint.flatMap { request.bounds == nil || $0.index <= snapshot.visibleIndex + 1 ? $0 : nil }
         }
@@ -76,9 +76,9 @@ struct ReplicaStart {
         }
     }
 
-    /// Without `sync_binlog = 1`, a power cut takes the GTID of a statement that has changed nothing, such as a `DROP TABLE IF EXISTS`. The
-    /// replica starts by itself and asks for it again, before a leader knows of the crash. The statement would then drop the table that was
-    /// created next.
+    /// Without `sync_binlog = 1`, a power failure loses the GTID of a statement that has changed nothing, such as a `DROP TABLE IF EXISTS`.
+    /// The replica starts by itself and asks for it again, before a leader knows of the crash. The statement would then drop the table that
+    /// was created next.
     private static func refuseHoles(of request: ReplicaRequest, _ state: LogState) throws(DumpFailure) {
         guard let held = request.held,
             state.settings.failover.servers.contains(where: { $0.serverUUID == request.replicaUUID && $0.durability != .synced }),

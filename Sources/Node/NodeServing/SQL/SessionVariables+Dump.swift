@@ -30,7 +30,7 @@ extension SessionVariables {
         return text.uppercased() == "CRC32" ? .crc32 : .none
     }
 
-    /// The replica's server_uuid as it wrote it, cut to the length of one: it appears in the log and in status answers.
+    /// The replica's server_uuid as it wrote it, truncated to the length of one: it appears in the log and in status answers.
     var replicaUUID: String? {
         guard let text = announced("replica_uuid", "slave_uuid")?.text else { return nil }
         return String(decoding: text.utf8.prefix(SourceID.textByteCount), as: UTF8.self)

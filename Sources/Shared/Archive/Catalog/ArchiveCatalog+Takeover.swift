@@ -34,7 +34,7 @@ extension ArchiveCatalog {
         settings.floor = recorded?.floor ?? end
         // What is recorded and not listed. Each object that is listed is subtracted.
         var lacking = (segments: recorded?.segmentCount ?? 0, bytes: recorded?.byteCount ?? 0)
-        var (counted, latest, hasSurplus): (UInt64, UInt64?, Bool) = (0, nil, false)
+        var (counted, latest, hasExtra): (UInt64, UInt64?, Bool) = (0, nil, false)
         try forEach { object in
             latest = object.name.seconds?.upperBound ?? latest
             let index = object.name.firstIndex
@@ -42,7 +42,7 @@ extension ArchiveCatalog {
             guard index > counted, index >= recorded?.floor ?? 0 else { return true }
             counted = index
             if let recorded, (recorded.floor..<recorded.archivedBelow).contains(index) {
-                hasSurplus = hasSurplus || lacking.segments == 0 || lacking.bytes < object.byteCount || object.coldClass != nil
+                hasExtra = hasExtra || lacking.segments == 0 || lacking.bytes < object.byteCount || object.coldClass != nil
                 lacking = (lacking.segments - min(lacking.segments, 1), lacking.bytes - min(lacking.bytes, object.byteCount))
             }
             guard index < end else { return true }
@@ -60,7 +60,7 @@ extension ArchiveCatalog {
             let known = recorded?.floor == settings.floor ? recorded?.purged : nil
             settings.purged = if let known { known } else { try segment(beginningWith: settings.floor).segment.startState.executed }
         }
-        return FoundArchive(settings: settings, isAsRecorded: recorded != nil && lacking == (0, 0) && !hasSurplus, lastNamedTime: latest)
+        return FoundArchive(settings: settings, isAsRecorded: recorded != nil && lacking == (0, 0) && !hasExtra, lastNamedTime: latest)
     }
 }
 

@@ -35,7 +35,7 @@ package final class ArchiveInput: Sendable {
     /// The missing first segments, if they are an error. It is thrown after the other segments were read.
     let missingBeginning: ArchiveError?
     /// Whether the filter may select transactions from before the archive. That was logged.
-    package let cutsSelection: Bool
+    package let cutsSelection: Bool  // RENAME cutsSelection=truncatesSelection
     /// An error of the search for definitions. The next pass may not meet it, and would then use wrong definitions.
     let earlierFailure = Mutex<ToolError?>(nil)
 

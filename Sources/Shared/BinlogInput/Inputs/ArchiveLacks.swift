@@ -7,7 +7,7 @@ import LogStore
 struct ArchiveLacks {
     private(set) var lines: [String] = []
     /// Whether `--since` or `--gtid` may select transactions from before the first segment.
-    private(set) var cutsSelection = false
+    private(set) var cutsSelection = false  // RENAME cutsSelection=truncatesSelection
 
     /// - Parameters:
     ///   - objects: the closed segments.

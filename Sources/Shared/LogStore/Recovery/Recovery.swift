@@ -19,7 +19,7 @@ struct Recovery {
     private var removed: (index: UInt64, path: String, error: LogError)?
     /// Files that the log gave up when it began again from a snapshot, or the snapshot's file if a crash left it incomplete.
     private var givenUp: [String] = []
-    private var cutOff: LogError?
+    private var cutOff: LogError?  // RENAME cutOff=truncation
 
     /// - Parameters:
     ///   - mode: ``FileMode/read`` if nothing is to be carried out.

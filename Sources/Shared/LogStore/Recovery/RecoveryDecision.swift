@@ -14,7 +14,7 @@ enum RecoveryPlace: Hashable, Sendable, CaseIterable {
 enum RecoveryDecision: Hashable, Sendable {
     case keep
     /// Shortens the file to the intact entries.
-    case cutOff
+    case cutOff  // RENAME cutOff=truncate
     /// Removes the file: a crash came while it was being made.
     case removeFile
     case refuseCorruption

@@ -144,7 +144,7 @@ struct WritePipeline: Sendable {
     private func survivingIndex(upTo index: LogIndex) -> LogIndex {
         if installsSnapshot || inFlight.contains(where: \.installsSnapshot) { return 0 }
         var index = index
-        for later in inFlight { if let cut = later.truncateFrom { index = min(index, cut - 1) } }
+        for later in inFlight { if let first = later.truncateFrom { index = min(index, first - 1) } }
         if let truncation { index = min(index, truncation - 1) }
         return index
     }

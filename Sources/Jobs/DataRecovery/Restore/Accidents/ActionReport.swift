@@ -16,7 +16,7 @@ struct ActionReport: Encodable {
     let changedTables: [String]
     /// The command that also restores what the statements have removed; nil if they have removed nothing.
     let widerCommand: String?
-    /// The tables of that command whose rows were changed after its cut.
+    /// The tables of that command whose rows were changed after its recovery point.
     private(set) var writtenSince: [String] = []
 
     enum CodingKeys: String, CodingKey {

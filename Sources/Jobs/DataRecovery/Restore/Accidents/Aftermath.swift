@@ -1,23 +1,23 @@
 import Common
 
-/// What the log does to the selected tables after the cut. That decides how each one gets back into production.
+/// What the log does to the selected tables after the recovery point. That decides how each one gets back into production.
 struct Aftermath: LogVisitor {
-    /// A series that begins later after the time of a cut is not the reason for the restore.
+    /// A series that begins later after the time of a recovery point is not the reason for the restore.
     private static let maxDelayMicroseconds: UInt64 = 3_600_000_000
 
     private let selection: TableSelection
     private let next: GTID?
     private let time: UInt64?
     private var tracker: HarmTracker
-    /// The harms of each table and database. Only the series at the cut counts, and not later deploys or nightly jobs.
+    /// The harms of each table and database. Only the series at the recovery point counts, and not later deploys or nightly jobs.
     private var harms: [TableName: [Harm]] = [:]
     /// The last statement of that series.
     private var latest: ScannedStatement?
     private var created: Set<TableName> = []
 
     /// - Parameters:
-    ///   - next: the first transaction after the cut.
-    ///   - time: that of the cut in microseconds, if the user has given one. The accident may then be somewhat later.
+    ///   - next: the first transaction after the recovery point.
+    ///   - time: that of the recovery point in microseconds, if the user has given one. The accident may then be somewhat later.
     init(_ selection: TableSelection, ignoresLetterCase: Bool, next: GTID?, time: UInt64?) {
         (self.selection, self.next, self.time) = (selection, next, time)
         tracker = HarmTracker(ignoresLetterCase: ignoresLetterCase)
@@ -38,7 +38,7 @@ struct Aftermath: LogVisitor {
         tracker.free.contains(table) || hasDropped(table.database) && !created.contains(table)
     }
 
-    /// Adds what a search has found. It has also seen the statements before the cut.
+    /// Adds what a search has found. It has also seen the statements before the recovery point.
     mutating func add(_ accident: Accident) {
         for (table, found) in accident.harms where harms[table] == nil { harms[table] = found }
     }
@@ -50,7 +50,7 @@ struct Aftermath: LogVisitor {
         for case .creates(let name) in effects where selection.contains(tracker.folded(name)) { created.insert(tracker.folded(name)) }
         let statement = ScannedStatement(query, of: gtid, at: microseconds)
         var found = tracker.harms(of: effects, by: statement)
-        // The tool may have dropped columns from its table before the cut.
+        // The tool may have dropped columns from its table before the recovery point.
         for case .renames(let name, let newName) in effects where gtid == next && HarmTracker.isOfTool(name) {
             found.append(Harm(table: tracker.folded(newName), kind: .columns([]), statement: statement, place: 0))
         }

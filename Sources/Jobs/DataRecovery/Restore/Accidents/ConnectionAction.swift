@@ -27,23 +27,24 @@ struct ConnectionAction: LogVisitor {
 
     let accident: ScannedStatement
     private let selection: TableSelection
-    private let beforeCut: GTIDSet
+    private let beforePoint: GTIDSet
     private var tracker: HarmTracker
     private var allSteps: [Step] = []
     /// The seconds since 1970 in which the connection has changed rows of each table.
     private var rowSeconds: [TableName: Set<UInt64>] = [:]
     /// The tables that the connection has created. They had nothing to lose.
     private var created: Set<TableName> = []
-    /// When any connection has last changed rows of each table, in microseconds since 1970; for a selected one, before the cut.
+    /// When any connection has last changed rows of each table, in microseconds since 1970; for a selected one, before the recovery point.
     private(set) var lastWrites: [TableName: UInt64] = [:]
     /// Whether the present transaction is the connection's.
     private var isOwn = false
 
     /// - Parameters:
-    ///   - accident: the first statement after the cut; `BEGIN` for a transaction with row events.
-    ///   - beforeCut: the transactions that the restore applies.
-    init(around accident: ScannedStatement, _ selection: TableSelection, beforeCut: GTIDSet, ignoresLetterCase: Bool) {
-        (self.accident, self.selection, self.beforeCut) = (accident, selection, beforeCut)
+    ///   - accident: the first statement after the recovery point; `BEGIN` for a transaction with row events.
+    ///   - beforePoint: the transactions that the restore applies.
+    // RENAME beforeCut:=beforePoint:
+    init(around accident: ScannedStatement, _ selection: TableSelection, beforeCut beforePoint: GTIDSet, ignoresLetterCase: Bool) {
+        (self.accident, self.selection, self.beforePoint) = (accident, selection, beforePoint)
         tracker = HarmTracker(ignoresLetterCase: ignoresLetterCase)
     }
 
@@ -72,7 +73,7 @@ struct ConnectionAction: LogVisitor {
     }
 
     mutating func take(rowsOf table: TableName, of gtid: GTID, at microseconds: UInt64) {
-        if beforeCut.contains(gtid) || !selection.contains(tracker.folded(table)) { lastWrites[tracker.folded(table)] = microseconds }
+        if beforePoint.contains(gtid) || !selection.contains(tracker.folded(table)) { lastWrites[tracker.folded(table)] = microseconds }
         guard isOwn, isLeftOut(tracker.folded(table), at: gtid) else { return }
         rowSeconds[tracker.folded(table), default: []].insert(microseconds / 1_000_000)
     }
@@ -108,32 +109,32 @@ struct ConnectionAction: LogVisitor {
             let name = outline.name, !name.table.hasPrefix("pt_osc_")
         else { return false }
         // A trigger comes back only with a table that was dropped, too, and the statement does not name its table.
-        return outline.object == "TRIGGER" || beforeCut.contains(gtid) || !selection.hasAll(of: tracker.folded(name).database)
+        return outline.object == "TRIGGER" || beforePoint.contains(gtid) || !selection.hasAll(of: tracker.folded(name).database)
     }
 
     /// Whether a change of a table or a database stays after the restore, although the user may not want that.
     private func isLeftOut(_ name: TableName, at gtid: GTID) -> Bool {
         guard TableSelection(names: [], excluded: selection.excluded).contains(name), !created.contains(name), !HarmTracker.isOfTool(name)
         else { return false }
-        return beforeCut.contains(gtid) || !(name.table.isEmpty ? selection.hasAll(of: name.database) : selection.contains(name))
+        return beforePoint.contains(gtid) || !(name.table.isEmpty ? selection.hasAll(of: name.database) : selection.contains(name))
     }
 }
 
 extension RestoreLog {
-    /// Reads what the connection of the first transaction after a cut did around that transaction.
+    /// Reads what the connection of the first transaction after a recovery point did around that transaction.
     ///
     /// - Parameter backup: these transactions are not read.
     /// - Returns: nil at the end of the log.
-    func action(at cut: Cut, _ selection: TableSelection, after backup: GTIDSet) async throws(ToolError) -> ConnectionAction? {
-        guard let next = cut.next else { return nil }
-        var passed = cut.goal
+    func action(at point: Cut, _ selection: TableSelection, after backup: GTIDSet) async throws(ToolError) -> ConnectionAction? {
+        guard let next = point.next else { return nil }
+        var passed = point.goal
         passed.insert(next)
         let afterNext = try await self.cut(after: passed)
-        guard let accident = try scan(after: cut.goal, to: afterNext, with: FirstStatement()).found else { return nil }
+        guard let accident = try scan(after: point.goal, to: afterNext, with: FirstStatement()).found else { return nil }
         let (time, reach) = (accident.microseconds, ConnectionAction.reachMicroseconds)
         let start = try await self.cut(at: .time(time - min(time, reach)), after: backup)
         let end = try await self.cut(at: .time(time + reach), after: passed)
-        let action = ConnectionAction(around: accident, selection, beforeCut: cut.goal, ignoresLetterCase: ignoresLetterCase)
+        let action = ConnectionAction(around: accident, selection, beforeCut: point.goal, ignoresLetterCase: ignoresLetterCase)
         // Commit times are not ordered, so the end may be before the accident.
         return try scan(after: start.goal.union(backup), to: end.goal.contains(next) ? end : afterNext, with: action)
     }

@@ -27,7 +27,8 @@ final class LoadTally: Sendable {
     /// Lets a session list as many warnings as MySQL can. Notes are left out: a generated DECIMAL has one for each row that it rounds.
     static let settings: String = "max_error_count = \(UInt16.max), sql_notes = 0"
 
-    /// NULL in a NOT NULL column (1048, 1263), a value out of range (1264), cut (1265, 1406), or not of its type (1292, 1299, 1366, 1367).
+    /// NULL in a NOT NULL column (1048, 1263), a value out of range (1264), truncated (1265, 1406), or not of its type (1292, 1299, 1366,
+    /// 1367).
     private static let valueWarnings: Set<Int> = [1048, 1263, 1264, 1265, 1292, 1299, 1366, 1367, 1406]
     /// Too few or too many fields (1261, 1262). With IGNORE: a duplicate key (1062, 1586), no partition (1526), a failed check (3819).
     private static let rowWarnings: Set<Int> = [1062, 1261, 1262, 1526, 1586, 3819]

@@ -116,11 +116,11 @@ struct DrillJob: PlannedJob {
         var missing = snapshot?.objects ?? []
         let session = try replay.server.connect()
         if let snapshot {
-            let cut = try await log.cut(after: snapshot.least)
-            skipped = try await replay.bring(loaded, to: cut)
+            let point = try await log.cut(after: snapshot.least)
+            skipped = try await replay.bring(loaded, to: point)
             let began = ContinuousClock.now
             missing.subtract(try StoredObjects(in: session).all())
-            notCompared = try await compare(snapshot, loaded, from: cut, skipped: &skipped)
+            notCompared = try await compare(snapshot, loaded, from: point, skipped: &skipped)
             comparing += .now - began
         }
         skipped += try await replay.bring(loaded, to: end)
@@ -168,7 +168,7 @@ struct DrillJob: PlannedJob {
 
     /// A table is right if it equals the snapshot's at one of the places of the log where the snapshot can be.
     ///
-    /// - Parameter first: the private server is at this cut.
+    /// - Parameter first: the private server is at this recovery point.
     /// - Returns: the tables that cannot be compared.
     private func compare(
         _ snapshot: ReplicaSnapshot, _ loaded: LoadedBackup, from first: RestoreLog.Cut, skipped: inout [SkippedStatement]
@@ -185,14 +185,14 @@ struct DrillJob: PlannedJob {
         guard all.isEmpty || !all.allSatisfy(isUnstable) else {
             throw ToolError(.failure, "no table could be compared, because all changed during the drill", hint: "run the drill again")
         }
-        var (cut, different) = (first, try differences(of: all.filter { !isUnstable($0) }, snapshot, session))
+        var (point, different) = (first, try differences(of: all.filter { !isUnstable($0) }, snapshot, session))
         let last = try await log.cut(after: snapshot.most)
-        while !different.isEmpty, !last.goal.isSubset(of: cut.goal) {
-            // At the end of the log, the cut has no next transaction yet.
-            var passed = cut.goal
+        while !different.isEmpty, !last.goal.isSubset(of: point.goal) {
+            // At the end of the log, the recovery point has no next transaction yet.
+            var passed = point.goal
             if let next = try await log.cut(after: passed).next { passed.insert(next) }
-            cut = try await log.cut(after: passed)
-            skipped += try await replay.bring(loaded, to: cut)
+            point = try await log.cut(after: passed)
+            skipped += try await replay.bring(loaded, to: point)
             different = try differences(of: Set(different.keys), snapshot, session)
         }
         let isInOrder = snapshot.least.intersection(try log.executed()) == first.goal

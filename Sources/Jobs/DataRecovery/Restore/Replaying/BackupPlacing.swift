@@ -16,8 +16,8 @@ struct BackupPlacing {
     private(set) var note: String?
     private let path: String
     private let claims: BackupClaims
-    /// The cut at a position that the command has taken for the primary's.
-    private var assumed: (position: BinlogPosition, cut: LocateAnswer)?
+    /// The recovery point at a position that the command has taken for the primary's.
+    private var assumed: (position: BinlogPosition, point: LocateAnswer)?
 
     /// Refuses a backup that is not of this cluster, or may not fit its place.
     init(of path: String, _ place: BackupPlace, _ claims: BackupClaims, in log: RestoreLog) async throws(ToolError) {
@@ -40,8 +40,10 @@ struct BackupPlacing {
     ///
     /// - Parameter end: see ``BackupContents/localEndTime``.
     func check(localEndTime end: UInt64?) throws(ToolError) {
-        guard let end, let (position, cut) = assumed else { return }
-        let (before, after) = (cut.previous.map { $0.microseconds / 1_000_000 } ?? 0, cut.transaction.map { $0.microseconds / 1_000_000 })
+        guard let end, let (position, point) = assumed else { return }
+        let (before, after) = (
+            point.previous.map { $0.microseconds / 1_000_000 } ?? 0, point.transaction.map { $0.microseconds / 1_000_000 }
+        )
         guard before > end + Self.maxOffsetSeconds || after.map({ $0 + Self.maxDumpSeconds < end }) == true else { return }
         try requirePrimary(position, "and the time of that position in the primary's binlog does not match the time of the dump")
     }
@@ -52,8 +54,8 @@ struct BackupPlacing {
                 path, "has no GTID set and no binlog position in its header, so Kingbus cannot tell which transactions it contains",
                 "if you know its GTID set, specify it with --backup-gtid-set; for future backups, use: \(DumpFile.command)")
         }
-        let cut: RestoreLog.Cut
-        do throws(ToolError) { cut = try await log.cut(at: position) } catch {
+        let point: RestoreLog.Cut
+        do throws(ToolError) { point = try await log.cut(at: position) } catch {
             guard error.code == .failure else { throw error }
             throw .unusable(
                 path, "records only the binlog position \(position.text), and no transaction in the cluster log starts there",
@@ -62,11 +64,11 @@ struct BackupPlacing {
                     + " --backup-position NAME:\(position.offset); if the cluster has purged that file, use a newer backup;"
                     + " the node responded: \(error.reason)")
         }
-        (gtids, note) = (cut.goal, "The replay starts from the primary's binlog position \(position.text).")
+        (gtids, note) = (point.goal, "The replay starts from the primary's binlog position \(position.text).")
         guard claims.position == nil else { return }
-        assumed = (position, cut.answer)
+        assumed = (position, point.answer)
         // The end of a transaction is hardly at the same byte of another server's file.
-        if cut.answer.previous?.file != position.file { try requirePrimary(position, "which could be the start of any server's binlog") }
+        if point.answer.previous?.file != position.file { try requirePrimary(position, "which could be the start of any server's binlog") }
     }
 
     private func requirePrimary(_ position: BinlogPosition, _ reason: String) throws(ToolError) {

@@ -2,7 +2,7 @@ import ClusterAPI
 import Common
 import MySQLClient
 
-/// Turns a backup into the selected tables as they were at a cut, in the private server.
+/// Turns a backup into the selected tables as they were at a recovery point, in the private server.
 ///
 /// All that can refuse the backup comes before ``load(_:collations:)``, except for what only its rows can show.
 struct BackupReplay {
@@ -36,29 +36,29 @@ struct BackupReplay {
         placing = try await BackupPlacing(of: path, backup.place, choices.claims, in: log)
     }
 
-    /// Refuses a cut to which the log does not lead from the backup.
-    func check(_ cut: RestoreLog.Cut) throws(ToolError) {
-        let later = gtids.subtracting(cut.goal)
+    /// Refuses a recovery point to which the log does not lead from the backup.
+    func check(_ point: RestoreLog.Cut) throws(ToolError) {
+        let later = gtids.subtracting(point.goal)
         guard later.isEmpty else {
             throw .unusable(
                 path, "is too new: it has transactions from after the recovery point: \(later.briefText)", "use an older backup")
         }
-        let lost = log.facts.purged.intersection(cut.goal).subtracting(gtids)
+        let lost = log.facts.purged.intersection(point.goal).subtracting(gtids)
         guard lost.isEmpty else {
             throw .unusable(
                 path, "is too old: transactions that follow it are neither on the nodes nor in an archive: \(lost.briefText)",
                 "use a newer backup; if these transactions were skipped with kingbus-ctl upstream skip, choose an earlier recovery point"
                     + " with --before")
         }
-        try log.checkReplay(after: gtids, to: cut)
+        try log.checkReplay(after: gtids, to: point)
     }
 
-    /// Reads the log from the backup to the cut, and refuses what cannot be replayed exactly.
-    func analysis(to cut: RestoreLog.Cut) throws(ToolError) -> LogAnalysis {
-        try check(cut)
+    /// Reads the log from the backup to the recovery point, and refuses what cannot be replayed exactly.
+    func analysis(to point: RestoreLog.Cut) throws(ToolError) -> LogAnalysis {
+        try check(point)
         var empty = LogAnalysis(ignoresLetterCase: log.ignoresLetterCase)
         empty.concerns = selection.contains
-        let analysis = try log.scan(after: gtids, to: cut, with: empty)
+        let analysis = try log.scan(after: gtids, to: point, with: empty)
         if let statement = analysis.systemZoneStatement, !server.program.hasPrimaryZone {
             throw ToolError(
                 .failure,
@@ -85,7 +85,7 @@ struct BackupReplay {
 
     /// Reads what the backup has, and decides what is loaded. Call it once.
     ///
-    /// - Parameter harmed: the tables that are known to exist at the cut.
+    /// - Parameter harmed: the tables that are known to exist at the recovery point.
     func plan(for analysis: LogAnalysis, harmed: Set<TableName> = []) throws(ToolError) -> ReplayPlan {
         // The triggers and functions of a statement may change any database.
         let named = analysis.rowStatements.isEmpty ? selection.databases?.union(choices.databases) : nil
@@ -115,11 +115,11 @@ struct BackupReplay {
         return loaded
     }
 
-    /// Applies the log up to a cut. This can be repeated with later cuts.
+    /// Applies the log up to a recovery point. This can be repeated with later recovery points.
     ///
     /// - Returns: the statements that have failed and were left out, because no table depends on them.
-    func bring(_ loaded: LoadedBackup, to cut: RestoreLog.Cut) async throws(ToolError) -> [SkippedStatement] {
-        let skipped = try await log.replay(on: server, to: cut, for: loaded, workers: choices.workers)
+    func bring(_ loaded: LoadedBackup, to point: RestoreLog.Cut) async throws(ToolError) -> [SkippedStatement] {
+        let skipped = try await log.replay(on: server, to: point, for: loaded, workers: choices.workers)
         try loaded.checkCascades(in: try server.connect())
         return skipped
     }

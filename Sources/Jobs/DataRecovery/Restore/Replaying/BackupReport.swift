@@ -36,15 +36,15 @@ struct BackupReport: Codable, Hashable {
     }
 
     init(_ replay: BackupReplay) async throws(ToolError) {
-        let cut = try await replay.log.cut(after: replay.gtids.union(replay.log.facts.purged)).answer
+        let point = try await replay.log.cut(after: replay.gtids.union(replay.log.facts.purged)).answer
         (path, kind, gtidSet) = (replay.path, replay.backup.kind, replay.gtids.compactText)
-        _microseconds = Nullable(wrappedValue: (cut.previous ?? cut.transaction)?.microseconds)
+        _microseconds = Nullable(wrappedValue: (point.previous ?? point.transaction)?.microseconds)
         placing = replay.placing.note
         // At a quiet primary, the last transaction of a new backup may be days old.
         var status = stat()
         let written = replay.path != "-" && stat(replay.path, &status) == 0 ? status.st_mtim.tv_sec : Glibc.time(nil)
-        let latest = min(UInt64(clamping: written), cut.transaction.map { $0.microseconds / 1_000_000 } ?? .max)
-        time = max(latest, (cut.previous?.microseconds ?? 0) / 1_000_000)
+        let latest = min(UInt64(clamping: written), point.transaction.map { $0.microseconds / 1_000_000 } ?? .max)
+        time = max(latest, (point.previous?.microseconds ?? 0) / 1_000_000)
     }
 
     mutating func add(_ plan: ReplayPlan, isSQL: Bool) {

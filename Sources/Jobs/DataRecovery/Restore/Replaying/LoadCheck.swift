@@ -4,7 +4,7 @@ import Job
 import MySQLClient
 
 /// Finds out whether the loaded tables of a dump have all that their originals had. A load without an error does not show that: the server
-/// gives a missing column its default, and only warns if it cuts a value.
+/// gives a missing column its default, and only warns if it truncates a value.
 ///
 /// It is the same for all formats. A data directory is not loaded; its survey opens each table instead.
 struct LoadCheck {

@@ -12,7 +12,7 @@ struct ReplayPlan {
     private let selection: TableSelection
     private let claims: BackupClaims
 
-    /// - Parameter harmed: the tables that are known to exist at the cut.
+    /// - Parameter harmed: the tables that are known to exist at the recovery point.
     init(
         of path: String, _ contents: BackupContents, isSQL: Bool, _ selection: TableSelection, _ analysis: LogAnalysis,
         harmed: Set<TableName>,

@@ -20,10 +20,10 @@ struct SkippedStatement: Codable, Hashable {
     }
 }
 
-/// The log as a restore reads it: its cuts, its statements, and its replay on the private server.
+/// The log as a restore reads it: its recovery points, its statements, and its replay on the private server.
 struct RestoreLog {
     /// A place in the log.
-    struct Cut {
+    struct Cut {  // RENAME Cut=RecoveryPoint
         let answer: LocateAnswer
         /// All transactions before it.
         let goal: GTIDSet
@@ -63,7 +63,7 @@ struct RestoreLog {
     func executed() throws(ToolError) -> GTIDSet { try retrying(nodes.log).executed }
 
     /// - Parameter after: a time is not searched in log files that have only these transactions.
-    func cut(at target: LocateTarget, after: GTIDSet? = nil) async throws(ToolError) -> Cut {
+    func cut(at target: LocateTarget, after: GTIDSet? = nil) async throws(ToolError) -> Cut {  // RENAME cut=recoveryPoint
         let answer: LocateAnswer
         do throws(ToolError) { answer = try await source.client.locate(target, after: after).decoded() } catch {
             guard error.has(.archiveUnreadable) else { throw error }
@@ -74,8 +74,8 @@ struct RestoreLog {
             answer: answer, goal: try status.set(answer.gtidSetBefore), next: answer.transaction.flatMap { try? GTID(parsing: $0.gtid) })
     }
 
-    /// The cut at a position in the nodes' files.
-    func cut(at position: BinlogPosition) async throws(ToolError) -> Cut {
+    /// The recovery point at a position in the nodes' files.
+    func cut(at position: BinlogPosition) async throws(ToolError) -> Cut {  // RENAME cut=recoveryPoint
         while true {
             let end = try await cut(at: .end)
             if let next = try nodes.transaction(after: position) { return try await cut(at: .gtid(next)) }
@@ -84,8 +84,8 @@ struct RestoreLog {
         }
     }
 
-    /// The cut before the first transaction that is not in a set.
-    func cut(after held: GTIDSet) async throws(ToolError) -> Cut {
+    /// The recovery point before the first transaction that is not in a set.
+    func cut(after held: GTIDSet) async throws(ToolError) -> Cut {  // RENAME cut=recoveryPoint
         let end = try await cut(at: .end)
         // Each source's transactions are in the log in the order of their numbers.
         let firsts = end.goal.subtracting(held).entries.compactMap { entry in
@@ -97,19 +97,19 @@ struct RestoreLog {
     }
 
     /// Refuses a replay that an archive cannot serve.
-    func checkReplay(after held: GTIDSet, to cut: Cut) throws(ToolError) { try source.checkReplay(after: held, to: cut.answer) }
+    func checkReplay(after held: GTIDSet, to point: Cut) throws(ToolError) { try source.checkReplay(after: held, to: point.answer) }
 
-    /// Reads the transactions that are not in `held`, up to a cut or to the end.
+    /// Reads the transactions that are not in `held`, up to a recovery point or to the end.
     ///
-    /// - Throws: also if the node has not sent all that is before the cut.
-    func scan<Visitor: LogVisitor>(after held: GTIDSet, to cut: Cut, with visitor: Visitor) throws(ToolError) -> Visitor {
-        let wanted = cut.goal.subtracting(held)
+    /// - Throws: also if the node has not sent all that is before the recovery point.
+    func scan<Visitor: LogVisitor>(after held: GTIDSet, to point: Cut, with visitor: Visitor) throws(ToolError) -> Visitor {
+        let wanted = point.goal.subtracting(held)
         guard !wanted.isEmpty else { return visitor }
         var errors: [ToolError] = []
         for node in nodes.ports {
             var fresh = visitor
             do throws(ToolError) {
-                let lacking = wanted.subtracting(try nodes.scan(at: node).read(after: held, before: cut.next, into: &fresh))
+                let lacking = wanted.subtracting(try nodes.scan(at: node).read(after: held, before: point.next, into: &fresh))
                 if lacking.isEmpty { return fresh }
                 errors.append(
                     ToolError(.failure, "nothing was changed: \(node) did not send \(lacking.briefText)", hint: ToolError.goOn))
@@ -130,7 +130,7 @@ struct RestoreLog {
     }
 
     /// Repeats the request as ``retrying(_:)`` does.
-    private func waitForCut(before gtid: GTID) async throws(ToolError) -> Cut {
+    private func waitForRecoveryPoint(before gtid: GTID) async throws(ToolError) -> Cut {
         let deadline = ContinuousClock.now + PitrWatch.giveUpTime
         while true {
             do throws(ToolError) { return try await cut(at: .gtid(gtid)) } catch {
@@ -139,29 +139,31 @@ struct RestoreLog {
         }
     }
 
-    /// Brings the private server exactly to a cut.
+    /// Brings the private server exactly to a recovery point.
     ///
     /// - Returns: the statements that were left out.
-    func replay(on target: PrivateServer, to cut: Cut, for loaded: LoadedBackup, workers: Int) async throws(ToolError) -> [SkippedStatement]
+    func replay(on target: PrivateServer, to point: Cut, for loaded: LoadedBackup, workers: Int) async throws(ToolError)
+        -> [SkippedStatement]
     {
-        guard cut.next == nil, let last = cut.answer.previous.flatMap({ try? GTID(parsing: $0.gtid) }),
+        guard point.next == nil, let last = point.answer.previous.flatMap({ try? GTID(parsing: $0.gtid) }),
             try !target.connect().gtids().contains(last)
         else {
-            return try await apply(on: target, to: cut, for: loaded, workers: workers)
+            return try await apply(on: target, to: point, for: loaded, workers: workers)
         }
         // At the end of the log, no GTID can end the dump: the next transaction may have another tag, or be from another primary. So the
         // applier must stop by itself. That can be slow, and is used only for the last transaction.
-        let skipped = try await apply(on: target, to: try await waitForCut(before: last), for: loaded, workers: workers)
-        return skipped + (try await apply(on: target, to: cut, for: loaded, workers: workers))
+        let skipped = try await apply(on: target, to: try await waitForRecoveryPoint(before: last), for: loaded, workers: workers)
+        return skipped + (try await apply(on: target, to: point, for: loaded, workers: workers))
     }
 
-    private func apply(on target: PrivateServer, to cut: Cut, for loaded: LoadedBackup, workers: Int) async throws(ToolError)
+    private func apply(on target: PrivateServer, to point: Cut, for loaded: LoadedBackup, workers: Int) async throws(ToolError)
         -> [SkippedStatement]
     {
         let (session, tls) = (try target.connect(), try target.withOwnFiles(nodes.tls))
         let plan = PitrPlan(
-            server: try session.read(RestoredServer.init(of:)), before: cut.next, goal: cut.goal, workers: workers, filter: loaded.filter,
-            filteredOut: loaded.filteredOut, filteredXA: loaded.filteredXA, tls: tls, stopsApplier: cut.next == nil)
+            server: try session.read(RestoredServer.init(of:)), before: point.next, goal: point.goal, workers: workers,
+            filter: loaded.filter,
+            filteredOut: loaded.filteredOut, filteredXA: loaded.filteredXA, tls: tls, stopsApplier: point.next == nil)
         guard !plan.missing.isEmpty else { return [] }
         let node = try retrying { () throws(ToolError) in try nodes.node(for: plan) }
         var skipped: [SkippedStatement] = []

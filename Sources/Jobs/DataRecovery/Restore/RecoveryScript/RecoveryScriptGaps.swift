@@ -3,7 +3,7 @@ import Job
 import MySQLClient
 
 /// What production will still lack after the script of a ``WayBack``, or may get wrong. Each finding is a line for the user.
-struct WayBackGaps {
+struct WayBackGaps {  // RENAME WayBackGaps=RecoveryScriptGaps
     /// What a foreign key does to its child after a DELETE in its parent.
     struct DeleteAction {
         let child: TableName
@@ -11,13 +11,13 @@ struct WayBackGaps {
         let action: ForeignKey.Action
     }
 
-    let way: WayBack
+    let way: WayBack  // RENAME way=script
     /// Nil without `--into`. A query that its user may not run gives no line.
     let production: MySQLSession?
     /// The name of each table's copy.
     let copies: [TableName: TableName]
 
-    /// A line for each foreign key whose parents were deleted after the cut. The script does not check keys, and deletes no row.
+    /// A line for each foreign key whose parents were deleted after the recovery point. The script does not check keys, and deletes no row.
     func orphans() -> [String] {
         let changed = way.tables.filter(\.isChanged)
         return changed.flatMap { table in
@@ -77,8 +77,8 @@ struct WayBackGaps {
     /// TRUNCATE does not cascade.
     ///
     /// - Parameters:
-    ///   - keys: those of the tables that exist at the cut.
-    ///   - next: the first transaction after the cut; nil if there is none.
+    ///   - keys: those of the tables that exist at the recovery point.
+    ///   - next: the first transaction after the recovery point; nil if there is none.
     /// - Returns: a line about the keys that were set to NULL, and one about the tables that lack rows, with the command that adds them.
     func cascadedTables(_ keys: [DeleteAction], _ request: RestoreRequest, before next: GTID?) -> [String] {
         let parents = way.tables.filter(\.mergesDeletedRows).map(\.name)

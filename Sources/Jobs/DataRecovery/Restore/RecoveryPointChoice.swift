@@ -3,8 +3,8 @@ import ClusterAPI
 import Common
 import Job
 
-/// Finds the cut of a restore for one backup after another, from the newest to the oldest.
-struct CutChoice {
+/// Finds the recovery point of a restore for one backup after another, from the newest to the oldest.
+struct CutChoice {  // RENAME CutChoice=RecoveryPointChoice
     /// More accidents than these are only counted.
     private static let maxShownAccidents = 20
 
@@ -23,7 +23,7 @@ struct CutChoice {
     }
 
     /// - Throws: `failure` if an older backup may help, `conflict` if the user must name the accident.
-    mutating func cut(for replay: BackupReplay) async throws(ToolError) -> RestoreLog.Cut {
+    mutating func cut(for replay: BackupReplay) async throws(ToolError) -> RestoreLog.Cut {  // RENAME cut=recoveryPoint
         let (log, selection) = (replay.log, replay.selection)
         if let gtid = request.before {
             guard !replay.gtids.contains(gtid) else {
@@ -32,13 +32,13 @@ struct CutChoice {
             return try await log.cut(at: .gtid(gtid))
         }
         if let time = request.time {
-            let cut = try await log.cut(at: .time(time.microseconds), after: replay.gtids)
-            guard cut.next != nil else {
+            let point = try await log.cut(at: .time(time.microseconds), after: replay.gtids)
+            guard point.next != nil else {
                 throw ToolError(
                     .conflict, "nothing was changed: the cluster log has no transaction at or after \(time.understood)",
                     hint: "check --time-zone, or omit --until to search for the last incident")
             }
-            return cut
+            return point
         }
         if let found { return found }
         // Transactions that the log lacks are an error only if they are before the accident.
@@ -46,10 +46,10 @@ struct CutChoice {
         let end = if let searched { try await log.cut(after: searched) } else { try await log.cut(at: .end) }
         let search = try log.scan(after: held, to: end, with: AccidentSearch(selection, ignoresLetterCase: log.ignoresLetterCase))
         if let accident = try choose(among: search.candidates, of: selection) {
-            var cut = try await log.cut(at: .gtid(accident.statement.gtid))
-            cut.accident = accident
-            found = cut
-            return cut
+            var point = try await log.cut(at: .gtid(accident.statement.gtid))
+            point.accident = accident
+            found = point
+            return point
         }
         searched = searched?.intersection(held) ?? held
         try replay.check(try await log.cut(at: .end))
@@ -72,10 +72,10 @@ struct CutChoice {
         let more = accidents.count > shown.count ? "; these are the most recent" : ""
         dialogue.show(["The cluster log has \(accidents.count) incidents that affect \(selection.text)\(more):"] + lines)
         guard dialogue.asks, !dialogue.isJSON else {
-            let cuts = shown.map { "--before \($0.statement.gtid) (\($0.statement.text))" }
+            let options = shown.map { "--before \($0.statement.gtid) (\($0.statement.text))" }
             throw ToolError(
                 .conflict, "nothing was changed: cannot determine which of \(accidents.count) incidents to recover from",
-                hint: "specify the affected tables, or one of: \(cuts.joined(separator: "; "))")
+                hint: "specify the affected tables, or one of: \(options.joined(separator: "; "))")
         }
         let chosen = dialogue.ask("Stop before which incident? [1-\(shown.count)] ", help: "Type one of the numbers.") { text in
             Int(text.filter { !$0.isWhitespace }).flatMap { shown.indices.contains($0 &- 1) ? shown[$0 - 1] : nil }

@@ -4,24 +4,24 @@ import LogFormat
 import LogStore
 import NodeConsensus
 
-/// A place in the log between two transactions.
-package struct Cut: Sendable {
-    /// The first transaction after the cut; nil at the log's end.
+/// A place in the log between two transactions, at which a recovery or a bounded dump can end.
+package struct Cut: Sendable {  // RENAME Cut=RecoveryPoint
+    /// The first transaction after the recovery point; nil at the log's end.
     package let transaction: FoundTransaction?
-    /// Every transaction before the cut, also the purged ones.
+    /// Every transaction before the recovery point, also the purged ones.
     package let executed: GTIDSet
     /// Where it was found: the segment, and the number of the mark.
     fileprivate let place: (segment: IndexedSegment, mark: Int)?
 }
 
-/// Finds a cut in the log as it was at one moment, and in the archive before it. All methods block while they read.
+/// Finds a recovery point in the log as it was at one moment, and in the archive before it. All methods block while they read.
 ///
-///     let search = CutSearch(catalog, committed.snapshot, indexes)
-///     let cut = try search.cut(at: time)
+///     let search = RecoveryPointSearch(catalog, committed.snapshot, indexes)
+///     let point = try search.recoveryPoint(at: time)
 ///
-/// Commit times are not ordered. The cut at a time is before the first transaction, in the order of the log, with this time or a later
-/// one. The indexes only show which parts cannot have it, so they never change a result.
-package struct CutSearch: Sendable {
+/// Commit times are not ordered. The recovery point at a time is before the first transaction, in the order of the log, with this time or a
+/// later one. The indexes only show which parts cannot have it, so they never change a result.
+package struct CutSearch: Sendable {  // RENAME CutSearch=RecoveryPointSearch
     /// The caller has ended the search. The indexes that were made so far are kept for the next one.
     package struct Interruption: Error {}
 
@@ -58,27 +58,27 @@ package struct CutSearch: Sendable {
         (archive?.settings.purged ?? segments.first?.startState.executed ?? GTIDSet()).union(snapshot.state.lost)
     }
 
-    /// The cut after the last transaction.
+    /// The recovery point after the last transaction.
     package var end: Cut { Cut(transaction: nil, executed: snapshot.state.executed, place: nil) }
 
-    /// The cut at a time; ``end`` if all transactions are earlier.
+    /// The recovery point at a time; ``end`` if all transactions are earlier.
     ///
     /// - Parameters:
     ///   - time: in microseconds since 1970.
     ///   - held: the search begins in the segment in which a dump for this set would begin; nil for the first segment.
     /// - Throws: ``LogError`` or ``ArchiveError`` if a segment cannot be read or is damaged; ``Interruption``.
-    package func cut(at time: UInt64, after held: GTIDSet? = nil) throws -> Cut {
+    package func cut(at time: UInt64, after held: GTIDSet? = nil) throws -> Cut {  // RENAME cut=recoveryPoint
         let first = held.flatMap { held in segments.lastIndex { $0.executedBefore.isSubset(of: held) } }
         if first == nil, let catalog = try archiveCatalog() {
             var from = try held.flatMap { held in try catalog.lastSegment { $0.executed.isSubset(of: held) } }?.name.firstIndex ?? 0
             while let archived = try catalog.firstSegment(reaching: time, from: from) {
-                if let cut = try cut(at: time, in: open(archived)) { return cut }
+                if let point = try cut(at: time, in: open(archived)) { return point }
                 from = archived.end.index + 1
             }
         }
         for segment in segments.dropFirst(first ?? 0) where !indexes.isKnown(segment, toEndBefore: time) {
             let indexed = try open(segment)
-            if let cut = try cut(at: time, in: indexed) { return cut }
+            if let point = try cut(at: time, in: indexed) { return point }
             guard segment.firstIndex < snapshot.state.segment.firstIndex else { continue }
             // Reading the index files of thousands of segments takes longer than a client waits. The next search skips this one.
             indexes.noteTimes(of: indexed.index)
@@ -87,10 +87,10 @@ package struct CutSearch: Sendable {
         return end
     }
 
-    /// The cut before a transaction; nil if it is purged, or not in the log.
+    /// The recovery point before a transaction; nil if it is purged, or not in the log.
     ///
-    /// - Throws: as ``cut(at:after:)``.
-    package func cut(before gtid: GTID) throws -> Cut? {
+    /// - Throws: as ``recoveryPoint(at:after:)``.
+    package func cut(before gtid: GTID) throws -> Cut? {  // RENAME cut=recoveryPoint
         guard snapshot.state.executed.contains(gtid), !purged.contains(gtid) else { return nil }
         let local = try segments.last { !$0.executedBefore.contains(gtid) }.map(open)
         guard let segment = try local ?? archiveCatalog()?.lastSegment(whereStart: { !$0.executed.contains(gtid) }).map(open) else {
@@ -110,22 +110,22 @@ package struct CutSearch: Sendable {
         for segment in segments.dropFirst(first ?? 0) {
             let indexed = try open(segment)
             for (number, mark) in indexed.index.marks.enumerated() where first == nil || !mark.gtids.intersection(gtids).isEmpty {
-                let cut = try cut(in: indexed, mark: number) { first == nil || gtids.contains($0.gtid) }
-                if let time = cut?.transaction?.time { return time }
+                let point = try cut(in: indexed, mark: number) { first == nil || gtids.contains($0.gtid) }
+                if let time = point?.transaction?.time { return time }
             }
         }
         return nil
     }
 
-    /// The last transactions before a cut of this search, in the order of the log; fewer if the log begins there.
+    /// The last transactions before a recovery point of this search, in the order of the log; fewer if the log begins there.
     ///
-    /// - Throws: as ``cut(at:after:)``.
-    package func transactions(_ count: Int, before cut: Cut) throws -> [FoundTransaction] {
+    /// - Throws: as ``recoveryPoint(at:after:)``.
+    package func transactions(_ count: Int, before point: Cut) throws -> [FoundTransaction] {
         var found: [FoundTransaction] = []
-        try forEachMark(before: cut) { segment, mark in
+        try forEachMark(before: point) { segment, mark in
             var last: ArraySlice<FoundTransaction> = []
             try segment.forEachTransaction(ofMark: mark) { transaction in
-                guard transaction.gtid != cut.transaction?.gtid else { return false }
+                guard transaction.gtid != point.transaction?.gtid else { return false }
                 last.append(transaction)
                 if last.count > count - found.count { last.removeFirst() }
                 return true
@@ -136,16 +136,16 @@ package struct CutSearch: Sendable {
         return found
     }
 
-    /// The first transactions after a cut of this search; fewer if the log ends there.
+    /// The first transactions after a recovery point of this search; fewer if the log ends there.
     ///
-    /// - Throws: as ``cut(at:after:)``.
-    package func transactions(_ count: Int, after cut: Cut) throws -> [FoundTransaction] {
+    /// - Throws: as ``recoveryPoint(at:after:)``.
+    package func transactions(_ count: Int, after point: Cut) throws -> [FoundTransaction] {
         var found: [FoundTransaction] = []
-        var next = cut.place
+        var next = point.place
         while let (segment, first) = next {
             for mark in segment.index.marks.indices.dropFirst(first) {
                 try segment.forEachTransaction(ofMark: mark) { transaction in
-                    if !found.isEmpty || transaction.gtid == cut.transaction?.gtid { found.append(transaction) }
+                    if !found.isEmpty || transaction.gtid == point.transaction?.gtid { found.append(transaction) }
                     return found.count < count
                 }
                 if found.count == count { return found }
@@ -155,7 +155,7 @@ package struct CutSearch: Sendable {
         return found
     }
 
-    /// Passes on the transactions before a cut that change a table, the newest first, each with what it does to the table.
+    /// Passes on the transactions before a recovery point that change a table, the newest first, each with what it does to the table.
     ///
     /// The search also ends when its time is over, and before a part that cannot be read. The next search then reports that error.
     ///
@@ -164,22 +164,22 @@ package struct CutSearch: Sendable {
     ///   - body: returns false to end the search.
     /// - Returns: the oldest transaction that was searched, and the number of such segments; nil if the search has reached the beginning of
     ///   the log.
-    /// - Throws: as ``cut(at:after:)``, if it has not searched any transaction.
+    /// - Throws: as ``recoveryPoint(at:after:)``, if it has not searched any transaction.
     package func forEachChange(
-        of table: WantedTable, before cut: Cut, maxSegments: UInt64, _ body: (FoundTransaction, WantedTable.Change) -> Bool
+        of table: WantedTable, before point: Cut, maxSegments: UInt64, _ body: (FoundTransaction, WantedTable.Change) -> Bool
     ) throws -> (oldest: FoundTransaction, segments: UInt64)? {
         var oldest: FoundTransaction?
         var passedSegments: UInt64 = 0
         var current: UInt64?
         do {
-            let isComplete = try forEachMark(before: cut) { segment, mark in
+            let isComplete = try forEachMark(before: point) { segment, mark in
                 if let current, current != segment.segment.firstIndex { passedSegments += 1 }
                 current = segment.segment.firstIndex
                 guard passedSegments < maxSegments || oldest == nil else { return false }
                 let byGTID = try segment.changes(of: table, inMark: mark)
                 var (first, changes): (FoundTransaction?, [(FoundTransaction, WantedTable.Change)]) = (nil, [])
                 try segment.forEachTransaction(ofMark: mark) { transaction in
-                    guard transaction.gtid != cut.transaction?.gtid else { return false }
+                    guard transaction.gtid != point.transaction?.gtid else { return false }
                     first = first ?? transaction
                     if let change = byGTID[transaction.gtid] { changes.append((transaction, change)) }
                     return changes.count < byGTID.count
@@ -193,14 +193,14 @@ package struct CutSearch: Sendable {
         return oldest.map { ($0, passedSegments) }
     }
 
-    /// Passes on the marks with transactions, from that of a cut backwards, until `body` returns false.
+    /// Passes on the marks with transactions, from that of a recovery point backwards, until `body` returns false.
     ///
     /// - Returns: whether it has reached the beginning of the log.
     @discardableResult
-    private func forEachMark(before cut: Cut, _ body: (IndexedSegment, Int) throws -> Bool) throws -> Bool {
-        guard !cut.executed.isSubset(of: purged) else { return true }
-        var next = try cut.place?.segment ?? segments.last.map(open)
-        var markCount = cut.place.map { $0.mark + 1 } ?? .max
+    private func forEachMark(before point: Cut, _ body: (IndexedSegment, Int) throws -> Bool) throws -> Bool {
+        guard !point.executed.isSubset(of: purged) else { return true }
+        var next = try point.place?.segment ?? segments.last.map(open)
+        var markCount = point.place.map { $0.mark + 1 } ?? .max
         while let segment = next {
             for mark in segment.index.marks.indices.prefix(markCount).reversed() where segment.index.marks[mark].times != nil {
                 guard try body(segment, mark) else { return false }
@@ -217,18 +217,19 @@ package struct CutSearch: Sendable {
         return ArchiveError(.temporary, cause.object, "this node cannot find this object or the archive's timeline")
     }
 
-    private func cut(at time: UInt64, in segment: IndexedSegment) throws(LogError) -> Cut? {
+    private func cut(at time: UInt64, in segment: IndexedSegment) throws(LogError) -> Cut? {  // RENAME cut=recoveryPoint
         for (number, mark) in segment.index.marks.enumerated() where mark.mayHave(since: time, until: nil) {
-            if let cut = try cut(in: segment, mark: number, where: { $0.time >= time }) { return cut }
+            if let point = try cut(in: segment, mark: number, where: { $0.time >= time }) { return point }
         }
         return nil
     }
 
-    private func cut(in segment: IndexedSegment, mark: Int, where isAtCut: (FoundTransaction) -> Bool) throws(LogError) -> Cut? {
+    // RENAME cut=recoveryPoint
+    private func cut(in segment: IndexedSegment, mark: Int, where isAtPoint: (FoundTransaction) -> Bool) throws(LogError) -> Cut? {
         var executed = segment.index.state(atMark: mark, after: segment.segment.startState).executed
         var found: FoundTransaction?
         try segment.forEachTransaction(ofMark: mark) { transaction in
-            if isAtCut(transaction) { found = transaction } else { executed.insert(transaction.gtid) }
+            if isAtPoint(transaction) { found = transaction } else { executed.insert(transaction.gtid) }
             return found == nil
         }
         return found.map { Cut(transaction: $0, executed: executed, place: (segment, mark)) }

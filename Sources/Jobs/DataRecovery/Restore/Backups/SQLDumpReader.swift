@@ -5,7 +5,7 @@ import Glibc
 /// Splits a file of a dump into comments and statements. Its memory is bounded, unless ``holdsLongStatements`` is set.
 ///
 /// Dumps end each statement at the end of a line, and escape the line ends in values. So no quotes have to be followed.
-final class DumpReader {
+final class DumpReader {  // RENAME DumpReader=SQLDumpReader
     enum Piece: Hashable {
         /// A line without its `--`.
         case comment(String)

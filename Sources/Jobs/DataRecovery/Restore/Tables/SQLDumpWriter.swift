@@ -2,10 +2,10 @@ import Common
 import MySQLClient
 import Terminal
 
-/// The file of `--dump`: the statements that `--into` would run. It has no DROP, so it cannot replace a table. The way back is at its
-/// end, as comments.
-enum SQLDump {
-    /// The command that prints the way back of a file, without the file's name.
+/// The file of `--dump`: the statements that `--into` would run. It has no DROP, so it cannot replace a table. The recovery script is at
+/// its end, as comments.
+enum SQLDump {  // RENAME SQLDump=SQLDumpWriter
+    /// The command that prints the recovery script of a file, without the file's name.
     static let scriptCommand: String = "sed -n 's/^--   //p'"
 
     /// The name of a table's copy.
@@ -15,7 +15,7 @@ enum SQLDump {
     ///
     /// - Parameters:
     ///   - moment: when the tables were as they are, for the first line.
-    ///   - script: the way back, with delimiters.
+    ///   - script: the recovery script, with delimiters.
     static func write(_ shapes: [TableShape], from source: MySQLSession, to path: String, moment: String, script: [String])
         throws(ToolError) -> [TableCopy]
     {

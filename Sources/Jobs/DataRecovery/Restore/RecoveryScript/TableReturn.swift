@@ -14,7 +14,7 @@ struct TableReturn {
         case unknown
     }
 
-    /// As it was at the cut.
+    /// As it was at the recovery point.
     let restored: DefinedTable
     /// The table that has its name now.
     private(set) var present: DefinedTable?

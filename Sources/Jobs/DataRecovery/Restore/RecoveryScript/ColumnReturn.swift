@@ -10,7 +10,7 @@ struct ColumnReturn {
     private(set) var completing: [String] = []
     /// The columns that somebody has added again.
     let readded: [String]
-    /// The former definitions of those of them that have another type now. MySQL would cut or round their values, so they get none.
+    /// The former definitions of those of them that have another type now. MySQL would truncate or round their values, so they get none.
     let unfit: [String]
 
     private let restored: DefinedTable

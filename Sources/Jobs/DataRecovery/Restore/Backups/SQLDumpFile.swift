@@ -7,7 +7,7 @@ import MySQLClient
 import Terminal
 
 /// A file of mysqldump or mariadb-dump. It is read twice: for what it has, and for the rows that are needed.
-final class DumpFile: Backup {
+final class DumpFile: Backup {  // RENAME DumpFile=SQLDumpFile
     static let command: String = "mysqldump --single-transaction --source-data --routines --events --set-gtid-purged=ON --all-databases"
     private static let lastLine = "Dump completed"
     /// Without comments, a dump ends with one of these settings.

@@ -2,7 +2,7 @@ import Common
 import MySQLClient
 
 /// What a file of mysqldump has before its first database or table.
-struct DumpHead: Hashable {
+struct DumpHead: Hashable {  // RENAME DumpHead=SQLDumpHead
     private(set) var gtids: GTIDSet?
     /// mysqldump locks all tables while it reads this and the GTIDs, and begins its snapshot.
     private(set) var position: BinlogPosition?

@@ -6,7 +6,7 @@ import Terminal
 /// Keeps statements of a dump that comes through a pipe, until it is known which of them are loaded.
 ///
 /// It has many files, and each is deleted when it is read. So the dump and the loaded tables do not need their space at the same time.
-final class DumpSpool: ByteSource {
+final class DumpSpool: ByteSource {  // RENAME DumpSpool=SQLDumpSpool
     private static let fileBytes: UInt64 = 64 << 20
     /// No line of a routine ends like this.
     private static let delimiter = Array(";;;;;;;\n".utf8)

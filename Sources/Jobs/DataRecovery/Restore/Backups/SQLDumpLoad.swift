@@ -6,7 +6,7 @@ import MySQLWire
 import Terminal
 
 /// Executes those statements of a dump that belong to a part of it, in one session.
-struct DumpLoad {
+struct DumpLoad {  // RENAME DumpLoad=SQLDumpLoad
     /// A view that is created after everything else, because it may read any table, function or other view.
     struct View {
         let name: TableName

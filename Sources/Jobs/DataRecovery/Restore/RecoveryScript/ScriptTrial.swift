@@ -15,10 +15,10 @@ struct ScriptTrial {
     /// So many rows of each table show the errors that depend on values, without doubling the time of the restore.
     private static let sampleRows = 1000
 
-    private let way: WayBack
+    private let script: WayBack
     private let server: PrivateServer
 
-    init(of way: WayBack, on server: PrivateServer) { (self.way, self.server) = (way, server) }
+    init(of script: WayBack, on server: PrivateServer) { (self.script, self.server) = (script, server) }
 
     /// - Parameter copy: gives the name of a table's copy.
     func run(copy: (TableName) -> TableName) throws(ToolError) -> Outcome {
@@ -31,7 +31,7 @@ struct ScriptTrial {
         let user = try server.connect()
         try user.rows(
             "SET sql_mode = 'TRADITIONAL', foreign_key_checks = 1, sql_safe_updates = 1 /*!80400 , restrict_fk_on_non_standard_key = 1 */")
-        for statement in way.statements(copy: copy) where !statement.hasPrefix("--") {
+        for statement in script.statements(copy: copy) where !statement.hasPrefix("--") {
             if let error = try user.refusal(of: statement) { return .failed("\(error.message), in \(statement.prefix(200))".onOneLine) }
         }
         return .passed
@@ -44,7 +44,7 @@ struct ScriptTrial {
             try session.rows(String(decoding: shape.creating(name), as: UTF8.self))
         }
         try session.rows("SET GLOBAL read_only = OFF")
-        let tables = way.tables.filter(\.isChanged)
+        let tables = script.tables.filter(\.isChanged)
         try session.rows("SET foreign_key_checks = 0")
         for table in tables {
             let shape = table.restored.shape
@@ -57,14 +57,14 @@ struct ScriptTrial {
                 "INSERT INTO \(copy(table.name).quoted) (\(shape.columnList)) SELECT \(shape.columnList) FROM \(source) LIMIT \(Self.sampleRows)"
             )
         }
-        for (object, _) in way.objects { try session.rows("DROP \(object.kind.rawValue) IF EXISTS \(object.name.quoted)") }
+        for (object, _) in script.objects { try session.rows("DROP \(object.kind.rawValue) IF EXISTS \(object.name.quoted)") }
         let others = Dictionary(tables.flatMap { [$0.present, $0.moved].compactMap(\.self) + $0.children }.map { ($0.name, $0) }) {
             first, _ in first
         }
         let aside = tables.compactMap { table -> TableName? in if case .rename(let name) = table.way { name } else { nil } }
         // A data directory also has the tables that were not replayed.
         let stale = try ServerForeignKey.all(in: session).filter { others[$0.parent] != nil }.map(\.child).filter { name in
-            !way.tables.contains { $0.name == name }
+            !script.tables.contains { $0.name == name }
         }
         try session.drop(tables.map(\.name) + others.keys + aside + stale)
         for table in others.values {
