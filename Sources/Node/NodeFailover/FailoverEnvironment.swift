@@ -12,6 +12,11 @@ import Synchronization
 /// reports of the other members. It combines them into the input of a decision, and into the logins that a task on a server needs. Any
 /// thread may call it.
 final class FailoverEnvironment: Sendable {
+    private struct State {
+        var witnesses: (@Sendable () -> any PrimaryWitnesses)?
+        var requested = RequestedChanges()
+    }
+
     let consensus: Consensus
     let upstream: Upstream
     let monitor: ServerMonitor
@@ -21,8 +26,7 @@ final class FailoverEnvironment: Sendable {
     private let tools: ServerTools
     /// See ``NodeLogin/authority``.
     private let caFile: String?
-    private let witnessSource = Mutex<(@Sendable () -> any PrimaryWitnesses)?>(nil)
-    private let requested = Mutex(RequestedChanges())
+    private let shared = Mutex(State())
 
     init(
         consensus: Consensus, upstream: Upstream, monitor: ServerMonitor, sealer: Sealer, tools: ServerTools, address: HostPort?,
@@ -37,10 +41,10 @@ final class FailoverEnvironment: Sendable {
         self.caFile = caFile
     }
 
-    func setWitnesses(_ source: @escaping @Sendable () -> any PrimaryWitnesses) { witnessSource.withLock { $0 = source } }
+    func setWitnesses(_ source: @escaping @Sendable () -> any PrimaryWitnesses) { shared.withLock { $0.witnesses = source } }
 
     /// What the members report now; nil while the node starts.
-    private var witnesses: (any PrimaryWitnesses)? { witnessSource.withLock { $0 }?() }
+    private var witnesses: (any PrimaryWitnesses)? { shared.withLock { $0.witnesses }?() }
 
     /// The name of the current primary; nil during a failover, or if no server is registered.
     var primaryName: String? { consensus.committed.snapshot.state.settings.failover.openPrimary?.name }
@@ -55,7 +59,7 @@ final class FailoverEnvironment: Sendable {
         let snapshot = consensus.committed.snapshot
         let state = snapshot.state
         let status = upstream.status
-        let changedByOperator = requested.withLock { $0.servers(in: responses) }
+        let changedByOperator = shared.withLock { $0.requested.servers(in: responses) }
         let dump = FailoverObservation.Dump(
             isPulling: status.state == .running && status.fullDisks.isEmpty, isCut: status.isCut,
             quietSeconds: Double((.now() - status.lastArrival).nanoseconds) / 1e9)
@@ -64,7 +68,7 @@ final class FailoverEnvironment: Sendable {
             settings: state.settings, log: state.executed, required: state.requiredOfServers, purged: snapshot.purged, answers: responses,
             lastAnswers: monitor.lastAnswers, formerReaders: monitor.formerReaders.mapValues { $0.besides(state) },
             refusingLogins: Set(monitor.loginFailures.keys), requested: changedByOperator, witnesses: primary == nil ? nil : witnesses,
-            dump: dump, isPortClosed: primary.map(monitor.isPortClosed) ?? false, bypasses: [], address: address, now: UnixTime.now.seconds)
+            dump: dump, isPortClosed: primary.map(monitor.isPortClosed) ?? false, address: address, now: UnixTime.now.seconds)
     }
 
     // MARK: - Logins
@@ -107,14 +111,14 @@ final class FailoverEnvironment: Sendable {
     /// Records that an operator's request starts to change a server. The request's session holds the ``TaskLock``, and the leader would
     /// otherwise kill that session as a leftover of an earlier task.
     func beginRequest(at name: String) {
-        requested.withLock { $0.begin(at: name) }
+        shared.withLock { $0.requested.begin(at: name) }
         monitor.ask(name)
     }
 
     func endRequest(at name: String) {
-        requested.withLock { $0.end(at: name, .now()) }
+        shared.withLock { $0.requested.end(at: name, .now()) }
         monitor.ask(name)
     }
 
-    func isRequestRunning(at name: String) -> Bool { requested.withLock { $0.isRunning(at: name) } }
+    func isRequestRunning(at name: String) -> Bool { shared.withLock { $0.requested.isRunning(at: name) } }
 }

@@ -9,7 +9,8 @@ extension TypedTime {
     ///
     /// - Parameter timeZone: the value of `--time-zone`; nil if it was not given.
     /// - Throws: if the time or the zone is not understood, or if the zone is a short name that misleads, such as BST.
-    init(cut text: String, option: String, timeZone: String?) throws(ValidationError) {  // RENAME cut:=recoveryPoint:
+    // RENAME cut:=recoveryPoint:
+    init(cut text: String, option: String, timeZone: String?) throws(ValidationError) {
         if let refusal = Self.refusal(ofTimeZone: timeZone) { throw ValidationError(refusal) }
         do { try self.init(text, option: option, timeZone: timeZone) } catch { throw ValidationError("\(error)") }
     }

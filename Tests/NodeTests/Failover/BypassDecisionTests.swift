@@ -19,7 +19,8 @@ struct BypassDecisionTests {
             view["db2"].facts?.channels = [ReplicationChannel()]
             view["db2"].facts?.waitsForACK = wasOpened
             for name in view.allFacts.keys { view[name].facts?.bypass = BypassMark(bypass) }
-            view.take(marks: [], remembered: [bypass])
+            view.settings.bypasses = [bypass]
+            view.take(marks: [])
         }
     }
 
@@ -64,7 +65,8 @@ struct BypassDecisionTests {
         } seen: { view in
             view["db1"].facts?.isReadOnly = isReadOnly
             for name in view.allFacts.keys { view[name].facts?.bypass = BypassMark(bypass) }
-            view.take(marks: [], remembered: [bypass])
+            view.settings.bypasses = [bypass]
+            view.take(marks: [])
         }
         #expect(FailoverDecision(overview.view).next == (isReadOnly ? .perform(.open, on: "db1") : .change(.open("db1"))))
     }

@@ -104,7 +104,10 @@ import Testing
         }
         #expect(open.hint.contains("If commits are blocked and") && closed.hint.contains("If no server is writable and"))
         #expect(!replaced.hint.contains("bypass"))
-        let bypassed = alerts { $0.take(marks: [], remembered: [BypassRecord(id: 1, primaryUUID: ServerSamples.uuid("db1"))]) }[0]
+        let bypassed = alerts { view in
+            view.settings.bypasses = [BypassRecord(id: 1, primaryUUID: ServerSamples.uuid("db1"))]
+            view.take(marks: [])
+        }[0]
         #expect(bypassed.message == "there is no leader" && !bypassed.hint.contains("bypass"))
         let gone = alerts { ($0["db1"].facts, $0.isPrimarySilent) = (nil, true) }
         #expect(!gone[0].hint.contains("bypass"))

@@ -161,7 +161,7 @@ extension FailoverSimulation {
             simulation.isBusy = false
             simulation.memory = FailoverMemory()
             simulation.proxyDrain.end()
-            (simulation.ownStep, simulation.ownBypasses) = (nil, [])
+            simulation.ownStep = nil
             (simulation.hooks, simulation.runningHooks) = (HookSchedule(for: simulation.hook), [])
         }
     }

@@ -42,7 +42,7 @@ extension FailoverSimulation {
             formerReaders: hasMishaps ? ["db1": [DirectReader(serverID: 7, serverUUID: "")]] : [:],
             refusingLogins: Set(servers.filter { $0.answers && $0.refusesLogins }.map(\.name)), requested: requests.servers(in: recent),
             witnesses: witnesses, dump: seenDump, isPortClosed: sabotage != .ignoresDraining && ports[primary]?.isClosed == true,
-            bypasses: ownBypasses, address: Self.nodes[0], now: wallClock)
+            address: Self.nodes[0], now: wallClock)
     }
 
     func seconds(since time: UInt64) -> Double { Double(now - time) / 1e6 }
@@ -144,7 +144,6 @@ extension FailoverSimulation {
             if case .close(let cause, _, _, _, _) = change, cause.isAutomatic { simulation.automaticChanges.append(simulation.wallClock) }
             simulation.ownStep = simulation.settings.failover.primary
             if case .close = change { simulation.leakToReplica() }
-            if case .bypasses(let bypasses) = change { simulation.ownBypasses.merge(bypasses) }
             if case .close(_, _, _, _, true) = change { simulation.totals.crashes += 1 }
             if case .open(let name) = change {
                 simulation.totals.changes += 1

@@ -43,8 +43,6 @@ final class FailoverSimulation {
     var runningHooks: [HookCall] = []
     var requests = RequestedChanges()
     var ownStep: PrimaryStep?
-    /// The steps of bypasses that this leader has committed.
-    var ownBypasses: [BypassRecord] = []
     /// It waits for the commit of a step.
     var isBusy = false
     var isPulling = false

@@ -34,7 +34,7 @@ extension RestoreRequest {
         let client = log.isCluster ? log.client : nil
         guard var path = backup else { return try await forgetDrills(client) }
         let selection = selection(ignoresLetterCase: false)
-        _ = try await client?.checkDrillReports()
+        try await client?.checkDrillReports()
         let report: @Sendable (String, String) -> DrillReport = { path, reason in
             schedule.completing(DrillReport(failed: path, reason: reason), of: selection)
         }

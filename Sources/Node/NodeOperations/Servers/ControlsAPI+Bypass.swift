@@ -50,7 +50,6 @@ extension ControlsAPI {
             guard newest.step != .ending else { return }
             settings.note(HistoryEvent(.bypass, "ending the bypass on \(name), active \(newest.summary)", subject: name))
         }
-        failover.remember(ending)
         var answer = BypassAnswer()
         (answer.server, answer.changes) = (name, ["\(name): re-enable semi-sync once the cluster has caught up"])
         return answer

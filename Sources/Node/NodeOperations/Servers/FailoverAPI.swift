@@ -129,7 +129,6 @@ struct FailoverAPI: FailoverBackend {
             }
             return change(&settings)
         }
-        failover.remember(ended)
     }
 
     func setFailover(_ change: FailoverChange) async throws(AdminError) -> ServersAnswer {
