@@ -55,7 +55,7 @@ package struct FailoverReport: Codable, Hashable, Sendable {
     /// The names of the servers that the node cannot reach.
     package var silent: [String]
     /// The names of the servers whose hosts have refused the node's connections for ``FailoverPolicy/crashMilliseconds``.
-    package var refusing: [String]?
+    package var refusing: [String]
     /// From a leader: what the primary change waits for; empty if nothing has to be done.
     package var waitsFor: String
     /// From a leader: why the last task failed, by the server's name.
@@ -63,7 +63,7 @@ package struct FailoverReport: Codable, Hashable, Sendable {
     /// From a leader: the servers whose problem is a missing privilege.
     package var denied: [String]
     /// The time since the node's last contact with each server, in seconds.
-    package var quietSeconds: [String: Double]?
+    package var quietSeconds: [String: Double]
     /// Nil if the primary has never responded to the node.
     package var primary: Primary?
     /// From a leader: see ``LeaderDigest``.
@@ -76,8 +76,8 @@ package struct FailoverReport: Codable, Hashable, Sendable {
     package var lagCauses: [String: LagCause]?
 
     package init(
-        silent: [String] = [], waitsFor: String = "", problems: [String: String] = [:], quietSeconds: [String: Double]? = nil,
-        primary: Primary? = nil, denied: [String] = [], refusing: [String]? = nil
+        silent: [String] = [], waitsFor: String = "", problems: [String: String] = [:], quietSeconds: [String: Double] = [:],
+        primary: Primary? = nil, denied: [String] = [], refusing: [String] = []
     ) {
         self.silent = silent
         self.refusing = refusing
@@ -91,7 +91,7 @@ package struct FailoverReport: Codable, Hashable, Sendable {
     /// The report without what changes with each poll or commit. If this part changes, the node sends its report at once.
     var urgentPart: FailoverReport {
         var report = self
-        report.quietSeconds = nil
+        report.quietSeconds = [:]
         report.throttling = nil
         report.missedTarget = nil
         report.primary?.ageSeconds = 0

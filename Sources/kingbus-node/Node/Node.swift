@@ -282,7 +282,7 @@ final class Node: Sendable {
             peers.remember(member, ballot: report.ballot, keptIndex: report.keptIndex)
             consensus.setHasReaders(!report.replicas.isEmpty, at: member)
             // This report may complete the majority that a failover waits for.
-            if !report.failover.silent.isEmpty || report.failover.refusing?.isEmpty == false { failover.wake() }
+            if !report.failover.silent.isEmpty || !report.failover.refusing.isEmpty { failover.wake() }
             if member == consensus.leader { failover.watch.take(leaderDigests: report.failover.digests) }
             proxies.take(report.proxies)
         }

@@ -26,7 +26,7 @@ extension ClusterView: PrimaryWitnesses {
     package func isRefusing(_ server: String) -> Bool {
         let voters = membership.members.filter { $0.role != .learner }
         let polling = voters.filter { isReachable($0) && report(of: $0)?.cannotAsk(server) != true }
-        let others = polling.filter { report(of: $0)?.failover.refusing?.contains(server) != true }
+        let others = polling.filter { report(of: $0)?.failover.refusing.contains(server) != true }
         return !own.cannotAsk(server) && 2 * (polling.count - others.count) > voters.count
             && others.allSatisfy { isUnreachable(server, from: $0) }
     }
@@ -80,7 +80,7 @@ extension ClusterView: PrimaryWitnesses {
     /// that could not lead does not count.
     package func quietSeconds(of server: String) -> Double {
         membership.members.filter { $0.role != .learner && (!isReachable($0) || couldLead($0)) }.compactMap { member in
-            report(of: member)?.failover.quietSeconds?[server].map { $0 + (silentSeconds(member) ?? 0) }
+            report(of: member)?.failover.quietSeconds[server].map { $0 + (silentSeconds(member) ?? 0) }
         }.min() ?? 0
     }
 
@@ -141,10 +141,10 @@ extension ClusterView: PrimaryWitnesses {
     /// The other voters that could lead, and have had contact with a server clearly after this node's last contact. That shows that the
     /// server is running, and only this node has lost it. Voters with a standby connection come first.
     package func voters(reaching server: String) -> [Member] {
-        guard let own = own.failover.quietSeconds?[server] else { return [] }
+        guard let own = own.failover.quietSeconds[server] else { return [] }
         let voters = membership.members.filter { member in
             guard member.role == .voter, !isSelf(member), couldLead(member), isSteady(member), let last = heard[memberID(member)],
-                !last.report.failover.silent.contains(server), let quiet = last.report.failover.quietSeconds?[server]
+                !last.report.failover.silent.contains(server), let quiet = last.report.failover.quietSeconds[server]
             else { return false }
             return quiet + Double((now - last.at).nanoseconds) / 1e9 < own - Self.maxContactDifference
         }
