@@ -8,7 +8,7 @@ import Testing
 @testable import NodeConsensus
 @testable import NodeServing
 
-/// A data directory of release 0.1.0: see the `NOTICE` next to it.
+/// A purged data directory of release 0.1.0, from a cluster of two: see the `NOTICE` next to it. ``ReleasedLogTests`` has other releases.
 @Suite struct ReleasedDataTests {
     private static let source = "fd21993a-fc9e-11f1-9aa4-02fc00000001"
     private let directory = FileManager.default.temporaryDirectory.appending(path: "kingbus-released-\(UInt32.random(in: .min ... .max))")
@@ -73,7 +73,7 @@ import Testing
             let before = try names()
             #expect(before.last == String(decoding: state.file, as: UTF8.self))
             var settings = state.settings
-            settings.featureLevel = .two
+            settings.featureLevel = .eight
             try write(factory.settings(settings, term: 3, commitIndex: 31))
             #expect(try names() == before)
             var next = factory.state
@@ -102,46 +102,6 @@ import Testing
             }
             #expect(gtids == Array(6...12))
             #expect(rows == [.updateRows, .writeRows, .deleteRows, .writeRows, .writeRows, .writeRows])
-        }
-    }
-
-    /// Release 0.1.0 refuses fields that it does not know. So while a member runs it, other members must write the same entries as it would.
-    @Test func `at feature level 1 this build writes the same entries, byte for byte`() throws {
-        try withLog { log in
-            var kinds: Set<EntryKind> = []
-            for segment in log.catalog.segments() {
-                var factory = EntryFactory(state: segment.startState)
-                var reader = SegmentReader(segment: segment)
-                while let header = try reader.nextEntry(through: .max) {
-                    let payload = try reader.restOfPayload()
-                    let entry = try again(header, payload, segment.startState, &factory)
-                    var written: [UInt8] = []
-                    if case .bytes(let bytes) = entry.payload { written = bytes }
-                    #expect(entry.header == header && written == payload, "entry \(header.index)")
-                    kinds.insert(header.kind)
-                }
-            }
-            #expect(kinds == Set(EntryKind.allCases).subtracting([.abort]))
-        }
-    }
-
-    /// Makes an entry from the decoded content of another one.
-    private func again(
-        _ header: EntryHeader, _ payload: [UInt8], _ start: LogState, _ factory: inout EntryFactory
-    ) throws -> LogEntry {
-        let (term, commitIndex, bytes) = (header.term, header.commitIndex, payload.span.bytes)
-        switch header.kind {
-        case .segment: return try factory.segment(start, term: term, commitIndex: commitIndex)
-        case .noop: return try factory.noop(term: term, commitIndex: commitIndex)
-        case .membership: return try factory.membership(try Membership(decoding: bytes), term: term, commitIndex: commitIndex)
-        case .settings: return try factory.settings(try ClusterSettings(decoding: bytes), term: term, commitIndex: commitIndex)
-        case .purge:
-            var reader = ByteReader(bytes)
-            return try factory.purge(below: try reader.uint64(), term: term, commitIndex: commitIndex)
-        case .events:
-            let batch = Batch(chunk: header.chunk, file: header.file, position: header.position, payload: .bytes(payload))
-            return try factory.events(batch, term: term, commitIndex: commitIndex)
-        case .abort: return try factory.abort(events: payload, term: term, commitIndex: commitIndex)
         }
     }
 }
