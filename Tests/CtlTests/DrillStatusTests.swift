@@ -38,6 +38,6 @@ import Testing
         let found = ArchiveSettings(url: "file:///a", timeline: .init(id: "t", firstIndex: 7), purged: GTIDSet())
         let restored = RecoveredSettings(settings, archive: found, isDetached: isDetached, at: 5000).settings
         if isDetached { (settings.drill[""].everySeconds, settings.drill.heldSince) = (nil, nil) }
-        #expect(restored.drill == settings.drill && restored.featureLevel == .six)
+        #expect(restored.drill == settings.drill && restored.featureLevel == .oldestWritten)
     }
 }

@@ -21,14 +21,11 @@ import Testing
         return archive
     }
 
-    @Test func `findings and the rate survive their encoding, and need feature level 6`() throws {
+    @Test func `findings and the rate survive their encoding`() throws {
         var (found, paced) = (Self.archive(holes: 10..<20, 30..<40), Self.archive())
         _ = found.accept(holeAt: 30)
         (found.findings.readBelow, found.findings.readAt, paced.checkRate) = (5, 6, 0)
         for archive in [found, paced] {
-            var settings = ClusterSettings(segmentSize: 1 << 20)
-            (settings.featureLevel, settings.archive) = (.five, archive)
-            #expect(throws: ClusterSettings.LevelError.self) { try settings.checkLevel() }
             let bytes = archive.encoded()
             let decoded = try ArchiveSettings(decoding: bytes.span.bytes)
             #expect(decoded == archive)

@@ -40,12 +40,6 @@ import Testing
         #expect(decoded == settings)
     }
 
-    @Test func `an archive needs feature level 5`() {
-        var settings = Self.settings(segments: 3)
-        settings.featureLevel = .four
-        #expect(throws: ClusterSettings.LevelError.self) { try settings.checkLevel() }
-    }
-
     @Test func `a segment entry does not grow with the archive`() {
         let (few, many) = (Self.state(Self.settings(segments: 100)), Self.state(Self.settings(segments: 100_000)))
         #expect(many.encoded().count * 100 <= few.encoded().count * 105)

@@ -59,23 +59,23 @@ import Testing
         func highest(term: UInt64 = 4, after seconds: Int64 = 0) -> FeatureLevel {
             reports.levelSupport(term: term, leader: id("n1"), at: now + .seconds(seconds)).highest(for: ClusterFixture.membership)
         }
-        reports.take(ClusterFixture.report("n2").encoded(), from: id("n2"), at: now)
-        #expect(highest() == .one)
-        reports.take(ClusterFixture.report("n3", version: "0.1.0", featureLevel: 1).encoded(), from: id("n3"), at: now)
-        #expect(highest() == .one)
-        reports.take(ClusterFixture.report("n3").encoded(), from: id("n3"), at: now)
-        #expect(highest() == .two)
+        reports.take(ClusterFixture.report("n2", featureLevel: 9).encoded(), from: id("n2"), at: now)
+        #expect(highest() == .eight)
+        reports.take(ClusterFixture.report("n3", version: "0.8.0", featureLevel: 8).encoded(), from: id("n3"), at: now)
+        #expect(highest() == .eight)
+        reports.take(ClusterFixture.report("n3", featureLevel: 9).encoded(), from: id("n3"), at: now)
+        #expect(highest() == .nine)
         // Reports from another term, or old ones, do not count.
-        #expect(highest(term: 5) == .one)
-        #expect(highest(after: 4) == .one)
+        #expect(highest(term: 5) == .eight)
+        #expect(highest(after: 4) == .eight)
         // A member that reconnects may run another release.
         reports.connectionClosed(with: id("n3"))
-        #expect(highest() == .one)
-        reports.take(ClusterFixture.report("n3").encoded(), from: id("n3"), at: now)
-        #expect(highest() == .two)
+        #expect(highest() == .eight)
+        reports.take(ClusterFixture.report("n3", featureLevel: 9).encoded(), from: id("n3"), at: now)
+        #expect(highest() == .nine)
         // A member with a new data directory has not reported yet.
         let anew = Membership(members: [ClusterFixture.member("n1"), ClusterFixture.member("n2", incarnation: 99, role: .learner)])
-        #expect(reports.levelSupport(term: 4, leader: id("n1"), at: now).highest(for: anew) == .one)
+        #expect(reports.levelSupport(term: 4, leader: id("n1"), at: now).highest(for: anew) == .eight)
     }
 
     @Test func `a newer report replaces an older one, and old reports are deleted`() {

@@ -93,8 +93,6 @@ extension AdminFixture: DrillBackend {
         settings.drill = try record(Self.passed(backup: "1-9", every: 9), shop, crm, shop)
         #expect(settings.drill.selections.map(\.name) == ["crm.*", "shop.*"])
         #expect(settings.drill["crm.*"].failed != nil && settings.drill["shop.*"].everySeconds == 9)
-        settings.featureLevel = .six
-        #expect(#expect(throws: ClusterSettings.LevelError.self) { try settings.checkLevel() }?.level == .seven)
         settings.recoveryHolds = [RecoveryHold(name: "restore", neededIndex: 7, until: 8)]
         let bytes = settings.encoded()
         #expect(try ClusterSettings(decoding: bytes.span.bytes) == settings)
@@ -142,14 +140,11 @@ extension AdminFixture: DrillBackend {
         #expect(error?.message.contains("\(DrillRecord.maxBytes) bytes") == true)
     }
 
-    @Test func `the record is written only if there is one, needs level 6, and is audited`() throws {
+    @Test func `the record is written only if there is one, and is audited`() throws {
         var settings = ClusterSettings(segmentSize: 1 << 20)
-        settings.featureLevel = .five
         let before = settings
-        try settings.checkLevel()
         settings.drill = try record(Self.passed(every: 9), DrillReport(failed: "b", reason: "r"))
         settings.drill.heldSince = 7
-        #expect(#expect(throws: ClusterSettings.LevelError.self) { try settings.checkLevel() }?.level == .six)
         let bytes = settings.encoded()
         #expect(try ClusterSettings(decoding: bytes.span.bytes) == settings)
         #expect(bytes.count - before.encoded().count > 100)

@@ -62,28 +62,23 @@ import Testing
         #expect(view.isRefusing("db1") == isRefusing)
     }
 
-    @Test(arguments: [(FeatureLevel.six, 3000), (.seven, 300)] as [(FeatureLevel, UInt64)])
-    func `only a new cluster is quick at first, and only with the usual time for silence`(level: FeatureLevel, time: UInt64) throws {
+    @Test func `only a new cluster is quick at first, and only with the usual time for silence`() {
         var settings = ClusterSettings(segmentSize: 1 << 20)
-        settings.featureLevel = level
         let empty = settings
+        #expect(empty.failover.policy.refusedMilliseconds == 3000)
         settings.register(RegisteredServer(name: "db1", url: "mysql://k@db1", sealedPassword: [], serverUUID: "u"), at: 1)
-        try settings.checkLevel()
         #expect(!settings.events(since: empty).contains { $0.kind == .settings })
-        settings.featureLevel = .seven
-        #expect(settings.failover.policy.refusedMilliseconds == time)
+        #expect(settings.failover.policy.refusedMilliseconds == 300)
         settings.failover.policy.detectSeconds = 10
         #expect(settings.failover.policy.refusedMilliseconds == 10_000 && settings.failover.policy.crashMilliseconds == nil)
     }
 
     @Test(arguments: [.usual, .never, .after(milliseconds: 50)] as [FailoverPolicy.RefusalTime])
-    func `the time and a crash are stored from level 7 on`(time: FailoverPolicy.RefusalTime) throws {
-        var settings = ServerSamples.settings { ($0.featureLevel, $0.failover.policy.refusalTime) = (.seven, time) }
+    func `the time and a crash are stored`(time: FailoverPolicy.RefusalTime) throws {
+        var settings = ServerSamples.settings { $0.failover.policy.refusalTime = time }
         let isApplied = FailoverDecision.Change.close(.silence, hasCrashed: true).apply(to: &settings, epoch: 1, at: 1)
         #expect(isApplied && settings.failover.primary?.hasCrashed == true)
         let bytes = settings.encoded()
         #expect(try ClusterSettings(decoding: bytes.span.bytes) == settings)
-        settings.featureLevel = .six
-        #expect(throws: ClusterSettings.LevelError.self) { try settings.checkLevel() }
     }
 }

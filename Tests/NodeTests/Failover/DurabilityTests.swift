@@ -31,16 +31,13 @@ import Testing
         (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
     }
 
-    @Test(arguments: ObservedServer.syncVariables) func `a run without syncs is noted from level 8 on, also in maintenance`(name: String) {
-        func next(_ level: FeatureLevel) -> FailoverDecision.Action {
-            Self.overview("db2", .synced) {
-                $0.failover.begin(Maintenance(server: "db2", since: 1, until: .max, reason: ""))
-            } seen: {
-                ($0["db2"].facts!.variables[name], $0.featureLevel) = ("0", level)
-            }.decision.next
+    @Test(arguments: ObservedServer.syncVariables) func `a run without syncs is recorded, also in maintenance`(name: String) {
+        let overview = Self.overview("db2", .synced) {
+            $0.failover.begin(Maintenance(server: "db2", since: 1, until: .max, reason: ""))
+        } seen: {
+            $0["db2"].facts!.variables[name] = "0"
         }
-        #expect(next(.eight) == .change(.durability(of: "db2", from: .synced, to: .unsynced(Self.run))))
-        #expect(next(.seven) == .idle)
+        #expect(overview.decision.next == .change(.durability(of: "db2", from: .synced, to: .unsynced(Self.run))))
     }
 
     @Test(arguments: [.unsynced(run), .suspect] as [Durability]) func `it is stored, and survives a registration`(state: Durability) throws
@@ -53,8 +50,6 @@ import Testing
         #expect(isChanged && !isChangedAgain && settings.failover["db2"]?.durability == state)
         let bytes = settings.encoded()
         #expect(try ClusterSettings(decoding: bytes.span.bytes) == settings)
-        settings.featureLevel = .seven
-        #expect(throws: ClusterSettings.LevelError.self) { try settings.checkLevel() }
     }
 
     @Test func `syncs that are switched on again count after the next commit, or after a minute`() {

@@ -106,7 +106,6 @@ import Testing
         }
         #expect(events(enabled: "x", disabled: "bc").decision.next == list("bx", 1))
         #expect(events(enabled: "a", disabled: "c").decision.next == list("a", 2))
-        #expect(events(enabled: "a", disabled: "c") { $0.featureLevel = .four }.decision.next == .idle)
     }
 
     @Test func `the history says that events are enabled on the new primary, which may have had them enabled all along`() {
@@ -194,18 +193,11 @@ import Testing
         }
     }
 
-    @Test func `a server is not adopted if rows may be missing, or during an upgrade`() {
+    @Test func `a server is not adopted if rows may be missing`() {
         #expect(throws: Adoption.Refusal.lossRisk("d")) { try adoption { $0.lossRisk = "d" } }
-        #expect(throws: Adoption.Refusal.membersTooOld) { try adoption { $0.featureLevel = .four } }
         #expect(throws: Adoption.Refusal.self) { try adoption { $0["db2"].facts!.purged = ServerSamples.set("db2:1") } }
         let held = ServerSamples.settings { _ = $0.setStanding(.held, of: "db2", reason: "it may have left out changes") }
         #expect(throws: Adoption.Refusal.unsuitable("it is held until an operator acts")) { try adoption { $0.settings = held.failover } }
-        let upgrading = ServerSamples.overview(seen: { view in
-            view.featureLevel = .four
-            view["db2"].facts!.isReadOnly = false
-            view["db2"].facts!.channels = []
-        })
-        #expect(throws: AdminError.self) { try upgrading.check(FailoverRequest(to: "db2", force: true)) }
     }
 
     @Test(arguments: ["", "db2", "db3"])
@@ -256,13 +248,12 @@ import Testing
         #expect(actions == [.wait(for: "db2"), .change(.open("db2"))])
     }
 
-    @Test func `a missing privilege is reported beside the text, and only an older leader's text is read`() {
+    @Test func `a missing privilege is reported beside the text`() {
         var status = FailoverStatus()
         status.ended(at: "db1", failure: "any wording", isDenied: true, at: .now())
         status.ended(at: "db2", failure: "denied", at: .now())
         let report = FailoverReport(problems: status.problems, denied: status.denied)
         #expect(report.isDenied(at: "db1") && !report.isDenied(at: "db2"))
-        #expect(FailoverReport(problems: status.problems).isDenied(at: "db2"))
     }
 
     // MARK: - Covered GTIDs
@@ -278,14 +269,14 @@ import Testing
         }
     }
 
-    @Test(arguments: [FeatureLevel.six, .seven]) func `the cause of a hold is stored from level 7 on`(level: FeatureLevel) throws {
-        var settings = ServerSamples.settings { $0.featureLevel = level }
+    @Test func `the cause of a hold is stored`() throws {
+        var settings = ServerSamples.settings { $0.featureLevel = .supported }
         let change = FailoverDecision.Change.standing(.held, of: "db2", reason: "any wording", holdCause: .ownTransactions)
         _ = change.apply(to: &settings, epoch: settings.failover.primary?.epoch ?? 0, at: 0)
         try settings.checkLevel()
         let bytes = try #require(settings.failover["db2"]).encoded()
         let server = try RegisteredServer(decoding: bytes.span.bytes)
-        #expect(server.standing == .held && server.isHeldForOwnTransactions == (level == .seven))
+        #expect(server.standing == .held && server.isHeldForOwnTransactions)
         _ = settings.setStanding(.fenced, of: "db2")
         #expect(settings.failover["db2"]?.holdCause == nil)
     }

@@ -221,7 +221,6 @@ struct FailoverDecisionTests {
         if reason == "it takes too long" { view.stepAge = 6 }
         if reason == "the primary cannot be made read-only" { view["db1"].isBackingOff = true }
         // The statement of a leader of release 0.5.0 may still wait at the server.
-        if !view.isOwnStep { #expect(Self.next(view) { $0.featureLevel = .five } == .wait(for: "an earlier switchover to finish")) }
         view.stepAge = 13
         #expect(Self.next(view) == .change(.keep))
         #expect(Self.next(view) { $0["db1"].facts!.isReadOnly = true } == .perform(.open, on: "db1"))

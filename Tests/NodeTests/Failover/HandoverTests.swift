@@ -132,8 +132,6 @@ import Testing
         let bytes = settings.encoded()
         let decoded = try ClusterSettings(decoding: bytes.span.bytes)
         #expect(decoded == settings)
-        settings.featureLevel = .five
-        #expect(throws: ClusterSettings.LevelError.self) { try settings.checkLevel() }
     }
 
     @Test func `a replica gets its former source, options and variables`() {

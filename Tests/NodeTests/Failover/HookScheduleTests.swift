@@ -16,10 +16,10 @@ import Testing
         var schedule: HookSchedule
         var now = NIODeadline.uptimeNanoseconds(0)
 
-        init(hasHook: Bool = true, isRequired: Bool = false, level: FeatureLevel = .five) {
+        init(hasHook: Bool = true, isRequired: Bool = false) {
             hook = FailoverHook(path: "hook", timeoutSeconds: 10, isRequired: isRequired)
             schedule = HookSchedule(for: hasHook ? hook : nil)
-            settings.featureLevel = level
+            settings.featureLevel = .supported
             _ = view()
         }
 
@@ -94,17 +94,15 @@ import Testing
         #expect(leader.wanted == ["before-change"])
     }
 
-    @Test(arguments: [FeatureLevel.four, .five])
-    func `the next primary is opened after the hook for the closed one, also if that fails`(_ level: FeatureLevel) throws {
-        var leader = Leader(level: level)
+    @Test func `the next primary is opened after the hook for the closed one, also if that fails`() throws {
+        var leader = Leader()
         leader.choose()
         leader.change()
         #expect(leader.next() == .wait(for: "the hook 'closed'"))
-        let silence = level == .five ? " for at least 3 s" : ""
         #expect(
             leader.schedule.wanted.map(\.input) == [
                 #"{"cause":"silence","cluster":null,"epoch":2,"event":"closed","from":"db1","from_address":"db1:3306","#
-                    + #""message":"Kingbus no longer acknowledges commits from db1: it was unresponsive\#(silence)","planned":false,"#
+                    + #""message":"Kingbus no longer acknowledges commits from db1: it was unresponsive for at least 3 s","planned":false,"#
                     + #""server":"db1","server_address":"db1:3306","to":null,"to_address":null}"# + "\n"
             ])
         try leader.end("closed", failure: "timed out after 10 seconds")
@@ -115,9 +113,8 @@ import Testing
         #expect(leader.wanted == [])
     }
 
-    @Test(arguments: [FeatureLevel.four, .five])
-    func `a required hook is repeated until it succeeds, also by the next leader`(_ level: FeatureLevel) throws {
-        var leader = Leader(isRequired: true, level: level)
+    @Test func `a required hook is repeated until it succeeds, also by the next leader`() throws {
+        var leader = Leader(isRequired: true)
         leader.choose()
         leader.schedule.waivedEpoch = 1
         try leader.end("closed", failure: "exited with code 1")

@@ -135,9 +135,6 @@ struct OpeningTests {
             after.decision.next == .wait(for: "a server in zone east to replace the failed primary (other zones need a manual failover)"))
         #expect(before.next == nil && before.successors == ["db2", "db3"])
         #expect(try after.plan(for: FailoverRequest()).next == "db2")
-        var settings = ServerSamples.settings(zones)
-        settings.featureLevel = .five
-        #expect(throws: ClusterSettings.LevelError.self) { try settings.checkLevel() }
     }
 
     @Test func `an answer from before the end of a person's request does not show an earlier task`() {

@@ -365,9 +365,4 @@ struct FlowControlTests {
         overview.view = site.view
         #expect(overview.alerts.contains { $0.code == "no_candidate" } == (target == nil))
     }
-
-    @Test func `a target needs feature level 8`() {
-        let settings = ServerSamples.settings { ($0.featureLevel, $0.failover.policy.targetLagSeconds) = (.seven, 2) }
-        #expect(throws: ClusterSettings.LevelError(name: "flow control", level: .eight)) { try settings.checkLevel() }
-    }
 }

@@ -21,16 +21,13 @@ import Testing
 
     private func verifier(_ password: String) -> PasswordVerifier { PasswordVerifier(SecretBytes(password.utf8)) }
 
-    @Test func `replaced and removed passwords are remembered from feature level 7 on, also with another secret`() throws {
-        for level in [FeatureLevel.six, .seven] {
+    @Test func `replaced and removed passwords are remembered, also with another secret`() throws {
             var settings = ClusterSettings(segmentSize: 1 << 20)
-            settings.featureLevel = level
             for name in ["repl", "cdc"] { try settings.addUser(name, verifier("one"), sealer) }
             for password in ["two", "three", "two"] {
                 try settings.setPassword(of: "repl", to: verifier(password), keepingOldFor: 0, at: 0, sealer)
             }
             try settings.removeUser("cdc", sealer)
-            try settings.checkLevel()
             let next = Sealer(keys: [8, 7].map { SecretKey([UInt8](repeating: $0, count: Sealer.keyBytes)) })
             _ = try next.sealAgain(&settings)
             let bytes = settings.encoded()
@@ -38,12 +35,11 @@ import Testing
             let former = ["repl", "cdc"].map { name in
                 ["one", "two", "three"].filter { only.isFormer(verifier($0), of: .user(name), in: read) }
             }
-            #expect(former == (level == .seven ? [["one", "three"], ["one"]] : [[], []]))
-        }
+            #expect(former == [["one", "three"], ["one"]])
     }
 
     @Test func `the history reports a rotation only for the servers that have got the password`() throws {
-        var settings = ServerSamples.settings { $0.featureLevel = .seven }
+        var settings = ServerSamples.settings { $0.featureLevel = .supported }
         let isLeaving = settings.setLeaving(true, of: "db3")
         let before = settings.history.events.count
         for names in [["db2", "db3"], ["db3"]] { try settings.rotatePassword(of: names, to: "new", at: 2, sealer) }

@@ -73,7 +73,7 @@ import Testing
             let before = try names()
             #expect(before.last == String(decoding: state.file, as: UTF8.self))
             var settings = state.settings
-            settings.featureLevel = .eight
+            settings.raiseFeatureLevel(to: .oldestWritten)
             try write(factory.settings(settings, term: 3, commitIndex: 31))
             #expect(try names() == before)
             var next = factory.state

@@ -120,7 +120,7 @@ import Testing
         try withLog(stored.level) { log, state, folder in
             var factory = EntryFactory(state: state)
             var settings = state.settings
-            settings.featureLevel = .eight
+            settings.raiseFeatureLevel(to: .oldestWritten)
             log.submit(LogWrite(entries: [try factory.settings(settings, term: state.term, commitIndex: state.index)]))
             _ = try log.step()
             log.stop()

@@ -106,7 +106,7 @@ extension UpstreamTests {
         try await stop(upstream, used, other)
     }
 
-    @Test(.timeLimit(.minutes(5))) func `a server that was barred while a member was too old for it is stored in the log later`()
+    @Test(.timeLimit(.minutes(5))) func `a barred server is stored in the log`()
         async throws
     {
         let fixture = try LogFixture()
@@ -122,11 +122,6 @@ extension UpstreamTests {
         let url = port.url
         try await consensus.loop.submit { try consensus.changeSettings({ $0.upstream.urls = [url] }, completion: { _ in }) }.get()
         try await wait { upstream.status.state == .blocked }
-        #expect(fixture.committed.snapshot.state.settings.upstream.blocks.isEmpty)
-
-        try await consensus.loop.submit {
-            consensus.raiseFeatureLevel(LevelSupport(term: consensus.raft.term, leader: consensus.raft.id))
-        }.get()
         try await wait { fixture.committed.snapshot.state.settings.upstream.blocks.map(\.serverUUID) == [Self.uuid] }
         try await stop(upstream, port)
         try await consensus.loop.submit { consensus.stop() }.get()
