@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterSetup
 @testable import kingbus_ctl
 
-/// Requests as nodes get them. Release 0.1.0 refuses keys that it does not know, so optional ones must be left out.
+/// Requests as nodes get them. A node refuses keys that it does not know, so optional ones must be left out.
 @Suite struct RequestTests {
     private func json(_ body: some RequestParameters) throws -> String { String(decoding: try JSON.encode(body), as: UTF8.self) }
 

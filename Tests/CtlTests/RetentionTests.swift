@@ -100,35 +100,6 @@ import Testing
         _ = try KingbusCtl.parseAsRoot([group, "remove", "name", "--yes"])
     }
 
-    @Test(arguments: [true, false])
-    func `a confirmed purge has the limit of its plan, unless the node is too old for that`(isOld: Bool) async throws {
-        var (plan, limits) = (PurgeAnswer(), [UInt64?]())
-        plan.firstIndex = 40
-        for isConfirmed in [true, false] {
-            try await plan.carryOut(isConfirmed: isConfirmed) { () throws(ToolError) in
-                plan
-            } purge: { (limit) async throws(ToolError) in
-                limits.append(limit)
-                if isOld, limit != nil { throw ToolError(.failure, "the body has the unknown key", apiCode: .badRequest) }
-            }
-        }
-        #expect(limits == (isOld ? [40, nil, nil] : [40, nil]))
-    }
-
-    @Test func `a node that knows no limit purges nothing if its plan has grown since the question`() async {
-        var (asked, grown, limits) = (PurgeAnswer(), PurgeAnswer(), [UInt64?]())
-        (asked.firstIndex, grown.firstIndex) = (40, 50)
-        let error = await #expect(throws: ToolError.self) {
-            try await asked.carryOut(isConfirmed: true) { () throws(ToolError) in
-                grown
-            } purge: { (limit) async throws(ToolError) in
-                limits.append(limit)
-                if limit != nil { throw ToolError(.failure, "the body has the unknown key", apiCode: .badRequest) }
-            }
-        }
-        #expect(error?.description.hasPrefix("nothing was purged") == true && limits == [40])
-    }
-
     @Test func `a purge is repeated until the node has checked the archive, and reports the sums`() async throws {
         func answer(segments: UInt64, firstIndex: UInt64?, unfinished: Bool?) -> PurgeAnswer {
             var answer = PurgeAnswer(
@@ -142,7 +113,7 @@ import Testing
         #expect(later.isEmpty && total == answer(segments: 123, firstIndex: 200, unfinished: nil))
     }
 
-    @Test func `the differences between segments give the same table and JSON as the whole sets of an older node`() {
+    @Test func `the differences between segments give the same table and JSON as the whole sets`() {
         let source = SampleStatus.source
         let whole = ["1-2", "1-5", "1-5", "1-6"].map { SegmentAnswer(firstIndex: 1, path: "a", bytes: 1, gtidSetBefore: "\(source):\($0)") }
         var brief = whole

@@ -75,13 +75,9 @@ enum SampleStatus {
         #expect(try SampleStatus.status(json).complaints.isEmpty)
     }
 
-    @Test("a node of release 0.1.0 sends fewer keys, and a newer one words that this release does not know")
-    func otherReleases() throws {
-        let json = String(decoding: SampleStatus.json(upstream: SampleStatus.upstream(state: "switching")), as: UTF8.self)
-        let old = json.replacing(#""feature_level":2,"#, with: "").replacing(#""version":"0.2.0","feature_level":2}"#, with: #""x":1}"#)
-        let status = try SampleStatus.status(Array(old.utf8))
-        #expect(status.featureLevel == nil && status.members.allSatisfy { $0.version == nil && $0.featureLevel == nil })
-        #expect(status.refused == nil)
+    @Test("a newer node may send words that this release does not know")
+    func newerRelease() throws {
+        let status = try SampleStatus.status(SampleStatus.json(upstream: SampleStatus.upstream(state: "switching")))
         #expect(status.complaints.map(\.message) == ["the upstream db1 is switching"])
     }
 

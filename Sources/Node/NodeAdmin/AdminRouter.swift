@@ -68,8 +68,6 @@ package enum AdminRouter {
     }
 
     /// Carries out a change that another node has passed on. That node has checked the token. The change is not passed on again.
-    ///
-    /// A node of an older release does not say where the change comes from.
     static func perform(_ change: ForwardedChange, by routes: AdminRoutes) async -> AdminAnswer {
         do throws(AdminError) {
             guard change.body.readableBytes <= AdminLimits.maxBodyBytes else { throw JSONBody.tooLarge }

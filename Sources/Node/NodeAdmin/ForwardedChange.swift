@@ -7,7 +7,7 @@ import NodeBase
 
 /// A change that a follower passes on to the leader.
 ///
-/// As bytes: `change METHOD PATH ORIGIN`, a newline, and the body. The origin is JSON in Base64. It may be left out, as release 0.3.0 does.
+/// As bytes: `change METHOD PATH ORIGIN`, a newline, and the body. The origin is JSON in Base64. It is left out if it is unknown.
 package struct ForwardedChange: Hashable, Sendable {
     private static let verb = "change"
     /// The longest first line that is accepted.

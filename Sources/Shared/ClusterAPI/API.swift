@@ -114,7 +114,7 @@ package enum API {
 
     // MARK: Routes with a query
 
-    /// The segments with the differences between their GTID sets. Nodes before 0.7.0 answer as for ``segments``.
+    /// The segments with the differences between their GTID sets.
     package static var briefSegments: Route<NoParameters, [SegmentAnswer]> { segments.adding("brief", "true") }
 
     /// - Parameter limit: how many of the newest events are wanted; nil for all.

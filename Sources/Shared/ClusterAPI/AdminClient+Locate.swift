@@ -8,7 +8,7 @@ extension AdminClient {
     ///
     /// - Parameters:
     ///   - after: the search for a time begins in the segment in which a dump for this set would begin; nil for the whole log.
-    ///   - listing: nodes of older releases refuse it.
+    ///   - listing: the other transactions to list; nil for none.
     /// - Throws: ``ToolError``; for a GTID with the API code `gtid_purged` or `gtid_unknown`.
     package func locate(_ target: LocateTarget, after: GTIDSet? = nil, listing: LocateListing? = nil) async throws(ToolError) -> Reply<
         LocateAnswer
@@ -31,10 +31,6 @@ extension AdminClient {
         }
         while true {
             do { return try await request(route) } catch {
-                // Fallback for older nodes, which refuse the parameter with the code of any wrong request.
-                if listing != nil, error.message.hasSuffix("is unknown") {
-                    throw ToolError(.failure, error.message, hint: "the node runs an older release; upgrade it, or use another node")
-                }
                 guard error.has(.stillSearching), !Task.isCancelled else { throw error }
             }
         }

@@ -43,7 +43,7 @@ package struct AdminClient: Sendable {
     package struct Answer: Sendable {
         package let endpoint: String
         package let body: [UInt8]
-        /// False if the node knows no leader, so that the answer may be out of date. Older releases do not report this.
+        /// False if the node knows no leader, so that the answer may be out of date.
         package fileprivate(set) var hasLeader: Bool = true
         /// The name of the cluster that was asked for a change; nil for other requests, and if it has no name.
         package fileprivate(set) var changedCluster: String?
@@ -233,7 +233,7 @@ package struct AdminClient: Sendable {
     package var clusterName: String? { known.cluster.withLock { $0?.name } }
 
     /// Asks all nodes which cluster they belong to. From then on, the nodes of other clusters refuse the requests of this client, also those
-    /// that have not answered now. Nodes of older releases are not checked.
+    /// that have not answered now.
     ///
     /// - Parameter name: the name that the cluster must have; nil for any.
     /// - Throws: if the addresses lead to two clusters.

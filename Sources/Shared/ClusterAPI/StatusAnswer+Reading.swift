@@ -2,9 +2,6 @@ import Common
 import LogFormat
 
 extension StatusAnswer {
-    /// Whether MySQL servers can be registered. Nodes of older releases do not know them.
-    package var hasServers: Bool { featureLevel ?? 0 >= FeatureLevel.four.rawValue }
-
     package var hasLeader: Bool { !(leader ?? "").isEmpty }
 
     /// The nodes' MySQL ports, as far as they are known. The first one has the fewest readers.

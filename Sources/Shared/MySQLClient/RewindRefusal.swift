@@ -25,10 +25,8 @@ package struct RewindRefusal: Error, Hashable, Sendable {
 
     /// Finds the refusal in the lines that `flashback` has printed; nil if there is none.
     package init?(lines: [Substring]) {
-        guard let found = lines.last(where: Self.isRecord).map(Self.parse(record:)) ?? lines.last.flatMap(Self.parse(text:)) else {
-            return nil
-        }
-        self = found
+        guard let record = lines.last(where: Self.isRecord) else { return nil }
+        self = Self.parse(record: record)
     }
 
     private static let recordPrefix = "rewind-refusal\t"
@@ -46,16 +44,7 @@ package struct RewindRefusal: Error, Hashable, Sendable {
         return RewindRefusal(Kind(rawValue: String(code)) ?? .other, String(fields.dropFirst(code.count + 1)))
     }
 
-    /// The fallback for a `flashback` of release 0.6.0 or older, which prints no record.
-    private static func parse(text: Substring) -> RewindRefusal? {
-        for kind in Kind.allCases {
-            let start = "flashback: cannot rewind (\(kind.rawValue)): "
-            if text.hasPrefix(start) { return RewindRefusal(kind, String(text.dropFirst(start.count))) }
-        }
-        return nil
-    }
-
-    /// The line for people, without the name of the program. Nodes of release 0.6.0 or older need it in this form, as the last line.
+    /// The line for people, without the name of the program.
     package var text: String { "cannot rewind (\(kind.rawValue)): \(reason)" }
 }
 

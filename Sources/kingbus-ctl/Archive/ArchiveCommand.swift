@@ -92,12 +92,9 @@ struct ArchiveCommand: AsyncParsableCommand {
             }
             let change = "Deletes \(plan.summary) from the archive; replicas can then no longer fetch \(Wording.set(plan.purgedGTIDSet))"
             guard try connection.dialogue(with: confirmation).allows(change + plan.lossOfBackup) else { return .success }
-            let done = try await plan.carryOut(isConfirmed: !confirmation.yes) { [request] () async throws(ToolError) in
-                try await client.changeArchive(API.purgeArchive, request).decoded()
-            } purge: { (limit) async throws(ToolError) in
-                (request.dryRun, request.belowIndex) = (false, limit)
-                return try await client.changeArchive(API.purgeArchive, request)
-            }
+            request.dryRun = false
+            request.belowIndex = confirmation.yes ? nil : plan.confirmedLimit
+            let done = try await client.changeArchive(API.purgeArchive, request)
             try print(done) { () throws(ToolError) in try done.decoded().text }
             return .success
         }

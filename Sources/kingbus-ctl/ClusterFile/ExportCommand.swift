@@ -79,7 +79,6 @@ struct ExportCommand: CtlCommand {
     }
 
     private func clusterFile(_ client: AdminClient, _ status: StatusAnswer) async throws(ToolError) -> String {
-        try status.requireHandover(for: "export")
         guard let name = status.clusterName ?? name else {
             throw ToolError(.usage, "the cluster has no name", hint: "specify one: kingbus-ctl export NAME")
         }
@@ -93,7 +92,7 @@ struct ExportCommand: CtlCommand {
         }
         lines += Self.lines(status.tlsSettings)
         lines += Self.lines(try await client.call(API.retention))
-        lines += Self.lines(try await client.call(API.servers), status.tlsSettings, hasRefusalTime: status.hasRotation)
+        lines += Self.lines(try await client.call(API.servers), status.tlsSettings)
         lines += Self.lines(try await client.call(API.archive))
         let users = try await client.call(API.users).users
         if !users.isEmpty { lines += ["users:"] + users.map { "  \(YAMLNode.quoted($0.name)): {definitions: \($0.definitions == true)}" } }
@@ -119,8 +118,7 @@ struct ExportCommand: CtlCommand {
         ]
     }
 
-    /// - Parameter hasRefusalTime: false if the cluster would refuse that setting.
-    private static func lines(_ answer: ServersAnswer, _ tls: TLSSettings, hasRefusalTime: Bool) -> [String] {
+    private static func lines(_ answer: ServersAnswer, _ tls: TLSSettings) -> [String] {
         guard !answer.servers.isEmpty, let settings = answer.settings else { return [] }
         let servers = answer.servers.map { server in
             let plain = server.url.flatMap { try? MySQLURL(parsing: String($0.prefix { $0 != "?" })) }
@@ -131,14 +129,13 @@ struct ExportCommand: CtlCommand {
                 + (server.zone.map { ", zone: \(YAMLNode.quoted($0))" } ?? "")
             return "  \(YAMLNode.quoted(server.name)): \(more.isEmpty ? url : "{url: \(url)\(more)}")"
         }
-        let refused: [String] = hasRefusalTime ? ["  refused-after: \(settings.refusalTime?.text ?? "none")"] : []
         let lag: [String] = settings.targetLag.map { ["target-lag: \(age($0))"] } ?? []
         return ["servers:"] + servers + [
             "failover:", "  mode: \(answer.automatic ? "auto" : "manual")", "  detect-after: \(age(settings.detectAfter))",
             "  stuck-after: \(age(settings.stuckAfter))", "  max-per-hour: \(settings.maxPerHour)",
             "  enable-events: \(settings.enableEvents)",
-            "  cross-zones: \(settings.crossZones != false)",
-        ] + refused + lag
+            "  cross-zones: \(settings.crossZones != false)", "  refused-after: \(settings.refusalTime?.text ?? "none")",
+        ] + lag
     }
 
     private static func lines(_ tls: TLSSettings) -> [String] {

@@ -9,8 +9,7 @@ struct AdoptCommand: CtlCommand {
         discussion: """
             Kingbus stops acknowledging the old primary and reads from the specified server, including the transactions committed there in \
             the meantime. The server must be writable and have every transaction that the cluster has; otherwise nothing is changed. The \
-            command is also refused if the old primary may have confirmed commits to clients that the cluster does not have, or if a node \
-            still runs release 0.4.0.
+            command is also refused if the old primary may have confirmed commits to clients that the cluster does not have.
 
             The command waits until the server is the primary.
 

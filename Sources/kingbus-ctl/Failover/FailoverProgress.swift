@@ -66,7 +66,7 @@ struct FailoverProgress {
         let steps = [HistoryEvent.Kind.leaving, .cancelled].map(\.rawValue)
         let last = history.last { $0.epoch == epoch && steps.contains($0.kind.rawValue) }
         let cause = last?.kind.rawValue == HistoryEvent.Kind.cancelled.rawValue ? last?.message : nil
-        // Releases before 0.7.0 record no cause.
+        // The history that the client could read may lack the event.
         let fallback = "the switchover was aborted" + (waitedFor.map { "; it last waited for \($0)" } ?? "")
         return ToolError(
             .failure, "\(primary) is still the primary: " + ([cause ?? fallback] + problems).joined(separator: "; "),

@@ -35,7 +35,7 @@ struct HistoryCommand: CtlCommand {
 
 extension HistoryAnswer {
     var text: String {
-        guard !events.isEmpty else { return "there are no events; the cluster records them once all members run release 0.5.0 or newer\n" }
+        guard !events.isEmpty else { return "there are no events\n" }
         var table = Table(["TIME", "EVENT", "BY", "WHAT HAPPENED"])
         for event in events {
             var message = event.message

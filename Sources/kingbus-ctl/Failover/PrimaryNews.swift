@@ -24,7 +24,7 @@ struct PrimaryNews {
         let before = answers.updateValue(line, forKey: endpoint)
         guard line.server != nil, line != printed else { return false }
         let hasMoved = line.epoch == printed.epoch && before == printed
-        // The epoch of a restored cluster is lower. So is that of nodes before 0.7.0 after leave.
+        // The epoch of a restored cluster is lower.
         let isUnanimous = hasLeader && endpoints.allSatisfy { answers[$0] == line }
         guard line.epoch > printed.epoch || hasMoved || isUnanimous else { return false }
         printed = line

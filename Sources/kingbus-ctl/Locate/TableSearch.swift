@@ -30,12 +30,12 @@ struct TableSearch {
         answer = first
         var segments: UInt64 = 0
         while true {
-            for change in (page.earlier ?? []).reversed() { changes.add(change, effect: change.listedEffect) }
+            for change in (page.earlier ?? []).reversed() { changes.add(change, effect: change.effect ?? .statement) }
             (answer.earlier, answer.searchedFrom) = (changes.found.reversed(), page.searchedFrom)
             segments += min(page.searchedSegments ?? 0, .max - segments)
             answer.searchedSegments = page.searchedSegments == nil ? nil : segments
             let isOver = .now >= deadline || changes.found.isEmpty && segments >= LocateListing.maxSegments
-            let hasAccident = changes.found.contains { $0.listedEffect == .removal }
+            let hasAccident = changes.found.contains { $0.effect == .removal }
             guard let oldest = page.searchedFrom, let gtid = try? GTID(parsing: oldest.gtid), !changes.isFull, !hasAccident,
                 isWhole || !isOver
             else { return }
@@ -60,7 +60,7 @@ struct TableSearch {
         var table = Table(LocatedTransaction.headings)
         for change in changes { table.add(change.cells) }
         var text = changes.isEmpty ? "No transaction was found that changes \(name).\n" : table.text + "\n"
-        if changes.count(where: { $0.listedEffect == .rows }) == TableChanges<Never>.maxRowChanges {
+        if changes.count(where: { $0.effect == .rows }) == TableChanges<Never>.maxRowChanges {
             text += "Only the last \(TableChanges<Never>.maxRowChanges) row changes are listed.\n"
         }
         if let oldest = answer.searchedFrom {

@@ -66,12 +66,9 @@ struct PurgeCommand: CtlCommand {
                 "Purges \(plan.summary) on all nodes; replicas can then no longer fetch \(Wording.set(plan.purgedGTIDSet))"
                     + (plan.exceeded.contains { $0.kind == .archive } ? ", and the archive will have a gap" : "") + plan.lossOfBackup)
         else { return .success }
-        let first = try await plan.carryOut(isConfirmed: !confirmation.yes) { [request] () async throws(ToolError) in
-            try await client.call(API.purge, request)
-        } purge: { (limit) async throws(ToolError) in
-            (request.dryRun, request.belowIndex) = (false, limit)
-            return try await client.request(API.purge, request)
-        }
+        request.dryRun = false
+        request.belowIndex = confirmation.yes ? nil : plan.confirmedLimit
+        let first = try await client.request(API.purge, request)
         let done = try await first.decoded().finished { () async throws(ToolError) in try await client.call(API.purge, request) }
         if connection.output == .json { try print(result: done) { "" } } else { try print(first) { done.text } }
         return .success
@@ -79,27 +76,9 @@ struct PurgeCommand: CtlCommand {
 }
 
 extension PurgeAnswer {
-    /// Sends the purge for which this is the dry run.
-    ///
-    /// - Parameters:
-    ///   - isConfirmed: whether an operator has confirmed this plan. The log has grown meanwhile, and no more must be purged for that.
-    ///   - dryRun: repeats the dry run.
-    ///   - purge: gets the ``PurgeRequest/belowIndex``.
-    /// - Throws: the errors of both requests. With a node before 0.8.0, it also throws if a new dry run names more segments.
-    func carryOut<Reply>(
-        isConfirmed: Bool, dryRun: () async throws(ToolError) -> PurgeAnswer, purge: (UInt64?) async throws(ToolError) -> Reply
-    ) async throws(ToolError) -> Reply {
-        guard isConfirmed else { return try await purge(nil) }
-        do throws(ToolError) { return try await purge(firstIndex ?? 0) } catch {
-            // A node before 0.8.0 refuses the limit. It has accepted the rest of the request in the dry run.
-            guard error.has(.badRequest) else { throw error }
-            guard try await dryRun().firstIndex ?? 0 <= firstIndex ?? 0 else {
-                throw ToolError(
-                    .failure, "nothing was purged: the purge would now delete more than you confirmed", hint: "run the command again")
-            }
-            return try await purge(nil)
-        }
-    }
+    /// The ``PurgeRequest/belowIndex`` after an operator has confirmed this dry run. The log has grown meanwhile, and the purge must not
+    /// delete more than the prompt has shown.
+    var confirmedLimit: UInt64 { firstIndex ?? 0 }
 
     /// Repeats the purge until it is finished. A node checks the archive only for some seconds in one request.
     ///

@@ -133,11 +133,9 @@ extension ServersCommand {
             else { return try SecretFile.read(file) }
             // The leader does not send the stored one over a weaker link.
             let isWeaker = LinkTLS(ofURL: completedURL(known, status.tlsSettings))?.isWeaker(than: LinkTLS(of: own)) == true
-            // Release 0.6.0 uses it only for the same URL.
-            let isStored = status.hasRotation || known.url == completedURL(known, status.tlsSettings)
-            guard !isWeaker, isStored else { return try SecretFile.read(file) }
+            guard !isWeaker else { return try SecretFile.read(file) }
             // Only a server that answers can show that a new password is right.
-            guard status.hasRotation, !known.reachedBy.isEmpty, let password = try? SecretFile.read(file) else { return nil }
+            guard !known.reachedBy.isEmpty, let password = try? SecretFile.read(file) else { return nil }
             let age = try await client.call(API.comparePassword, PasswordQuestion(user: typed.user, server: name, password: password)).age
             if age == .former { warn("\(file) contains a password that the cluster has since replaced, so it is ignored") }
             return age == .new ? password : nil

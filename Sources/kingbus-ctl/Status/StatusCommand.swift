@@ -55,11 +55,10 @@ struct StatusCommand: RepeatedCommand {
     func view(_ client: AdminClient) async throws(ToolError) -> CommandView {
         let deadline = ContinuousClock.now + Self.takeoverTime
         while true {
-            // Nodes of older releases report only in the body that they have no leader.
-            let answer = try await client.request(API.status) { (try? $0.decoded().hasLeader) == true }
+            let answer = try await client.request(API.status)
             let status = try answer.decoded()
             let registered =
-                connection.output == .table || status.mayLackSemiSync ? await self.servers(client, answer.endpoint, status) : nil
+                connection.output == .table || status.mayLackSemiSync ? await self.servers(client, answer.endpoint) : nil
             let servers = registered?.servers ?? []
             let isChanging = status.isTakingOver || status.mayLackSemiSync && servers.contains { $0.role == .primary }
             guard isChanging, .now < deadline else {
@@ -76,9 +75,8 @@ struct StatusCommand: RepeatedCommand {
     }
 
     /// The registered MySQL servers. If the node does not answer this request, the status is shown without them.
-    private func servers(_ client: AdminClient, _ endpoint: String, _ status: StatusAnswer) async -> ServersAnswer? {
-        guard status.hasServers else { return nil }
-        return try? await client.request(API.servers, from: endpoint).decoded()
+    private func servers(_ client: AdminClient, _ endpoint: String) async -> ServersAnswer? {
+        try? await client.request(API.servers, from: endpoint).decoded()
     }
 }
 

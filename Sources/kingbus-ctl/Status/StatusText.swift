@@ -134,7 +134,7 @@ extension ServersAnswer {
     /// The state of failover if the cluster has no leader, whatever the settings are.
     static let withoutLeader: String = "not possible without a leader"
 
-    /// The expected time of a failover and the state of flow control, with a name for each row. Nodes before 0.8.0 report neither.
+    /// The expected time of a failover and the state of flow control, with a name for each row.
     func lagRows(hasLeader: Bool) -> [(String, String)] {
         guard let delay = commitDelaySeconds, primary.server != nil else { return [] }
         guard hasLeader else { return [("failover", Self.withoutLeader)] }

@@ -53,12 +53,10 @@ final class ClusterPoll: Sendable {
                 if isMain, let consumers = try? await get(API.consumers, endpoint).consumers {
                     picture.withLock { $0.consumers = consumers }
                 }
-                if isMain, status.hasServers, let servers = try? await get(API.servers, endpoint) {
+                if isMain, let servers = try? await get(API.servers, endpoint) {
                     picture.withLock { $0.servers = servers }
                 }
-                if isMain, status.featureLevel ?? 0 >= FeatureLevel.five.rawValue,
-                    let history = try? await get(API.history(limit: UInt64(Self.maxEvents)), endpoint)
-                {
+                if isMain, let history = try? await get(API.history(limit: UInt64(Self.maxEvents)), endpoint) {
                     picture.withLock { $0.history = history.events }
                 }
             } catch {

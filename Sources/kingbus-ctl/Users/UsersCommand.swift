@@ -169,10 +169,8 @@ struct UsersCommand: AsyncParsableCommand {
                 throw ToolError(.failure, "there is no user '\(name)'", hint: "kingbus-ctl users list shows all users")
             }
             let answer = try await client.request(API.removeUser(name))
-            var connected = "\(Wording.count(user.replicas, "binlog client was", "binlog clients were")) connected as \(name)"
-            // Nodes before release 0.7.0 end no connections.
-            let isEnded = user.replicas == 0 ? true : try await client.call(API.status).hasRotation
-            connected += isEnded ? ", and lost the connection\n" : "; restart the nodes that run an older release to disconnect them\n"
+            let clients = Wording.count(user.replicas, "binlog client was", "binlog clients were")
+            let connected = "\(clients) connected as \(name), and lost the connection\n"
             try print(answer) { "user \(name) removed\n" + (user.replicas > 0 ? connected : "") }
             return .success
         }

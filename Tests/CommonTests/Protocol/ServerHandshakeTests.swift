@@ -252,10 +252,8 @@ import Testing
         }
     }
 
-    @Test func `a client knows of a missing certificate by the state, and at an older node by the text`() {
+    @Test func `a client knows of a missing certificate by the state`() {
         #expect(HandshakeFailure(ErrorPacket(code: .accessDenied, sqlState: "28K01", message: "another wording")).needsCertificate)
-        let older = "Access denied for user 'repl'@'10.0.0.9': this server requires a client certificate"
-        #expect(HandshakeFailure(ErrorPacket(.accessDenied, older)).needsCertificate)
         #expect(!HandshakeFailure(ErrorPacket(.accessDenied, "Access denied for user 'repl'@'10.0.0.9'")).needsCertificate)
     }
 

@@ -108,32 +108,5 @@ extension IntegrationTests {
             try await archived.waitUntilHealthy()
             try await archived.expectWholeHistory(at: node)
         }
-
-        private static let oldBuild = ProcessInfo.processInfo.environment["KINGBUS_OLD_BUILD"]
-
-        @Test(
-            "a cluster of release 0.4.0 gets an archive once its last node is upgraded, and it has the old segments",
-            .enabled(if: oldBuild != nil, "needs release 0.4.0 in KINGBUS_OLD_BUILD"))
-        func rollingUpgrade() async throws {
-            let archived = try await Site.forArchive(nodes: 3)
-            let (cluster, old) = (archived.cluster, try #require(Self.oldBuild))
-            let processes = try cluster.nodes.map { try $0.launch(old + "/kingbus-node") }
-            for (node, process) in zip(cluster.nodes, processes) { try await node.waitUntilReady(process) }
-            for node in cluster.nodes {
-                try await archived.write(megabytes: 1)
-                if node.name == "n3" {
-                    try await cluster.transferLeadership(to: "n1")
-                    try await archived.expectRefusal(["archive", "set", archived.place.url], naming: "n3 runs 0.4.0")
-                    #expect(try FileManager.default.contentsOfDirectory(atPath: archived.place.path ?? "") == [])
-                }
-                try await node.stop()
-                try await node.start()
-                try await archived.waitUntilCommitted()
-            }
-            try await archived.setArchive()
-            try await archived.purgeLocalLog()
-            try await archived.waitUntilHealthy()
-            try await archived.expectWholeHistory(at: cluster["n2"])
-        }
     }
 }

@@ -5,8 +5,7 @@ import Testing
 extension IntegrationTests {
     /// Which servers and changes the nodes refuse.
     @Suite("Refused servers", .serialized) struct RefusedServers {
-        /// The codes of the manual for which no request is made here, and why. `ServerAdmissionTests` tests the first one. `Users` tests the other
-        /// one if the programs of release 0.1.0 are there.
+        /// The codes of the manual for which no request is made here, and why. `ServerAdmissionTests` tests the first one.
         private static let notTried = [
             "too_many_servers": "it needs 33 servers",
             "members_too_old": "it needs a node of an older release",

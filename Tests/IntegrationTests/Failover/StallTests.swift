@@ -130,10 +130,6 @@ extension IntegrationTests {
                 #expect(text.contains(/Consequences:.*member_unreachable/) && !text.contains("Automatic failover"), "\(text)")
                 try await site.insist("bypass", "--yes")
                 try await commit
-
-                // A node before 0.8.0 sends no triage, and has no alert for a stopped upstream.
-                let older = "{ alerts: [], members: [], replicas: [], upstream: { state: 'stopped', host: 'db1' } }"
-                #expect(try await page.value(of: "findings(\(older))[0]?.hint").hasSuffix("kingbus-ctl upstream start"))
             }
         }
 

@@ -80,22 +80,7 @@ struct Hint: Hashable, Sendable {
         let copy =
             /[Rr]e-clone (the server|this server|\S+)(?:: it needs a new copy .+| from another server| from the primary.*| with --clone)/
         if let match = sentence.wholeMatch(of: copy) { return .copy(to: server(match.1)) }
-        return stepOfOlderRelease(sentence)
-    }
-
-    /// Some tests begin with the programs of an older release, whose hints are worded differently.
-    private static func stepOfOlderRelease(_ sentence: Substring) -> Step? {
-        if let match = sentence.wholeMatch(of: /[Rr]un there: (.+)/) { return .sql(String(match.1), on: .there) }
-        let leads = /repeat it:|(?:[Mm]ake another server the primary|Go on|End that|Move it to the nodes) with/
-        if let match = sentence.wholeMatch(of: /(.+?) kingbus-ctl (.+)/), match.1.wholeMatch(of: leads) != nil { return control(match.2) }
-        if let match = sentence.wholeMatch(of: /[Ww]rite (.+) into (?:its my\.cnf|the my\.cnf of (\S+)), and restart it/) {
-            return .configure(server(match.2 ?? "it"), writing: list(match.1))
-        }
-        if let match = sentence.wholeMatch(of: /end (\S+) with SIGKILL and start it/) { return .kill(server(match.1)) }
-        if let match = sentence.wholeMatch(of: /[Gg]ive (\S+) a new copy of (?:another server's|the primary's) data/) {
-            return .copy(to: server(match.1))
-        }
-        return sentence == "Give each one a copy with servers add --clone --from-primary" ? .copyToReplicas : nil
+        return nil
     }
 
     private static func control(_ words: Substring) -> Step { .control(String(words).replacing(", or register it", with: "")) }

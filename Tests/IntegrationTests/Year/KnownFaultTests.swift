@@ -42,7 +42,7 @@ private enum KnownFaults {
         return plan
     }
 
-    /// Ordinary habits and jobs. With the programs of release 0.6.0 in `KINGBUS_BUILD`, they show that the judge can see.
+    /// Ordinary habits and jobs.
     static let habits = [
         plan("habit of views", jobs: [.drill, .restoreTable, .lockAccount, .importDump], [.storedObjects]),
         plan("habit of accidents", jobs: [.restoreDatabase, .restoreColumn, .replaceNode]),

@@ -70,7 +70,7 @@ import Testing
         #expect((origin.request, origin.token, origin.node) == ("DELETE /v1/users/cdc", .full, "n2"))
         #expect(origin.user?.hasPrefix("ann") == true && origin.user?.contains("\u{1b}") == false)
         #expect(origin.user?.utf8.count ?? .max <= 96)
-        // Release 0.3.0 does not.
+        // Without an origin, the leader records only the request.
         change.origin = nil
         #expect(String(decoding: change.encoded(), as: UTF8.self) == "change DELETE /v1/users/cdc\n")
         _ = await AdminRouter.perform(try ForwardedChange(decoding: change.encoded()), by: leader.routes)

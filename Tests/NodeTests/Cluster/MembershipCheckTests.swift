@@ -29,7 +29,7 @@ import Testing
         for answer in [adding, removing] { #expect(!member.isRemoved(by: answer) && !stranger.isRemoved(by: answer)) }
     }
 
-    @Test func `the error of an older release is not an answer`() {
+    @Test func `an error is not an answer`() {
         #expect(MembershipCheck(decoding: member.encoded()) == member)
         #expect(MembershipCheck(decoding: ForwardedAnswer.encode(.error(.badRequest("a node's request cannot be read")))) == nil)
         #expect(MembershipCheck(decoding: []) == nil)

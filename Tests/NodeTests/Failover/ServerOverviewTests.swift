@@ -30,23 +30,18 @@ import Testing
         #expect(hint.contains("kingbus-ctl servers add db3 '\(server.url)' --clone"))
     }
 
-    @Test func `a client pairs a problem with its alert by code and subject, or by the words of an older node`() {
+    @Test func `a client pairs a problem with its alert by code and subject`() {
         let overview = ServerSamples.overview(seen: { $0["db3"].facts = nil }, reported: { $0.silent = ["db3"] })
-        var server = overview.answer.servers[2]
+        let server = overview.answer.servers[2]
         #expect(server.problemCodes == ["server_unsuitable"])
         #expect(server.problems(besides: []).count == 1)
         let reworded = overview.alerts.map { AlertAnswer(code: $0.code, subject: $0.subject, message: "other words", hint: "") }
         #expect(server.problems(besides: reworded).isEmpty)
-        server.problemCodes = nil
-        #expect(server.problems(besides: overview.alerts).isEmpty)
-        server.problems = ["advice: a", "it is the primary, and read-only. Run"]
-        #expect(server.codedProblems.map(\.code) == [.advice, .primaryReadOnly])
     }
 
-    @Test func `the warning about retention is known by its code, or by the words of an older node`() {
+    @Test func `the warning about retention is known by its code`() {
         var answer = HandoverAnswer()
         answer.warnings = ["a", "retention"]
-        #expect(answer.warningsBesidesRetention == ["a"])
         answer.warningCodes = ["no_retention", "of_a_newer_node"]
         #expect(answer.warningsBesidesRetention == ["retention"])
     }

@@ -84,9 +84,6 @@ import Testing
     @Test("a node and a flashback of neighbouring releases understand each other's refusals")
     func neighbouringReleases() {
         let refusal = RewindRefusal(.data, "the row is gone")
-        let released = "flashback: cannot rewind (data): the row is gone"
-        #expect(RewindRefusal(lines: [released[...]]) == refusal)
-        #expect("flashback: \(refusal.text)" == released)
         #expect(refusal.record == "rewind-refusal\tdata\tthe row is gone")
         #expect(RewindRefusal(lines: ["rewind-refusal\tnewer\twhy"]) == RewindRefusal(.other, "why"))
     }

@@ -25,7 +25,7 @@ extension AdminClient {
             _ = try await changeArchive(route, trial)
             return nil
         } catch {
-            // A leader of release 0.5.0 does not know dry runs. The real request reports any other mistake again.
+            // The real request reports a mistake in the parameters again.
             guard !error.has(.badRequest) else { return nil }
             guard error.has(.archiveIncomplete) else { throw error }
             if dialogue.isConfirmed, !dialogue.isDryRun { dialogue.warn(error.message) }

@@ -33,7 +33,6 @@ package struct ApplyJob: PlannedJob {
     package func perform(in dialogue: Dialogue) async throws(ToolError) {
         for step in plan.steps {
             do throws(ToolError) { try await step.perform() } catch {
-                await plan.withdrawTLS()
                 var failure = error
                 failure.message = "\(step.changes[0].prefix { $0 != ":" }): \(error.message)"
                 failure.hint = [

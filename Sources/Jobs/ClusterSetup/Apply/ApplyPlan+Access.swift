@@ -30,7 +30,7 @@ extension ApplyPlan {
                 add(["user \(name): add it"]) { () throws(ToolError) in
                     try await client.request(API.addUser, UserAddition(name: name, password: password.text))
                 }
-            } else if let password, try await isNew(password, of: name) {
+            } else if let password, password.age == .new {
                 add(["user \(name): change the password; the current password stops working"]) { () throws(ToolError) in
                     try await client.request(API.changePassword, PasswordChange(name: name, password: password.text))
                 }
@@ -48,7 +48,7 @@ extension ApplyPlan {
 
     /// After a leak, an operator may write a new password into the folder's file, although the cluster's file does not name that file.
     private mutating func checkUnlistedPassword(_ present: [UserStatus]) async throws(ToolError) {
-        guard mayChange, status.hasRotation, let user = file.userOfFolder, file.access.replicaPasswordFile == nil,
+        guard mayChange, let user = file.userOfFolder, file.access.replicaPasswordFile == nil,
             present.contains(where: { $0.name == user.name }), let path = user.passwordFile, let text = try? SecretFile.read(path),
             try await client.call(API.comparePassword, PasswordQuestion(user: user.name, server: nil, password: text)).age == .new
         else { return }
@@ -66,8 +66,7 @@ extension ApplyPlan {
     /// A password of a file.
     struct Password {
         var text: String
-        /// Nil if the cluster has an older release.
-        var age: PasswordAnswer.Age?
+        var age: PasswordAnswer.Age
     }
 
     /// - Parameters:
@@ -82,7 +81,6 @@ extension ApplyPlan {
             return nil
         }
         let text = try SecretFile.read(path)
-        guard status.hasRotation else { return Password(text: text) }
         let age = try await client.call(API.comparePassword, PasswordQuestion(user: user, server: server, password: text)).age
         guard age == .former else { return Password(text: text, age: age) }
         let problem = "\(path) contains an old password that the cluster has replaced or removed"
@@ -94,17 +92,6 @@ extension ApplyPlan {
         // A dry run is the check that this machine is ready for an outage, and a bypass without nodes needs that password.
         if isDryRun, server != nil { isIncomplete = true }
         return nil
-    }
-
-    /// Whether a user that exists has another password.
-    private func isNew(_ password: Password, of user: String) async throws(ToolError) -> Bool {
-        if let age = password.age { return age == .new }
-        // For a user that exists, this request only compares the password.
-        do throws(ToolError) { try await client.request(API.addUser, UserAddition(name: user, password: password.text)) } catch {
-            guard error.has(.userExists) else { throw error }
-            return true
-        }
-        return false
     }
 }
 

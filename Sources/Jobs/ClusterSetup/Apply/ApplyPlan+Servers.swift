@@ -159,8 +159,7 @@ extension ApplyPlan {
         let errant = errantTransactions(of: replica.plan, besides: primary.plan)
         guard !errant.isEmpty else { return replica.plan }
         do throws(ToolError) { return try await replica.join.plan(asReplica: true, errant: errant) } catch {
-            // Nodes before 0.7.0 do not know the question.
-            guard error.has(.ownTransactions, .badRequest) else { throw error }
+            guard error.has(.ownTransactions) else { throw error }
         }
         throw ToolError(
             .failure, "\(replica.join.addition.name) has transactions that \(primary.join.addition.name) does not have: \(errant.brief)",

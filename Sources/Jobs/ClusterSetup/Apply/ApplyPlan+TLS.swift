@@ -13,21 +13,12 @@ extension ApplyPlan {
     /// The settings of the file, or else those of the cluster.
     var tls: TLSSettings { file.tls ?? status.tlsSettings }
 
-    /// A leader before release 0.8.0 gives the replicas only the stored rule.
-    private var storesTLSFirst: Bool { status.featureLevel ?? 0 < FeatureLevel.eight.rawValue }
-
     /// See ``ServerJoin/replicationTLS``.
-    var replicationTLS: LinkTLS? { storesTLSFirst || tls.ofReplicas == status.tlsSettings.ofReplicas ? nil : tls.ofReplicas ?? LinkTLS() }
+    var replicationTLS: LinkTLS? { tls.ofReplicas == status.tlsSettings.ofReplicas ? nil : tls.ofReplicas ?? LinkTLS() }
 
     /// This comes before the steps for the servers.
-    mutating func prepareTLS(_ servers: ServersAnswer) throws(ToolError) {
+    mutating func prepareTLS() {
         guard case let present = status.tlsSettings, tls != present else { return }
-        guard status.hasRotation else {
-            throw ToolError(
-                .failure, "the tls setting requires release \(FeatureLevel.seven.release) or newer on all nodes",
-                hint: "upgrade the nodes one at a time",
-                apiCode: .membersTooOld)
-        }
         for path in [tls.servers, tls.replicas].compactMap({ $0?.authority }) where (try? TextFile.read(path))?.contains("\0-") == true {
             warnOnce(
                 "\(path) contains a NUL byte (MySQL's own ca.pem ends with one), so the certificate after it is ignored; "
@@ -35,8 +26,6 @@ extension ApplyPlan {
         }
         let beginsToRequire = tls.isRequired && !present.isRequired
         changesChannels = changesChannels || beginsToRequire || tls.ofReplicas != nil && tls.ofReplicas != present.ofReplicas
-        // The nodes may refuse readers without TLS only after the replicas have it.
-        if storesTLSFirst { store(beginsToRequire ? TLSSettings(servers: tls.servers, replicas: tls.ofReplicas) : tls, servers) }
     }
 
     /// This is the last step.
@@ -72,16 +61,8 @@ extension ApplyPlan {
         isIncomplete = true
     }
 
-    /// Call this after a step has failed.
-    func withdrawTLS() async {
-        guard storesTLSFirst, tls != status.tlsSettings else { return }
-        do throws(ToolError) { try await client.requestWithRetries(API.setTLS, TLSChange(status.tlsSettings)) } catch {
-            report("the new TLS settings may still be stored in the cluster: \(error.message)")
-        }
-    }
-
     private mutating func store(_ wanted: TLSSettings, _ servers: ServersAnswer) {
-        let present = exchange(&plannedTLS, with: wanted)
+        let present = status.tlsSettings
         func change(_ links: String, _ old: LinkTLS?, _ new: LinkTLS?) -> String? {
             guard old != new else { return nil }
             let isWeaker = (new ?? LinkTLS()).isWeaker(than: old ?? LinkTLS())

@@ -27,8 +27,6 @@ struct ApplyPlan {
     var untestedServers: [String] = []
     /// The registered servers that cannot try new options for their replication now.
     var untestedReplicas: [String] = []
-    /// The cluster's rule for TLS after the steps so far.
-    var plannedTLS: TLSSettings
 
     let file: ClusterFile
     let client: AdminClient
@@ -44,10 +42,8 @@ struct ApplyPlan {
         async throws(ToolError)
     {
         (self.file, self.client, self.prunes, self.isDryRun, self.report) = (file, client, prunes, isDryRun, report)
-        let status = try await client.call(API.status)
-        try status.requireHandover(for: "apply")
-        (self.status, plannedTLS) = (status, status.tlsSettings)
-        mayChange = isDryRun && status.hasRotation ? try await client.call(API.token).mayChange : true
+        status = try await client.call(API.status)
+        mayChange = isDryRun ? try await client.call(API.token).mayChange : true
         if !mayChange {
             warnings.append(
                 "with the read token, passwords and MySQL settings are not compared, and what new retention limits would purge is not shown"
@@ -59,7 +55,7 @@ struct ApplyPlan {
         try await planRetention()
         try await planUsers()
         try await planArchive()
-        try prepareTLS(servers)
+        prepareTLS()
         try await planServers(servers)
         planChannels(servers)
         planFailover(servers)
@@ -161,15 +157,7 @@ struct ApplyPlan {
             return
         }
         let old = (present.servers.isEmpty ? nil : present.settings) ?? FailoverSettingsAnswer(.initial)
-        var change = file.policy
-        // Release 0.6.0 does not know the key.
-        if change.refusedAfter == .unlimited, old.refusedAfter == nil { change.refusedAfter = nil }
-        // A new kingbus-ctl can set up nodes of an older release, and its init writes this key.
-        if status.featureLevel ?? 0 < FeatureLevel.eight.rawValue, change.targetLag.take()?.amount != nil {
-            warnings.append(
-                "target-lag is not set, because flow control requires release \(FeatureLevel.eight.release) or newer on all nodes")
-        }
-        let (wanted, client) = (change, client)
+        let (wanted, client) = (file.policy, client)
         let changes = [
             Self.difference("detect-after", old.detectAfter, wanted.detectAfter.map { $0.seconds }, Wording.age),
             Self.difference("refused-after", old.refusalTime?.milliseconds, wanted.refusedAfter.map { $0.amount?.milliseconds }) {

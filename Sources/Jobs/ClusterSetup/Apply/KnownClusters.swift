@@ -165,7 +165,7 @@ package struct KnownClusters {
                 try TextFile.makeFolder(folder, mode: 0o700)
                 try TextFile.write(text, to: path, mode: 0o600)
             }
-            // It is not a key of the file, because older releases refuse keys that they do not know.
+            // It is not a key of the file, because the programs of release 0.8.0 would refuse an unknown key.
             if let file, case let link = "\(folder)/\(name).link" {
                 unlink(link)
                 symlink(TextFile.absolute(file), link)

@@ -111,8 +111,7 @@ package struct AttachJob: PlannedJob {
         let missing = try attachment.executed.subtracting(facts.executed).subtracting(own)
         let skipped = try await missing.skipped(byServerID: facts.serverID) { (gtid) async throws(ToolError) in
             do throws(ToolError) { return try await client.locate(.gtid(gtid)).decoded().transaction } catch {
-                // Nodes before 0.5.0 cannot search their log.
-                guard error.has(.gtidPurged, .gtidUnknown, .notFound) else { throw error }
+                guard error.has(.gtidPurged, .gtidUnknown) else { throw error }
                 return nil
             }
         }
@@ -133,11 +132,9 @@ package struct AttachJob: PlannedJob {
         let deadline = Deadline(after: arrivalTime, pollingEvery: pollInterval)
         while true {
             var attachment = Attachment(replica: replica, status: try await client.call(API.status))
-            if attachment.status.hasServers {
-                let answer = try await client.call(API.servers)
-                attachment.registered = answer.servers.first { $0.serverUUID == replica.facts.serverUUID }
-                attachment.primary = answer.primary.server
-            }
+            let answer = try await client.call(API.servers)
+            attachment.registered = answer.servers.first { $0.serverUUID == replica.facts.serverUUID }
+            attachment.primary = answer.primary.server
             let unknown = try attachment.unknown()
             if attachment.getsOnlySettings || unknown.all.isEmpty || unknown.isOwn { return attachment }
             guard await deadline.pause() else { return attachment }

@@ -54,9 +54,6 @@ package struct BypassJob: PlannedJob {
         }
     }
 
-    /// The shortest maintenance for nodes that do not know a bypass, in seconds.
-    private static let maintenanceSeconds: UInt64 = 3600
-
     private let client: AdminClient
     private let request: BypassRequest
     private let way: BypassWay
@@ -70,48 +67,23 @@ package struct BypassJob: PlannedJob {
     }
 
     package func perform(in dialogue: Dialogue) async throws(ToolError) {
-        let notes = [await guardAgainstOlderNodes()].compactMap(\.self)
         var (answer, request) = (way.plan, request)
         request.server = answer.server
-        do throws(ToolError) {
-            switch way.route {
-            case .node(let endpoint): answer = try await client.request(API.beginBypass, request, to: endpoint).decoded()
-            case .own(let run, let plan):
-                let (seconds, reason) = (request.duration?.seconds ?? 0, request.reason ?? "")
-                try await blocking { () throws(ToolError) in
-                    do throws(BypassRefusal) { try run.perform(plan, seconds: seconds, reason: reason, author: AdminClient.person) } catch {
-                        throw ToolError(error)
-                    }
+        switch way.route {
+        case .node(let endpoint): answer = try await client.request(API.beginBypass, request, to: endpoint).decoded()
+        case .own(let run, let plan):
+            let (seconds, reason) = (request.duration?.seconds ?? 0, request.reason ?? "")
+            try await blocking { () throws(ToolError) in
+                do throws(BypassRefusal) { try run.perform(plan, seconds: seconds, reason: reason, author: AdminClient.person) } catch {
+                    throw ToolError(error)
                 }
             }
-        } catch {
-            for note in notes { dialogue.warn(note) }
-            throw error
         }
-        answer.warnings += notes
         let least = request.duration.map { ", and for at least \(Wording.age($0.seconds))" } ?? ""
         try dialogue.print(result: answer) {
             "\(answer.server ?? "the primary") commits without the cluster (semi-sync is off) "
                 + "until the cluster has caught up and kept up for a minute\(least)\n"
-                + notes.map { "note: \($0)\n" }.joined()
         }
-    }
-
-    /// A leader before 0.7.0 ignores the marks, and would let commits wait again. Maintenance keeps it from that, and from a failover.
-    ///
-    /// - Returns: what the person must know; nil if all nodes know a bypass.
-    private func guardAgainstOlderNodes() async -> String? {
-        let stopped = "nodes older than 0.7.0 ignore a bypass; if you have any, keep them stopped until they are upgraded"
-        guard let endpoint = way.witness,
-            let members = try? await client.request(API.members, from: endpoint, within: BypassWay.maxWait).decoded()
-        else { return stopped }
-        guard members.featureLevel ?? 1 < FeatureLevel.seven.rawValue else { return nil }
-        let seconds = max(request.duration?.seconds ?? 0, Self.maintenanceSeconds)
-        guard members.members.contains(where: { $0.role == .leader }),
-            (try? await client.request(API.beginMaintenance, MaintenanceRequest(server: nil, seconds: seconds, reason: "bypass"))) != nil
-        else { return stopped }
-        return
-            "some nodes are older than 0.7.0, so the cluster is in maintenance for \(Wording.age(seconds)); the bypass can end only after that"
     }
 }
 

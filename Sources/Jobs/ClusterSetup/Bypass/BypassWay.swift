@@ -14,12 +14,10 @@ struct BypassWay {
     private typealias Node = (endpoint: String, answer: ServersAnswer, hasLeader: Bool)
 
     /// How long a node may need to answer. Commits wait meanwhile, but a slow node may know that the primary was replaced.
-    static let maxWait = Duration.seconds(4)
+    private static let maxWait = Duration.seconds(4)
 
     let route: Route
     let plan: BypassAnswer
-    /// A node that has answered; nil if none has.
-    let witness: String?
 
     static func find(_ request: BypassRequest, _ servers: BypassJob.Servers, _ client: AdminClient, _ dialogue: Dialogue)
         async throws(ToolError) -> BypassWay
@@ -31,10 +29,10 @@ struct BypassWay {
         for node in asked.nodes where servers.named.isEmpty && node.answer.primary.epoch == newest?.answer.primary.epoch {
             do throws(ToolError) {
                 let plan = try await client.request(API.beginBypass, trial, to: node.endpoint).decoded()
-                return BypassWay(route: .node(endpoint: node.endpoint), plan: plan, witness: node.endpoint)
+                return BypassWay(route: .node(endpoint: node.endpoint), plan: plan)
             } catch {
                 guard !error.has(.bypassRefused), !error.has(.badRequest) else { throw error }
-                refusal = refusal ?? (error.has(.notFound) ? nil : error)
+                refusal = refusal ?? error
             }
         }
         var log = GTIDSet()
@@ -48,7 +46,7 @@ struct BypassWay {
         case .success(let plan):
             var answer = BypassAnswer()
             (answer.server, answer.changes, answer.warnings) = (plan.primary, plan.changes, plan.warnings + own.warnings)
-            return BypassWay(route: .own(own.run, plan), plan: answer, witness: newest?.endpoint)
+            return BypassWay(route: .own(own.run, plan), plan: answer)
         case .failure(let failure):
             // Without passwords, the node's reason says more.
             var error = failure.kind == .unsafe || own.hasPasswords ? ToolError(failure) : refusal ?? ToolError(failure)

@@ -78,7 +78,6 @@ package struct CloneJob: PlannedJob {
 
     private func checkedRecipient() async throws(ToolError) -> (CloneSubject, CloneCopy.State, StatusAnswer) {
         let status = try await client.call(API.status)
-        try status.requireHandover(for: "--clone")
         let answer = try await client.request(API.servers)
         guard answer.hasLeader else {
             throw ToolError(.unreachable, "the cluster has no leader, so the primary is unknown", hint: "see kingbus-ctl status")

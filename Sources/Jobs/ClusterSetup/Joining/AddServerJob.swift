@@ -5,7 +5,6 @@ import Job
 /// `servers add`: takes a server over, or gives a registered one new values.
 package struct AddServerJob: PlannedJob {
     private let join: ServerJoin
-    private let hasHandover: Bool
     /// Nil if only the list of servers is changed, without a question.
     private var plan: HandoverAnswer?
     /// What changes in the entry of a registered server.
@@ -13,11 +12,7 @@ package struct AddServerJob: PlannedJob {
     private var weakening: String?
 
     package init(_ addition: ServerAddition, _ client: AdminClient, dialogue: Dialogue) async throws(ToolError) {
-        let status = try await client.call(API.status)
         join = ServerJoin(addition: addition, client: client, report: dialogue.report)
-        hasHandover = status.hasHandover
-        if dialogue.isDryRun { try status.requireHandover(for: "--dry-run") }
-        guard hasHandover else { return }
         let plan = try await join.plan()
         let known = try await client.call(API.servers).servers.first { $0.name == addition.name }
         weakening = known?.weakening(by: addition)
@@ -36,11 +31,7 @@ package struct AddServerJob: PlannedJob {
 
     /// - Returns: the answer to the registration.
     package func perform(in dialogue: Dialogue) async throws(ToolError) -> AdminClient.Reply<ServersAnswer> {
-        let name = join.addition.name
         let answer = plan?.changes.isEmpty == false ? try await join.run() : try await join.client.request(API.addServer, join.addition)
-        if !hasHandover, try answer.decoded().primary.server == name {
-            dialogue.warn("every commit on \(name) waits for a semi-sync ACK from the cluster")
-        }
         try await join.waitForSemiSync(after: answer)
         return answer
     }

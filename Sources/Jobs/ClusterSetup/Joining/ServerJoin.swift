@@ -196,17 +196,3 @@ extension ServerStatus {
         return "WEAKEN TLS for Kingbus's connections to this server from \(old) to \(new)"
     }
 }
-
-extension StatusAnswer {
-    /// Whether all members can take servers over and give them back.
-    package var hasHandover: Bool { featureLevel ?? 0 >= FeatureLevel.six.rawValue }
-
-    /// - Parameter what: the subject of the error.
-    /// - Throws: unless ``hasHandover``.
-    package func requireHandover(for what: String) throws(ToolError) {
-        guard !hasHandover else { return }
-        throw ToolError(
-            .failure, "\(what) requires release \(FeatureLevel.six.release) or newer on all nodes", hint: "upgrade the nodes one at a time",
-            apiCode: .membersTooOld)
-    }
-}

@@ -11,21 +11,19 @@ extension AdminClient {
     ///
     /// - Returns: what stays at the server.
     package func remove(_ server: ServerStatus, isLast: Bool) async throws(ToolError) -> [String] {
-        var reason = "a node runs an older release"
-        if try await call(API.status).hasHandover {
-            var request = ServerLeaving()
-            request.keepReplication = true
-            do throws(ToolError) {
-                guard server.standing == .member, !server.reachedBy.isEmpty else {
-                    throw ToolError(
-                        .failure, server.standing == .member ? "it does not respond" : "it has not rejoined as a replica",
-                        apiCode: .serverUnreachable)
-                }
-                return try await leave(server.name, request).warnings
-            } catch {
-                guard error.has(.serverUnreachable, .serverRefuses, .notReplicating) else { throw error }
-                reason = error.message.split(separator: " was not given back: ").last.map(String.init) ?? error.message
+        let reason: String
+        var request = ServerLeaving()
+        request.keepReplication = true
+        do throws(ToolError) {
+            guard server.standing == .member, !server.reachedBy.isEmpty else {
+                throw ToolError(
+                    .failure, server.standing == .member ? "it does not respond" : "it has not rejoined as a replica",
+                    apiCode: .serverUnreachable)
             }
+            return try await leave(server.name, request).warnings
+        } catch {
+            guard error.has(.serverUnreachable, .serverRefuses, .notReplicating) else { throw error }
+            reason = error.message.split(separator: " was not given back: ").last.map(String.init) ?? error.message
         }
         try await request(API.removeServer(server.name))
         let reset = ["super_read_only", "skip_replica_start"].map { "RESET PERSIST IF EXISTS \($0)" }.joined(separator: "; ")

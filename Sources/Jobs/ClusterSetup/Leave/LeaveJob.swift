@@ -19,7 +19,6 @@ package struct LeaveJob: PlannedJob {
         async throws(ToolError)
     {
         let status = try await client.call(API.status)
-        try status.requireHandover(for: "leave")
         let answer = try await client.call(API.servers)
         let servers = answer.leavingOrder
         let isUpstreamKnown = status.upstream.state == .running || status.upstream.host == nil || status.upstream.listens == true

@@ -38,8 +38,7 @@ package enum LeaveScript {
     /// - Parameter replicaUser: the user that replicas log in as at the primary; nil for their former ones.
     package static func text(_ client: AdminClient, replicaUser: String?) async throws(ToolError) -> String {
         do throws(ToolError) {
-            let status = try await client.call(API.status)
-            guard status.hasLeader, status.hasHandover else { return generalScript }
+            guard try await client.call(API.status).hasLeader else { return generalScript }
         } catch {
             guard error.code == .unreachable else { throw error }
             return generalScript

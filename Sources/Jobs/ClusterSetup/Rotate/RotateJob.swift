@@ -73,11 +73,6 @@ package struct RotateJob: PlannedJob {
         account = (Self.user(at: primary) ?? "", primary?.name ?? "")
         let files = PasswordFiles(of: account.user, named: file, listed: listed)
         (self.file, copies) = (files.updated.first ?? "", Array(files.updated.dropFirst()))
-        guard status.hasRotation else {
-            throw ToolError(
-                .failure, "rotate requires release \(FeatureLevel.seven.release) or newer on all nodes",
-                hint: "upgrade the nodes one at a time", apiCode: .membersTooOld)
-        }
         guard !servers.servers.isEmpty else {
             throw ToolError(.failure, "no server is registered", hint: "see kingbus-ctl upstream set and kingbus-ctl users passwd")
         }

@@ -17,7 +17,7 @@ package enum SystemTimeZone {
 }
 
 extension MySQLConnection {
-    /// Asks a node for the upstream's `system_time_zone`; nil if it does not know it, or is of release 0.5.0 or older.
+    /// Asks a node for the upstream's `system_time_zone`; nil if it does not know it.
     package func upstreamSystemTimeZone() -> String? {
         (try? query("SELECT @@GLOBAL.kingbus_upstream_system_time_zone"))?.text(row: 0, column: 0)
     }

@@ -39,9 +39,7 @@ public struct HandshakeFailure: Error, Hashable, Sendable {
 
     init(_ packet: ErrorPacket) {
         self.init(.refused(packet.code), "\(packet.message) (error \(packet.code.rawValue))")
-        // Fallback for nodes before 0.7.0, which send only the text.
-        needsCertificate =
-            packet.sqlState == Self.missingCertificateState || packet.message.hasSuffix(": this server requires a client certificate")
+        needsCertificate = packet.sqlState == Self.missingCertificateState
     }
 }
 

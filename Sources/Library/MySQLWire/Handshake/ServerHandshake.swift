@@ -190,7 +190,6 @@ public struct ServerHandshake: Sendable {
             return reject(.wrongCompressionLevel, "Invalid zstd compression level for algorithm 'zstd'.")
         }
         if configuration.requiresCertificate, !hasCertificate {
-            // The tools of release 0.6.0 recognise the end of the text.
             let message = "Access denied for \(account): this server requires a client certificate"
             return reject(ErrorPacket(code: .accessDenied, sqlState: HandshakeFailure.missingCertificateState, message: message))
         }

@@ -84,8 +84,6 @@ const primaryChanges = () => seen.events.filter(({ kind }) => kind === "promoted
 const maintenanceOf = name => seen.failover.maintenance?.find(({ server }) => server === name);
 
 const upstreamAddress = ({ host, port }) => host && `${host.includes(":") ? `[${host}]` : host}:${port}`;
-// The text is the fallback for nodes before 0.7.0, which a load balancer may mix with newer ones.
-const isAdvice = ({ problems, problem_codes: codes }, index) => codes ? codes[index] === "advice" : problems[index].startsWith("advice: ");
 const host = address => address.replace(/:\d+$/, "");
 const readerName = reader => reader.name || `${reader.user}@${host(reader.address)}`;
 
@@ -127,6 +125,6 @@ function serverState(server) {
   if (role === "left") return [standing === "held" ? "bad" : "warn", steps[standing] || standing];
   if (role === "primary" && isReadOnly) return ["warn", "read-only"];
   if (role !== "primary" && !readerOf(server)) return ["warn", "not connected to a node"];
-  if (server.problems.some((problem, index) => !isAdvice(server, index))) return ["warn", "needs attention"];
+  if (server.problem_codes.some(code => code !== "advice")) return ["warn", "needs attention"];
   return ["", ""];
 }

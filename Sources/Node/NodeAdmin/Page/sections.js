@@ -7,7 +7,7 @@ const MOST_ALERTS = 3, MOST_EVENTS = 8, MOST_ROWS = 10;
 function findings({ alerts, triage, members, upstream, replicas }) {
   const names = [...members, ...seen.failover.servers].map(({ name }) => name);
   const text = message => names.some(name => message.startsWith(name)) ? message : sentence(message);
-  // Behind a load balancer, a node before 0.8.0 may answer, which sends no triage.
+  // A node sends no triage while a new leader takes over.
   const causes = triage?.causes ?? alerts.map(({ message, ...rest }) => ({ messages: [message], ...rest }));
   const found = causes.map(({ messages, hint, code }) => ({ messages: messages.map(text), hint, code, level: code ? "bad" : "warn" }));
   const add = (message, hint) => found.push({ messages: [message], hint, code: "", level: "warn" });
@@ -20,10 +20,7 @@ function findings({ alerts, triage, members, upstream, replicas }) {
       add(`${member.name}: ${text}`, "If this happens often, check the disk.");
     }
   }
-  // A stopped upstream has no alert, so only the triage reports it. During a change of the primary, Kingbus stops and starts it itself.
-  if (!triage && !isKnown("upstream_") && !isKnown("no_primary") && upstream.state === "stopped" && upstream.host) {
-    add("Reading from the upstream is stopped", "To start it, run: kingbus-ctl upstream start");
-  } else if (!upstream.host && !upstream.reason) {
+  if (!upstream.host && !upstream.reason) {
     add("No upstream is set", "Specify the server to read from: kingbus-ctl upstream set mysql://user@host:3306");
   }
   const slow = replicas.filter(reader => lag(reader) >= FAR_BEHIND).sort((a, b) => lag(b) - lag(a));
@@ -64,14 +61,12 @@ function serverSection({ alerts }) {
   const { servers, primary, next, waits_for: waitsFor } = seen.failover;
   if (!servers.length) return null;
   const heads = [["Name"], ["Role", "wide"], ["Version", "spare"], ["Zone", "spare"], ["Priority", "number spare"], ["Applied lag", "number"]];
-  const isKnown = (name, problem, own) => alerts.some(({ code, subject, message, hint }) => own && subject
-    ? subject === name && code === (own === "primary_read_only" ? "primary_closed" : own)
-    // Fallback for nodes before 0.7.0, which send no subjects and no codes of problems.
-    : message.includes(name) && `${message}. ${hint}`.includes(problem.replace(/^it /, "")));
+  const isKnown = (name, own) =>
+    alerts.some(({ code, subject }) => subject === name && code === (own === "primary_read_only" ? "primary_closed" : own));
   const [shown, more] = shortened("servers", servers, MOST_ROWS);
   // A problem that several servers have stands below the first one.
   const sharers = new Map();
-  const newsOf = ({ name, problems, problem_codes: codes }) => problems.filter((problem, index) => !isKnown(name, problem, codes?.[index]))
+  const newsOf = ({ name, problems, problem_codes: codes }) => problems.filter((problem, index) => !isKnown(name, codes[index]))
     .map(problem => [problem, problem.split(/([\w-]+)/).map(word => word === name ? "\n" : word).join("")]);
   for (const server of servers) for (const [, key] of newsOf(server)) sharers.set(key, [...sharers.get(key) ?? [], server.name]);
   const rows = shown.map(server => {

@@ -51,9 +51,6 @@ extension StatusAnswer {
         func link(_ options: String?) -> LinkTLS? { options.flatMap { try? LinkTLS(options: $0) } }
         return TLSSettings(servers: link(tls?.servers), replicas: link(tls?.replicas), isRequired: tls?.required == true)
     }
-
-    /// Whether all members know the settings for TLS, remember former passwords, and can change them.
-    package var hasRotation: Bool { featureLevel ?? 0 >= FeatureLevel.seven.rawValue }
 }
 
 /// The body of `POST /v1/passwords/compare`.

@@ -66,7 +66,6 @@ package struct ArchiveAnswer: APIObject {
     package var purgedGTIDSet: String?
     @Field("Whether each member can read the archive.")
     package var nodes: [ArchiveAccess] = []
-    /// Release 0.5.0 does not send the fields from here on.
     @Field("The transactions that the cluster never received, plus those in accepted gaps. Absent if unknown.", .newer)
     package var lostGTIDSet: String?
     @Field("The public keys of the archive's encryption keys. The first key encrypts new objects. Absent if unknown.", .newer)

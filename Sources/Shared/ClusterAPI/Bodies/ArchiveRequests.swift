@@ -70,10 +70,8 @@ package struct ArchivePurgeRequest: RequestParameters {
     package var keepAge: AgeAmount?
     @Field("If true, nothing is deleted, and the response shows what would be.")
     package var dryRun: Bool?
-    /// Releases before 0.6.0 refuse the key.
     @Field("Whether to also delete segments that are needed to roll forward the backup verified by a restore drill.")
     package var force: Bool?
-    /// Releases before 0.8.0 refuse the key.
     @Field("The index of the first Raft log entry to keep. Pass a dry run's first_index to delete no more than the dry run showed.")
     package var belowIndex: UInt64?
 

@@ -33,12 +33,10 @@ package struct ConsumerStatus: APIObject {
     package var neededIndex: UInt64
     @Field("The size of the cluster log retained for the consumer, from the oldest segment it needs. It may already have read all of it.")
     package var behindBytes: UInt64
-    /// Release 0.4.0 does not send it.
     @Field("The number of transactions by which the consumer lags. Null if unknown, for example while it is disconnected.")
     package var lagTransactions: UInt64?
     @Field("Whether the consumer receives compressed transactions as uncompressed events.")
     package var expandCompressed: Bool
-    /// Nil from older nodes.
     @Field("Whether the MySQL port has a user of this name. Without one, the consumer cannot log in.")
     package var isUser: Bool?
 

@@ -18,7 +18,6 @@ package struct DrillReport: RequestParameters {
     package var compared: Bool?
     @Field("The time until the next drill is due: seconds, or a string like 7d; 0 for never. If omitted, the interval is unchanged.")
     package var everySeconds: AgeAmount?
-    /// Releases before 0.7.0 refuse this key and the next three.
     @Field("The tables that the drill restored, such as shop.*, or * for all. Each selection has its own record.")
     package var selection: String?
     @Field("The tables that were deliberately excluded.")

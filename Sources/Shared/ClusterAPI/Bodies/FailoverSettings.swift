@@ -10,15 +10,12 @@ package struct FailoverSettingsAnswer: APIObject {
     package var maxPerHour: UInt64
     @Field("Whether a new primary runs the scheduled events that were enabled on the former primary.")
     package var enableEvents: Bool
-    /// Release 0.5.0 does not send it.
     @Field("Whether an automatic failover may promote a server outside the primary's zone.", .newer)
     package var crossZones: Bool?
-    /// Release 0.6.0 does not send it, which means the same as null.
     @Field(
         "Fail over after the primary has closed the binlog dump and its host has refused connections for this many seconds: 0.05 "
             + "to 3600. Null for never.")
     package var refusedAfter: Double?
-    /// Release 0.7.0 does not send it, which means the same as null.
     @Field("Flow control throttles writes so that a failover candidate can catch up within this many seconds: 1 to 3600. Null disables it.")
     package var targetLag: UInt64?
 

@@ -60,7 +60,6 @@ package struct HandoverAnswer: APIObject {
     package var changes: [String] = []
     @Field("Warnings and advice for the operator.")
     package var warnings: [String] = []
-    /// Releases before 0.7.0 do not send it.
     @Field("Only when preparing a server: the code of each warning, in the same order, such as no_retention.", .occasional)
     package var warningCodes: [String]?
     @Field("Whether POST /v1/servers rejects the server unless it is prepared first.")
@@ -75,7 +74,6 @@ package struct HandoverAnswer: APIObject {
     package var writable: Bool = false
     @Field("The server's gtid_executed.")
     package var executedGTIDSet: String = ""
-    /// Releases before 0.7.0 do not send it.
     @Field("Only when preparing a server: its binlog clients, other than the nodes and the registered servers.", .occasional)
     package var readers: [ReaderAnswer]?
     @Field(
@@ -86,9 +84,7 @@ package struct HandoverAnswer: APIObject {
 
     /// The warnings that remain if the log gets a limit.
     package var warningsBesidesRetention: [String] {
-        // Fallback for nodes before 0.7.0, which send no codes.
-        guard let warningCodes, warningCodes.count == warnings.count else { return warnings.filter { !$0.contains("retention") } }
-        return zip(warningCodes, warnings).filter { $0.0 != WarningCode.noRetention.rawValue }.map(\.1)
+        zip(warningCodes ?? [], warnings).filter { $0.0 != WarningCode.noRetention.rawValue }.map(\.1)
     }
 }
 

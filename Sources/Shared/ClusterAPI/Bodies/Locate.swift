@@ -69,9 +69,6 @@ package struct LocatedTransaction: APIObject {
     @Field("Only for changes listed by \"table\": the transaction's effect on that table. A removal is DROP or TRUNCATE.", .occasional)
     package var effect: Effect?
 
-    /// The effect of a change that a search for a table has listed. The summary is the fallback for nodes before 0.7.0.
-    package var listedEffect: Effect { effect ?? (summary.hasPrefix("rows of ") ? .rows : Effect(statement: summary)) }
-
     package init() {}
 
     package init(gtid: String, time: String, microseconds: UInt64, file: String, position: UInt64, serverID: UInt32, summary: String) {

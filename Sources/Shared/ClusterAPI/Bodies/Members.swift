@@ -46,15 +46,12 @@ package struct MemberStatus: APIObject {
     package var admin: String?
     @Field("Free bytes on the disk that holds the member's data directory. Null if unknown.")
     package var diskFreeBytes: UInt64?
-    /// Release 0.1.0 does not send it.
     @Field("The Kingbus release that the member runs. Null if unknown.")
     package var version: String?
-    /// Release 0.1.0 does not send it.
     @Field("The highest feature level that the member supports. Null if unknown.")
     package var featureLevel: UInt64?
     @Field("The time since this node last heard from the member. Null if it never has.")
     package var silentSeconds: Double?
-    /// Release 0.3.0 does not send it.
     @Field("How long a disk write has been stalled on the member; 0 if no write is pending. Null if unknown.")
     package var diskStalledSeconds: Double?
     @Field("The member's --zone. Absent if it has none.", .occasional)

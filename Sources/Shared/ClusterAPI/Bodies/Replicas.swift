@@ -48,7 +48,6 @@ package struct ReplicaStatus: APIObject {
     package var lagSeconds: Double?
     @Field("When the binlog dump started: RFC 3339, UTC.")
     package var since: String?
-    /// Release 0.4.0 does not send it.
     @Field("The registered name of the replica, or else its report_host. Null if it has neither.")
     package var name: String?
     @Field("True if the user name limits the binlog dump, as in repl+before=GTID. No lag and no server_uuid are then reported.", .newer)

@@ -4,7 +4,6 @@ package struct RetentionAnswer: APIObject {
     package var retainBytes: UInt64?
     @Field("Segments are purged this many seconds after their last event arrived. Null for no limit.")
     package var retainAge: UInt64?
-    /// Release 0.3.0 does not send it.
     @Field("A new segment is started when the current one reaches this many bytes.")
     package var segmentSize: UInt64?
 
@@ -23,7 +22,6 @@ package struct RetentionChange: RequestParameters {
     package var retainBytes: Limit<ByteAmount>?
     @Field("Segments are purged this long after their last event arrived: seconds, or a string like 7d. Null for no limit.")
     package var retainAge: Limit<AgeAmount>?
-    /// Release 0.3.0 refuses the key.
     @Field("A new segment is started when the current one reaches this size: bytes, or a string like 256MiB. At least 1MiB.")
     package var segmentSize: ByteAmount?
 
@@ -46,10 +44,8 @@ package struct PurgeRequest: RequestParameters {
     package var keepAge: AgeAmount?
     @Field("If true, nothing is purged, and the response shows what would be.")
     package var dryRun: Bool?
-    /// Releases before 0.5.0 refuse the key.
     @Field("Whether to also purge segments that a verified backup needs, and unarchived segments, which leaves a gap in the archive.")
     package var force: Bool?
-    /// Releases before 0.8.0 refuse the key.
     @Field("The index of the first Raft log entry to keep. Pass a dry run's first_index to purge no more than the dry run showed.")
     package var belowIndex: UInt64?
 

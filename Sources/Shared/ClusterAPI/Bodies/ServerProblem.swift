@@ -15,7 +15,6 @@ package struct ServerProblem: Hashable, Sendable {
         package static let taskFailed: Code = Code(rawValue: "task_failed")
         /// One cause of the alert `primary_closed`.
         package static let primaryReadOnly: Code = Code(rawValue: "primary_read_only")
-        fileprivate static let unknown: Code = Code(rawValue: "")
     }
 
     package let code: Code
@@ -30,27 +29,14 @@ package struct ServerProblem: Hashable, Sendable {
 extension ServerStatus {
     /// ``problems`` and ``problemCodes`` as pairs.
     package var codedProblems: [ServerProblem] {
-        if let problemCodes, problemCodes.count == problems.count {
-            return zip(problemCodes, problems).map { ServerProblem(.init(rawValue: $0), $1) }
-        }
-        // Fallback for nodes before 0.7.0, which send no codes.
-        return problems.map { text in
-            if text.hasPrefix("advice: ") { return ServerProblem(.advice, text) }
-            return ServerProblem(text.hasPrefix("it is the primary, and read-only") ? .primaryReadOnly : .unknown, text)
-        }
+        zip(problemCodes ?? [], problems).map { ServerProblem(.init(rawValue: $0), $1) }
     }
 
     /// The problems that none of the alerts reports.
     ///
     /// - Parameter alerts: from the same node.
     package func problems(besides alerts: [AlertAnswer]) -> [String] {
-        guard problemCodes != nil else {
-            // Fallback for nodes before 0.7.0. For the problem "it cannot …" of db2, their alert is "db2 cannot …".
-            return problems.filter { text in
-                !alerts.contains { $0.message.contains(name) && "\($0.message). \($0.hint)".contains(text.trimmingPrefix("it ")) }
-            }
-        }
-        return codedProblems.filter { problem in
+        codedProblems.filter { problem in
             let code: ServerProblem.Code = problem.code == .primaryReadOnly ? .init(.primaryClosed) : problem.code
             return !alerts.contains { $0.subject == name && $0.code == code.rawValue }
         }.map(\.text)

@@ -8,7 +8,6 @@ package struct ServersAnswer: APIObject {
     package var automatic: Bool
     @Field("What the primary change is waiting for. Null if nothing is pending.")
     package var waitsFor: String?
-    /// Release 0.4.0 sends neither this nor the following fields.
     @Field("The server that would be promoted next. Null if there is none.")
     package var next: String?
     @Field("Why no failover would happen now, although automatic failover is enabled. Otherwise null.")
@@ -17,7 +16,6 @@ package struct ServersAnswer: APIObject {
     package var settings: FailoverSettingsAnswer?
     @Field("The active maintenance windows: first for the whole cluster, then for individual servers.", .newer)
     package var maintenance: [MaintenanceStatus]?
-    /// Releases before 0.8.0 send neither this nor the following field.
     @Field(
         "The estimated write downtime if the primary crashed now, in seconds. Present only if the next primary is not stalled.",
         .occasional)
@@ -96,7 +94,6 @@ package struct ServerStatus: APIObject {
     package var reachedBy: [String]
     @Field("Problems that an operator should check. Empty if there are none.")
     package var problems: [String]
-    /// Release 0.4.0 sends neither this nor the following fields.
     @Field("The server's zone. Servers in the primary's zone are preferred for promotion. Null if it has none.")
     package var zone: String?
     @Field("Whether the server could be promoted now.", key: "candidate", .newer)
@@ -105,7 +102,6 @@ package struct ServerStatus: APIObject {
     package var choice: String?
     @Field("The URL with which the server is registered, without the password.", .newer)
     package var url: String?
-    /// Releases before 0.7.0 do not send it.
     @Field("The code of each problem, in the same order: that of its alert, or primary_read_only, task_failed or advice.", .newer)
     package var problemCodes: [String]?
     @Field(

@@ -5,7 +5,6 @@ import LogFormat
 package struct StatusAnswer: APIObject {
     @Field("The Kingbus release of this node.")
     package var version: String
-    /// Release 0.1.0 does not send it.
     @Field(
         "The feature level, which limits what the cluster log may contain. "
             + "It increases automatically once all members support a higher one.", .newer)
@@ -45,18 +44,14 @@ package struct StatusAnswer: APIObject {
     package var upstream: UpstreamStatusAnswer
     @Field("The replicas and other binlog clients that are connected to any node.")
     package var replicas: [ReplicaStatus]
-    /// Release 0.4.0 does not send it.
     @Field("Binlog clients that disconnected in the last hour and have not reconnected, newest first. Excludes registered servers.", .newer)
     package var goneReplicas: [GoneReplica]?
-    /// Release 0.1.0 does not send it.
     @Field("Binlog clients that were refused in the last hour and not served since, newest first.", .newer)
     package var refused: [RefusedReader]?
-    /// Releases before 0.5.0 do not send it.
     @Field("The active maintenance windows: first for the whole cluster, then for individual servers.", .newer)
     package var maintenance: [MaintenanceStatus]?
     @Field("The state of the archive. Absent if the cluster has none.", .occasional)
     package var archive: ArchiveAnswer?
-    /// Releases before 0.6.0 do not send it.
     @Field("The recoverable time range, as verified by restore drills.", .newer)
     package var drill: DrillAnswer?
     @Field(
@@ -104,7 +99,6 @@ package enum AlertSubject {
 package struct AlertAnswer: APIObject {
     @Field("A machine-readable code. It does not change between releases.")
     package var code: String
-    /// Releases before 0.7.0 do not send it.
     @Field(
         "The name of the member, server, consumer or proxy, or the replica's address. Otherwise cluster, upstream, archive or drill.",
         .newer)
@@ -168,10 +162,5 @@ package struct AlertAnswer: APIObject {
     package func has(anyOf codes: [AlertCode]) -> Bool { codes.contains(where: has) }
 
     /// Whether this alert reports that the member cannot be reached.
-    package func reportsUnreachable(member name: String) -> Bool {
-        guard has(.memberUnreachable) else { return false }
-        // Fallback for nodes before 0.7.0, which send no subject.
-        guard let subject else { return message.hasPrefix("member \(name) ") }
-        return subject == name
-    }
+    package func reportsUnreachable(member name: String) -> Bool { has(.memberUnreachable) && subject == name }
 }

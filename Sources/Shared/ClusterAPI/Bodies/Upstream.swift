@@ -59,7 +59,6 @@ package struct UpstreamStatusAnswer: APIObject {
     package var lagBytes: UInt64?
     @Field("The age of the newest event if more events are pending, otherwise 0. Null if nothing is being read.")
     package var lagSeconds: Double?
-    /// Release 0.4.0 does not send them.
     @Field("The server_id of the server that wrote the last events in the cluster log. Absent if unknown.", .newer)
     package var serverID: UInt32?
     @Field("The server_uuid of the server that wrote the last events in the cluster log. Absent if unknown.", .newer)
@@ -93,7 +92,6 @@ package struct UpstreamChange: RequestParameters, CustomStringConvertible {
     package var password: String?
     @Field("The expected current version of the upstream settings. If omitted, the version is not checked.")
     package var version: WholeNumber?
-    /// Release 0.1.0 refuses the key.
     @Field("Whether to change the upstream even if none of the servers can be used now.")
     package var force: Bool?
 

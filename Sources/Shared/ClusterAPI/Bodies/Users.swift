@@ -6,7 +6,6 @@ package struct UsersAnswer: APIObject {
     package var warning: String?
     @Field("The user that Kingbus created for its registered MySQL servers. Absent if there is none.", .occasional)
     package var serverUser: UserStatus?
-    /// Releases before 0.8.0 do not send it.
     @Field(
         "Present only if there are no users: whether this node rejects all binlog clients. If not, it accepts any name and password.",
         .occasional)
@@ -25,7 +24,6 @@ package struct UserStatus: APIObject {
     package var oldPasswordUntil: String?
     @Field("The number of binlog clients that are connected as this user, on all nodes.")
     package var replicas: UInt64
-    /// Releases before 0.5.0 do not send it.
     @Field("Whether the nodes forward the user's queries for table definitions to the upstream.", .newer)
     package var definitions: Bool?
 

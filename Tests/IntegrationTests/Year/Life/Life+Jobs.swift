@@ -21,9 +21,9 @@ func expectTrue(_ isTrue: Bool, _ evidence: @autoclosure () -> String) throws {
 extension Life {
     /// Does what comes before a job, such as its accident.
     ///
-    /// - Returns: nil without a job. Also nil if the installed release does not have the command for the job.
+    /// - Returns: nil without a job.
     func prepare(_ job: LifeJob?, for person: Person) async throws -> Work? {
-        guard let job, !(site.isOlder && [.rotate, .bypass].contains(job)) else { return nil }
+        guard let job else { return nil }
         switch job {
         case .apply: return try changePriority(person)
         case .rotate: return rotate(person)
@@ -123,7 +123,6 @@ extension Life {
         } check: { [site] in
             // The colleague's commands and the proxy learn of the new node.
             try await Self.apply(at: site, as: person == .ann ? .bob : .ann)
-            guard !site.isOlder else { return }
             try await self.restartProxy(by: SIGTERM) { try await site.installProxy() }
         }
     }
@@ -137,20 +136,6 @@ extension Life {
                 try await eventually("the node to start") { site.nodes[machine].isRunning }
                 try await onCall.followHints { $0?.isHealthy == true }
             }
-            guard site.isOlder, try await !YearSite.isOlder(programs) else { return }
-            try await site.succeed("kingbus-ctl init shop --renew", as: .ann)
-            for machine in site.members {
-                try await site.installNode(on: machine)
-                // The node loads its first read token.
-                site.nodes[machine].signal(SIGHUP)
-                let options =
-                    "--admin https://\(site.network.members[machine].address):8707 --token-file shop/read-token --tls-ca shop/ca.pem"
-                try await eventually {
-                    try await site.shell("env -u KINGBUS_CLUSTER kingbus-ctl primary \(options)", as: .ann).status == .code(0)
-                }
-            }
-            site.state.withLock { $0.isOlder = false }
-            try await self.connectApplication()
         }
     }
 

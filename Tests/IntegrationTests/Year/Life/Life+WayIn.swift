@@ -66,7 +66,7 @@ extension Life {
             let pair = ["NONE", "CRC32"].map { "SET GLOBAL binlog_checksum = \($0); REPLACE INTO shop.heartbeat VALUES (-1, RAND() * 1e9)" }
             try await site.run((1...520).flatMap { _ in pair }.joined(separator: "; "), on: primary, within: .seconds(600))
         }
-        if plan.has(.flushJob), !site.isOlder { await Habit.flushJob.repeatOnce(at: site.servers, round: 0, site.report) }
+        if plan.has(.flushJob) { await Habit.flushJob.repeatOnce(at: site.servers, round: 0, site.report) }
         if plan.has(.fullBinlog) {
             try await site.run(Self.load(megabytes: 6), on: primary)
             try await site.run("SET GLOBAL max_binlog_size = \(try await primary.binlogEnd().position + 200_000)", on: primary)
@@ -80,7 +80,7 @@ extension Life {
     }
 
     func comeIn() async throws {
-        if !plan.has(.olderRelease) { startCron() }
+        startCron()
         for person in Person.allCases { try await onCall.insist(on: "apply shop/shop.yaml --yes", as: person) }
         try await onCall.makeOwedCopies()
         if plan.has(.archive), plan.has(.manySegments) {
@@ -98,22 +98,12 @@ extension Life {
         try await onCall.reachHealth()
     }
 
-    /// The application uses the proxy. With an older release, a name in DNS leads it to the primary.
-    func connectApplication() async throws {
-        guard site.isOlder else {
-            try await site.installProxy()
-            try await eventually("the proxy to listen") {
-                site.folder.text("proxy.log").contains("writers connect to")
-            }
-            let (writers, readers) = YearSite.proxyPorts
-            return application.connect(writers: .init(host: "127.0.0.1", port: writers), readers: .init(host: "127.0.0.1", port: readers))
-        }
-        meanwhile { [site, application] in
-            while site.isOlder, (try? await Task.sleep(for: .milliseconds(500))) != nil {
-                guard let primary = try? await site.roles()[0], site.isOlder else { continue }
-                application.connect(writers: site.address(of: primary))
-            }
-        }
+    /// Connects the application to the proxy.
+    private func connectApplication() async throws {
+        try await site.installProxy()
+        try await eventually("the proxy to listen") { site.folder.text("proxy.log").contains("writers connect to") }
+        let (writers, readers) = YearSite.proxyPorts
+        application.connect(writers: .init(host: "127.0.0.1", port: writers), readers: .init(host: "127.0.0.1", port: readers))
     }
 
     /// Afterwards the application must commit without any node, and the replicas must get that.

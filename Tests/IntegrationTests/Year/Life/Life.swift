@@ -129,7 +129,6 @@ actor Life {
         if episode.events.contains(where: { $0.fault == .restart || $0.fault.isRequest }) { try await onCall.resumeAutomaticFailover() }
         if failure == nil { do { try await work?.check() } catch { record(Violation(error, otherwise: .untrue)) } }
         judgeRequests()
-        if plan.has(.olderRelease), episode.job == .upgrade { startCron() }
     }
 
     /// Requests may fail until the new proxy has served one.

@@ -14,13 +14,11 @@ extension LifePlan {
         self.init(name: "seed-\(seed)", release: installed.contains(wanted) ? wanted : .newest, servers: random.oneIn(2) ? 3 : 2)
         habits = Habit.allCases.filter { $0 == .visitors || random.oneIn($0.rarity) }
         habits.removeAll { $0 == .taggedGTIDs && !wanted.hasTaggedGTIDs }
-        // The older release has no key `tls`, and does not notice these neighbours.
-        if has(.olderRelease) { habits.removeAll { [.clientCertificates, .unregisteredReplica].contains($0) } }
-        // It does not know all the keys of the tunings either.
-        if !has(.olderRelease) { tunings = Self.tunings(seed: seed) }
+        tunings = Self.tunings(seed: seed)
         for host in 0..<servers {
             settings += choose(ServerSetting.habits, at: host, isAtStart: true, using: &random)
         }
+        // The previous release need not refuse all settings that this one refuses.
         if random.oneIn(3), !has(.olderRelease) {
             settings += choose(ServerSetting.hazards, at: random.below(servers), isAtStart: true, using: &random)
         }

@@ -38,8 +38,6 @@ final class YearSite: Sendable {
         var priority = 100
         /// Where the operators' programs and the next installed node come from.
         var programs: String
-        /// Whether a node may run a release before 0.7.0, which has no proxy and fewer commands.
-        var isOlder: Bool
         /// The machines whose node or network has a fault, once for each fault.
         var disturbed: [Int] = []
         var lastLeader = 0
@@ -96,7 +94,7 @@ final class YearSite: Sendable {
         }
         let present = try Repository.folder(of: "kingbus-node")
         let programs = (plan.has(.olderRelease) ? Self.previousBuild : nil) ?? present
-        state = Mutex(State(programs: programs, isOlder: try await Self.isOlder(programs)))
+        state = Mutex(State(programs: programs))
         servers = Array(started.prefix(plan.servers))
         reports = started.dropFirst(plan.servers).first
         mysqld = servers.map(Service.init)
@@ -104,10 +102,6 @@ final class YearSite: Sendable {
         self.plan = plan
         self.network = network
         self.folder = folder
-    }
-
-    static func isOlder(_ programs: String) async throws -> Bool {
-        try await Command.succeed("\(programs)/kingbus-node", ["--version"]).text.compare("0.7", options: .numeric) == .orderedAscending
     }
 
     /// Kills all programs.
@@ -134,7 +128,6 @@ final class YearSite: Sendable {
 
     // MARK: - Servers
 
-    var isOlder: Bool { state.withLock { $0.isOlder } }
     var members: [Int] { state.withLock { $0.members } }
 
     func machine(of server: MySQLServer) -> Int { servers.firstIndex { $0 === server } ?? 0 }
