@@ -27,7 +27,7 @@ extension Flashback {
         if mode.hasTarget {
             guard !check, outputFile == nil, output == .sql, schema == nil else {
                 throw ValidationError(
-                    "--repair, --apply and --verify do not write a file, and read the schema from the server; omit --check, "
+                    "--repair and --verify do not write a file, and read the schema from the server; omit --check, "
                         + "--output, -o and --schema"
                 )
             }
@@ -60,7 +60,7 @@ extension Flashback {
         if mode == .apply, !target.dryRun, filter.hasRelativeTimes {
             let fixed = engine.absoluteTimeArguments
             throw ValidationError(
-                "\(target.wholeRows ? "--whole-rows" : "--apply") requires absolute times, so that the same command can resume after an "
+                "--whole-rows requires absolute times, so that the same command can resume after an "
                     + "interruption: use \(fixed.joined(separator: " ")); or use --repair alone, which lists the changes and prompts")
         }
         if let notIn {
@@ -76,8 +76,12 @@ extension Flashback {
     private func validateRepair(_ engine: UndoEngine, at url: String) throws {
         // The parser has checked the URL. Its password must not be printed.
         let server = (try? MySQLURL(parsing: url).withoutPassword) ?? "URL"
-        guard notIn == nil else { throw ValidationError("--not-in is for a former primary; use --apply or SQL output for it") }
-        guard engine.selectsTransactions else {
+        // An operator who names the inputs may have prepared them to contain only the incident.
+        let mayUndoWholeInput = target.wholeRows && !inputs.isEmpty
+        guard notIn == nil || mayUndoWholeInput else {
+            throw ValidationError("--not-in is for a former primary; use --whole-rows with its binlog as the input, or SQL output")
+        }
+        guard engine.selectsTransactions || mayUndoWholeInput else {
             let tables = filter.table.map { " --table \($0)" }.joined()
             throw ValidationError(
                 "specify when the incident happened: flashback --repair \(server)\(tables) --since -15m lists the last 15 minutes and "

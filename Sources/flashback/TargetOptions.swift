@@ -55,7 +55,7 @@ struct TargetOptions: ParsableArguments {
                 + "any column. No list is shown."))
     var wholeRows = false
 
-    @Flag(help: "Do not prompt. Without a terminal, --repair and --apply require this.")
+    @Flag(help: "Do not prompt. Without a terminal, --repair requires this.")
     var yes = false
 
     @Option(
@@ -82,10 +82,7 @@ struct TargetOptions: ParsableArguments {
                 + "current values. For example after a TRUNCATE or another statement without row images, or on a copy of the server."))
     var trustValues = false
 
-    @Option(
-        help: ArgumentHelp(
-            "Alias for --repair URL --whole-rows. It requires an input. With --on-conflict, it means --repair URL.",
-            valueName: "URL"))
+    @Option(help: ArgumentHelp("With --rewind: the server to roll back.", valueName: "URL", visibility: .hidden))
     var apply: String?
 
     @Option(
@@ -104,7 +101,7 @@ struct TargetOptions: ParsableArguments {
 
     @Flag(
         help: ArgumentHelp(
-            "With --repair or --apply: do not write the undo to the binlog, so that it is not replicated. Progress is then stored in "
+            "With --repair: do not write the undo to the binlog, so that it is not replicated. Progress is then stored in "
                 + "kingbus_flashback_local."))
     var disableLogBin = false
 
@@ -114,7 +111,7 @@ struct TargetOptions: ParsableArguments {
                 + "transactions. A node runs this to roll back a former primary.", visibility: .hidden))
     var rewind = false
 
-    @Option(help: ArgumentHelp("With --repair, --apply or --verify: refuse a server with a different server_uuid.", valueName: "UUID"))
+    @Option(help: ArgumentHelp("With --repair or --verify: refuse a server with a different server_uuid.", valueName: "UUID"))
     var targetUuid: String?
 
     /// For a node. It may have been paused, so that the next leader has ended its session and made the server the primary again.
@@ -126,10 +123,9 @@ struct TargetOptions: ParsableArguments {
 
     /// Nil without a server.
     var mode: UndoMode? {
-        if repair != nil, wholeRows { return .apply }
-        if repair != nil || apply != nil && onConflict != nil { return .repair }
+        if repair != nil { return wholeRows ? .apply : .repair }
         // A node has checked the later transactions itself. It knows which of them it has undone before, or will undo next.
-        if apply != nil { return rewind ? .rewind(whileSession == nil ? .lastTransactions : .selectedTransactions) : .apply }
+        if apply != nil { return .rewind(whileSession == nil ? .lastTransactions : .selectedTransactions) }
         return verify == nil ? nil : undone ? .verifyUndone : .verify
     }
 
@@ -165,7 +161,7 @@ struct TargetOptions: ParsableArguments {
             isInMode ? [] : isGiven.filter(\.value).map { ($0.key, modes) }
         }
         var found = only(
-            for: "--repair and --apply", mode?.changesRows == true,
+            for: "--repair", mode?.changesRows == true,
             ["--disable-log-bin": disableLogBin, "--on-conflict": onConflict != nil])
         found += only(
             for: wholeRows ? "--repair without --whole-rows" : "--repair", mode == .repair,
@@ -177,7 +173,7 @@ struct TargetOptions: ParsableArguments {
             ])
         found += only(for: "--repair", repair != nil, ["--whole-rows": wholeRows])
         found += only(for: "--verify", mode == .verifyUndone, ["--undone": undone])
-        found += only(for: "--apply, without --on-conflict", mode != .repair && !wholeRows, ["--rewind": rewind])
+        found += only(for: "--apply", apply != nil, ["--rewind": rewind])
         return found
     }
 
@@ -185,9 +181,14 @@ struct TargetOptions: ParsableArguments {
         guard [repair, apply, verify].count(where: { $0 != nil }) <= 1 else {
             throw ValidationError("--repair, --apply and --verify cannot be combined")
         }
+        guard apply == nil || rewind else {
+            let replacement = onConflict == nil ? "--repair URL --whole-rows" : "--repair URL"
+            throw ValidationError(
+                "--apply is only for --rewind; use \(replacement) with the same inputs and filters, and --yes in a script")
+        }
         if let (option, modes) = misplacedOptions.first { throw ValidationError("\(option) is only for \(modes)") }
         guard !rewind || disableLogBin else { throw ValidationError("--rewind requires --disable-log-bin") }
-        guard targetUuid == nil || mode != nil else { throw ValidationError("--target-uuid is only for --repair, --apply and --verify") }
+        guard targetUuid == nil || mode != nil else { throw ValidationError("--target-uuid is only for --repair and --verify") }
         for url in [url].compactMap(\.self) + replica {
             do { _ = try MySQLURL(parsing: url) } catch { throw ValidationError(error.reason) }
         }

@@ -180,22 +180,20 @@ import ToolArguments
         "a refused command line names what to type", .enabled(if: runsAllTests),
         arguments: [
             ("--repair mysql://a:secret@db1 --table shop.items", "--table shop.items --since -15m"),
-            ("--apply mysql://a@db1 --since -10m f", "Z; or use --repair"), ("--apply mysql://a@db1 --part-rows 5 f", "only for --repair"),
+            ("--repair mysql://a@db1 --whole-rows --since -10m f", "Z; or use --repair"),
+            ("--repair mysql://a@db1 --whole-rows --part-rows 5 f", "only for --repair without --whole-rows"),
+            ("--apply mysql://a:secret@db1 f", "use --repair URL --whole-rows with the same inputs"),
+            ("--apply mysql://a@db1 --on-conflict skip f", "use --repair URL with the same inputs"),
+            ("--repair mysql://a@db1 --whole-rows", "specify when the incident happened"),
+            ("--repair mysql://a@db1 --not-in http://n1:8707 f", "use --whole-rows"),
             ("--repair mysql://a@db1 --since -1m --part-rows 0", "--part-rows"), ("--repair mysql://a@db1 --since -1m -", "add --yes"),
-            ("--disable-log-bin f", "only for --repair and --apply"),
+            ("--disable-log-bin f", "only for --repair"),
             ("--repair mysql://a@db1 --apply mysql://a@db1 --since -1m", "cannot be combined"),
         ])
     func refusals(line: String, advice: String) throws {
         let error = try #require(throws: (any Error).self) { try Flashback.parse(line.split(separator: " ").map(String.init)) }
         let message = try #require(Flashback.wrongUsage(error))
         #expect(message.contains(advice) && !message.contains("secret"), "\(message)")
-    }
-
-    @Test("--apply with --on-conflict is a repair, and is not consent")
-    func applyAsRepair() throws {
-        let target = try Flashback.parse(["--apply", "mysql://a@db1", "--on-conflict", "skip", "--since", "-1m", "--part-rows", "all"])
-            .target
-        #expect(target.mode == .repair && target.url == "mysql://a@db1" && !target.yes && target.partRows?.count == nil)
     }
 
     @Test("--help fits on a screen and a half and names real options; no example of --help-all is broken")

@@ -9,9 +9,10 @@ import Testing
 @Suite struct CommandTests {
     private func isTaken(_ arguments: [String]) -> Bool { (try? Flashback.parse(arguments)) != nil }
 
-    @Test("--apply needs options that select the same changes when the command continues", .enabled(if: runsAllTests))
+    @Test("--whole-rows needs options that select the same changes when the command continues", .enabled(if: runsAllTests))
     func relativeTimes() {
-        let apply = ["--apply", "mysql://admin@db1", "binlog.000012"]
+        let apply = ["--whole-rows", "--repair", "mysql://admin@db1", "binlog.000012"]
+        #expect(isTaken(apply) && isTaken(apply + ["--not-in", "http://n1:8707"]))
         #expect(isTaken(apply + ["--since", "2026-11-21T08:00:00Z"]))
         #expect(isTaken(apply + ["--since=-15m", "--dry-run"]))
         #expect(isTaken(["--since=-15m", "binlog.000012"]))
@@ -28,7 +29,7 @@ import Testing
     }
 
     private static let modes: [(String, UndoMode)] = [
-        ("", .write), ("--check", .check), ("--apply URL", .apply), ("--repair URL", .repair), ("--apply URL --on-conflict skip", .repair),
+        ("", .write), ("--check", .check), ("--repair URL --whole-rows", .apply), ("--repair URL", .repair),
         ("--verify URL", .verify), ("--verify URL --undone", .verifyUndone),
         ("--apply URL --rewind --disable-log-bin", .rewind(.lastTransactions)),
         ("--apply URL --rewind --disable-log-bin --while-session 7", .rewind(.selectedTransactions)),
@@ -48,7 +49,7 @@ import Testing
         #expect(!isTaken([]))
         #expect(!isTaken(["--check", "-o", "undo.sql", "binlog.000012"]))
         #expect(!isTaken(["--disable-log-bin", "binlog.000012"]))
-        #expect(!isTaken(["--apply", "mysql://admin@db1", "--check", "binlog.000012"]))
+        #expect(!isTaken(["--whole-rows", "--repair", "mysql://admin@db1", "--check", "binlog.000012"]))
         #expect(!isTaken(["--not-in", "http://n1:8707", "--table", "t", "binlog.000012"]))
         #expect(isTaken(["--not-in", "http://n1:8707", "binlog.000012"]))
         #expect(!isTaken(["--not-in", "http://n1:8707", "--stop-position", "400", "binlog.000012"]))

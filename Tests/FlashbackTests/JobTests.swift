@@ -5,7 +5,7 @@ import Testing
 
 @testable import Undo
 
-/// `--dry-run`, `--yes` and the question of `--apply`, and a dry run of the output.
+/// `--dry-run`, `--yes` and the question of `--whole-rows`, and a dry run of the output.
 @Suite struct JobTests {
     private let server = TableServer()
 

@@ -67,6 +67,6 @@ import Testing
         #expect(!isTaken())
         #expect(!isTaken("--type", "delete,update"))
         #expect(!isTaken("--type", "delete", "--output", "binlog"))
-        #expect(!isTaken("--type", "delete", "--apply", "mysql://admin@db1"))
+        #expect(!isTaken("--type", "delete", "--whole-rows", "--repair", "mysql://admin@db1"))
     }
 }

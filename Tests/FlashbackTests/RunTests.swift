@@ -5,7 +5,7 @@ import Testing
 
 @testable import Undo
 
-/// Earlier runs of `--apply` in the binlog of the server on which they undid changes.
+/// Earlier runs of `--whole-rows` in the binlog of the server on which they undid changes.
 @Suite struct RunTests {
     private static let definition = """
         CREATE TABLE IF NOT EXISTS kingbus_flashback.progress (run CHAR(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL PRIMARY KEY, \
@@ -42,7 +42,7 @@ import Testing
         return script
     }
 
-    /// What `--apply` plans if the target knows runs.
+    /// What `--whole-rows` plans if the target knows runs.
     private static func plan(
         _ script: BinlogScript, _ runs: [String: RunProgress.State] = [:], gtids: String? = nil
     ) throws -> (run: String, transactions: UInt64, laterChange: String?) {

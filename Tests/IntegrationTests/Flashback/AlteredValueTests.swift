@@ -118,7 +118,8 @@ extension IntegrationTests {
             }
             let tables = undone.flatMap { ["--table", "\(database).t\($0)"] }
             let result = try await Command.flashback(
-                (way == .apply ? ["--yes", "--apply", server.url] : output + ["-o", folder.path("undo")]) + tables + selection)
+                (way == .apply ? ["--yes", "--whole-rows", "--repair", server.url] : output + ["-o", folder.path("undo")]) + tables
+                    + selection)
             try #require(result.status == .code(0), "\(way): \(result.errors)")
             if way == .binlog { try await server.decode(folder.path("undo"), to: folder.path("decoded")) }
             if way != .apply { try await server.run(path: folder.path(way == .sql ? "undo" : "decoded"), options: ["--binary-mode"]) }
@@ -138,7 +139,7 @@ extension IntegrationTests {
             let selection = ["--type", "delete", try server.newestBinlog()]
             let refused = try await Command.flashback(["--check", "--output", "binlog", "--schema", server.url] + selection)
             #expect(refused.status == .code(3) && refused.text.contains("use SQL output or --repair"), "\(refused.text)")
-            let result = try await Command.flashback(["--yes", "--apply", server.url] + selection)
+            let result = try await Command.flashback(["--yes", "--whole-rows", "--repair", server.url] + selection)
             #expect(result.status == .code(0), "\(result.errors)")
             #expect(try await TwinTable.compare([TwinTable(name: "t")], in: "local", zone: "+00:00", on: server) == [.same])
         }

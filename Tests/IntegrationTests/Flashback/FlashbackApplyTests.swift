@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 extension IntegrationTests {
-    /// `flashback --apply` on real servers.
+    /// `flashback --repair --whole-rows` on real servers.
     @Suite("Flashback at a server", .serialized) struct FlashbackApply {
         /// The workload's tables whose rows can be undone at a server: not those of MyISAM, and none that a trigger changes.
         private static let tables = ["types", "nokey", "ck", "parent", "child", "pt", "uq"]
@@ -21,7 +21,7 @@ extension IntegrationTests {
             to url: String, _ arguments: [String], expecting code: Int32 = 0
         ) async throws -> CommandResult {
             let result = try await Command.run(
-                Repository.program("flashback"), ["--yes", "--apply", url] + arguments,
+                Repository.program("flashback"), ["--yes", "--whole-rows", "--repair", url] + arguments,
                 environment: ["MYSQL_PWD": nil, "HOME": "/nonexistent"],
                 within: .seconds(300))
             if result.status != .code(code) { throw CommandFailed(description: "flashback ended with \(result.status): \(result.errors)") }
@@ -302,7 +302,8 @@ extension IntegrationTests {
                 let undone = try? await server.value("SELECT SUM(undone) FROM kingbus_flashback.progress")
                 let aim = (undone.flatMap { Int($0) } ?? 0) + 200
                 let process = try ChildProcess(
-                    Repository.program("flashback"), ["--yes", "--apply", server.flashbackURL, file], environment: ["MYSQL_PWD": nil],
+                    Repository.program("flashback"), ["--yes", "--whole-rows", "--repair", server.flashbackURL, file],
+                    environment: ["MYSQL_PWD": nil],
                     standardError: folder.path("errors"))
                 // With longer pauses between the checks, a fast run could end before the next one.
                 try await eventually("\(aim) transactions to be undone, or all", pausingUpTo: .milliseconds(10)) {
@@ -359,7 +360,8 @@ extension IntegrationTests {
             let file = try await server.binlog(of: Self.manyChanges)
             let processes = try (0..<2).map { _ in
                 try ChildProcess(
-                    Repository.program("flashback"), ["--yes", "--apply", server.flashbackURL, file], environment: ["MYSQL_PWD": nil])
+                    Repository.program("flashback"), ["--yes", "--whole-rows", "--repair", server.flashbackURL, file],
+                    environment: ["MYSQL_PWD": nil])
             }
             var statuses: [ExitStatus] = []
             for process in processes { statuses.append(try await process.exit(within: .seconds(120))) }

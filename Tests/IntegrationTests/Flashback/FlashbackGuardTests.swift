@@ -50,7 +50,7 @@ private struct GuardBench {
     /// Returns the messages.
     @discardableResult
     private func apply(_ arguments: [String], _ code: Int32 = 0, place: SourceLocation = #_sourceLocation) async throws -> String {
-        let result = try await Command.flashback(["--yes", "--apply", server.url] + arguments)
+        let result = try await Command.flashback(["--yes", "--whole-rows", "--repair", server.url] + arguments)
         #expect(result.status == .code(code), "\(result.errors)", sourceLocation: place)
         let rows = try await server.query("SELECT net, gross FROM g.t")
         #expect(rows == (code == 0 ? [["100", "119"]] : []), sourceLocation: place)
@@ -92,7 +92,7 @@ private struct GuardBench {
         let (source, replica) = server.tested.isMySQL8 ? ("REPLICATION SOURCE TO SOURCE", "REPLICA") : ("MASTER TO MASTER", "SLAVE")
         try await server.run("CHANGE \(source)_HOST='127.0.0.1'; SET GLOBAL read_only=ON;")
         #expect(try await apply([copy], 1).contains("replica of 127.0.0.1:"))
-        let preview = try await Command.flashback(["--apply", server.url, "--dry-run", copy])
+        let preview = try await Command.flashback(["--whole-rows", "--repair", server.url, "--dry-run", copy])
         #expect(preview.errors.contains("without --dry-run, the command would be refused"), "\(preview.errors)")
         try await server.run("SET GLOBAL read_only=OFF;")
         try await apply([copy])

@@ -23,7 +23,7 @@ extension IntegrationTests {
             #expect(open.status == .code(4) && open.errors.contains("--lower-case-table-names"), "\(open.errors)")
             let told = try await Self.flashback(["--lower-case-table-names", "1"] + input)
             #expect(told.text.contains("(`id`, `high`, `low`) VALUES (1, 2, 3)"), "\(told.text)\(told.errors)")
-            let applied = try await Self.flashback(["--yes", "--apply", "mysql://root@127.0.0.1:\(server.port)"] + input)
+            let applied = try await Self.flashback(["--yes", "--whole-rows", "--repair", "mysql://root@127.0.0.1:\(server.port)"] + input)
             #expect(applied.status == .code(0), "\(applied.errors)")
             #expect(try await server.query("SELECT high, low FROM shop.items") == "2\t3\n")
         }
@@ -42,7 +42,7 @@ extension IntegrationTests {
                 UPDATE items SET amount = 9 WHERE id > 1; FLUSH BINARY LOGS
                 """)
             let input = ["mysql://root@127.0.0.1:\(server.port)", "--type", "insert,update,delete", server.binlog(2)]
-            for action in [["--verify"], ["--yes", "--apply"]] {
+            for action in [["--verify"], ["--yes", "--whole-rows", "--repair"]] {
                 let result = try await Self.flashback(action + input)
                 #expect(result.status == .code(0), "\(result.text)\(result.errors)")
             }

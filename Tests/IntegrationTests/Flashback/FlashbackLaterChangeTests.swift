@@ -28,7 +28,7 @@ private struct LaterBench {
     let server: ScriptedServer
     let folder: TemporaryFolder
 
-    private var apply: [String] { ["--yes", "--apply", server.url, "--type", "insert,update,delete"] }
+    private var apply: [String] { ["--yes", "--whole-rows", "--repair", server.url, "--type", "insert,update,delete"] }
 
     private func run(_ sql: String) async throws { try await server.run("SET NAMES utf8mb4; SET sql_mode=''; USE c; \(sql);") }
 
@@ -120,7 +120,7 @@ private struct LaterBench {
         file = try await log(
             given: Self.table(), "\(mistake); RENAME TABLE t TO old; CREATE TABLE t LIKE old; INSERT INTO t SELECT * FROM old")
         #expect(try await flashback(apply + ["--dry-run", "--rows-copied", "c.t", file], 3).contains("may have been copied"))
-        try await flashback(["--yes", "--apply", server.url, "--type", "update", "--rows-copied", "c.t", file])
+        try await flashback(["--yes", "--whole-rows", "--repair", server.url, "--type", "update", "--rows-copied", "c.t", file])
         try await expectRestored()
     }
 
@@ -190,8 +190,8 @@ private struct LaterBench {
         try await run(alteration)
         let copy = folder.path("moved.000001")
         try FileManager.default.copyItem(atPath: file, toPath: copy)
-        try await flashback(["--yes", "--apply", server.url, "--type", "delete", "--old-schema", server.url, copy], 64)
-        try await flashback(["--yes", "--apply", server.url, "--type", "delete", copy])
+        try await flashback(["--yes", "--whole-rows", "--repair", server.url, "--type", "delete", "--old-schema", server.url, copy], 64)
+        try await flashback(["--yes", "--whole-rows", "--repair", server.url, "--type", "delete", copy])
         try await expectRestored()
     }
 

@@ -62,14 +62,14 @@ private struct RareTableBench {
         let contents = "SELECT UNIX_TIMESTAMP(at) FROM t; SELECT h FROM t FORCE INDEX (h) WHERE h >= 0"
         for (old, new, hour) in [(Self.first, Self.winter, 0), (Self.summer, Self.second, 1), (Self.second, Self.winter, 0)] {
             let selection = try await moving(from: old, to: new)
-            let trial = try await Command.flashback(["--apply", server.url, "--dry-run"] + selection)
+            let trial = try await Command.flashback(["--whole-rows", "--repair", server.url, "--dry-run"] + selection)
             #expect(trial.status == .code(0), "\(trial.errors)")
             #expect(try await undo(by: "sql", ["--schema", server.url] + selection).status == .code(0))
             #expect(try await read(contents) == ["\(old)", "\(hour)"])
         }
         let selection = try await moving(from: Self.second, to: Self.summer)
         #expect(try await undo(by: "sql", ["--schema", server.url] + selection).errors.contains("a row needs two offsets"))
-        let applied = try await Command.flashback(["--yes", "--apply", server.url] + selection)
+        let applied = try await Command.flashback(["--yes", "--whole-rows", "--repair", server.url] + selection)
         #expect(applied.status != .code(0) && applied.errors.contains("a row needs two offsets"), "\(applied.errors)")
         #expect(try await read(contents) == ["\(Self.summer)", "1"])
         #expect(try await undo(by: "binlog", selection).status == .code(0))

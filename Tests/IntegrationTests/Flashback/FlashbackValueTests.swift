@@ -8,7 +8,7 @@ extension IntegrationTests {
         /// Nil is MariaDB. MySQL 5.7 misreads the most values.
         private static let releases: [MySQLRelease?] = isLongRun ? [.v57, .v80, .v84, .newest, nil] : [.newest]
 
-        @Test("values come back exactly by SQL and by --apply, and a wrong result is noticed", arguments: releases)
+        @Test("values come back exactly by SQL and by --whole-rows, and a wrong result is noticed", arguments: releases)
         func values(release: MySQLRelease?) async throws {
             try await release?.require()
             let server = try await ScriptedServer.start(
@@ -158,9 +158,9 @@ private struct ValueBench {
             let file = try await mistake(changes)
             try await flashback(["--verify", url, file])
             if metadata.contains("FULL") {
-                try await flashback(["--apply", url, "--dry-run", file])
+                try await flashback(["--whole-rows", "--repair", url, "--dry-run", file])
             } else {
-                try await flashback(["--yes", "--apply", url, file])
+                try await flashback(["--yes", "--whole-rows", "--repair", url, file])
                 #expect(try await contents() == before)
                 try await run(changes)
             }
@@ -197,15 +197,15 @@ private struct ValueBench {
             "CREATE TABLE t (id INT PRIMARY KEY, at TIMESTAMP NULL, day DATE AS (DATE(at)) STORED); \(writer)"
                 + "INSERT INTO t (id, at) VALUES (1, '2026-03-01 22:00')")
         let file = try await mistake("\(writer) DELETE FROM t")
-        let applied = try await flashback(["--yes", "--apply", url, file], expecting: 5)
+        let applied = try await flashback(["--yes", "--whole-rows", "--repair", url, file], expecting: 5)
         #expect(applied.errors.contains("`v`.`t`: the row `id`=1 has '2026-03-02' in `day`, but had '2026-03-01' before the change"))
         #expect(applied.errors.contains("specify that zone with --writer-time-zone"))
         let stopped = try await undoBySQL(file)
         #expect(stopped.status == .code(1) && stopped.errors.contains("ERROR 1231"), "\(stopped.errors)")
         #expect(try await server.query("SELECT * FROM v.t").isEmpty)
 
-        try await flashback(["--yes", "--apply", url, "--writer-time-zone", "Test/Nowhere", file], expecting: 64)
-        try await flashback(["--apply", url, "--writer-time-zone=-05:00", "--dry-run", file])
+        try await flashback(["--yes", "--whole-rows", "--repair", url, "--writer-time-zone", "Test/Nowhere", file], expecting: 64)
+        try await flashback(["--whole-rows", "--repair", url, "--writer-time-zone=-05:00", "--dry-run", file])
         #expect(try await undoBySQL(file, ["--writer-time-zone=-05:00"]).status == .code(0))
         #expect(try await server.query("SELECT day FROM v.t") == [["2026-03-01"]])
 
@@ -213,8 +213,8 @@ private struct ValueBench {
             "CREATE TABLE t (id INT PRIMARY KEY, at TIMESTAMP NULL, n VARCHAR(9), day DATE AS (DATE(at)) STORED); \(writer)"
                 + "INSERT INTO t (id, at) VALUES (1, '2026-03-01 22:00')")
         let widened = try await mistake("\(writer) DELETE FROM t; ALTER TABLE t MODIFY n VARCHAR(20)")
-        try await flashback(["--yes", "--apply", url, "--type", "delete", widened], expecting: 5)
-        try await flashback(["--yes", "--apply", url, "--type", "delete", "--writer-time-zone", "-05:00", widened])
+        try await flashback(["--yes", "--whole-rows", "--repair", url, "--type", "delete", widened], expecting: 5)
+        try await flashback(["--yes", "--whole-rows", "--repair", url, "--type", "delete", "--writer-time-zone", "-05:00", widened])
         #expect(try await server.query("SELECT day FROM v.t") == [["2026-03-01"]])
     }
 
@@ -233,7 +233,8 @@ private struct ValueBench {
                 runs.append((["--rewind", "--gtid", last], 3))
             }
             for (options, code) in runs {
-                let result = try await flashback(["--yes", "--apply", url, "--disable-log-bin", file] + options, expecting: code)
+                let result = try await flashback(
+                    ["--yes", "--whole-rows", "--repair", url, "--disable-log-bin", file] + options, expecting: code)
                 #expect(result.errors.contains(message), "\(result.errors)")
                 #expect(try await server.query("SELECT * FROM v.t").isEmpty)
             }
@@ -263,7 +264,7 @@ private struct ValueBench {
             #expect(lines.contains(line), "\(lines)")
         }
         // Rows pass through other states inside a transaction.
-        try await flashback(["--apply", url, "--dry-run", file])
+        try await flashback(["--whole-rows", "--repair", url, "--dry-run", file])
         #expect(try await undoBySQL(file).status == .code(0))
         try await flashback(verify)
         try await run("INSERT INTO loose VALUES (7, 2)")

@@ -39,7 +39,7 @@ extension IntegrationTests.Flashback {
         try await server.query(contentsOf: folder.path("undo.sql"))
         #expect(try await server.flashbackSums(of: tables) == before)
         try await Mysqlbinlog.replay([folder.path("redo")], into: server)
-        try await Self.flashback(["--yes", "--apply", server.flashbackURL, first, second])
+        try await Self.flashback(["--yes", "--whole-rows", "--repair", server.flashbackURL, first, second])
         #expect(try await server.flashbackSums(of: tables) == before)
     }
 }

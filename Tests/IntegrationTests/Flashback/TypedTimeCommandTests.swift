@@ -26,11 +26,11 @@ extension IntegrationTests {
             }
         }
 
-        @Test(arguments: ["--apply", "--repair"])
-        func `flashback asks about a time without a zone before it connects`(mode: String) async throws {
+        @Test(arguments: [["--whole-rows", "--repair"], ["--repair"]])
+        func `flashback asks about a time without a zone before it connects`(mode: [String]) async throws {
             let written = try WrittenArchive(segments: 1)
             let terminal = try PasswordPromptTests.Terminal()
-            let arguments = [mode, "mysql://root@127.0.0.1:\(FreePort.next())", written.directory.path] + Self.since
+            let arguments = mode + ["mysql://root@127.0.0.1:\(FreePort.next())", written.directory.path] + Self.since
             let process = try ChildProcess(
                 try Repository.program("flashback"), arguments, environment: Self.berlin, standardInput: terminal.path,
                 standardError: terminal.path)

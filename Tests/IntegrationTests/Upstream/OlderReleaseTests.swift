@@ -109,7 +109,9 @@ extension IntegrationTests {
                 try await Flashback.flashback(["--output", "binlog", "-o", output, file])
                 try await Mysqlbinlog.replay([output], into: server)
             }
-            try await expectUndone("--apply") { try await Flashback.flashback(["--yes", "--apply", server.flashbackURL, $0]) }
+            try await expectUndone("--whole-rows", "--repair") {
+                try await Flashback.flashback(["--yes", "--whole-rows", "--repair", server.flashbackURL, $0])
+            }
 
             let cascade = try await server.binlog(of: "DELETE FROM fb.parent")
             let refused = try await Command.run(Repository.program("flashback"), schema + [cascade])

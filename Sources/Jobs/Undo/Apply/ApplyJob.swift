@@ -3,7 +3,7 @@ import Job
 import MySQLWire
 import Terminal
 
-/// `--apply`: undoes a plan on a server, or the rest of it if an earlier run was interrupted.
+/// `--whole-rows`: undoes a plan on a server, or the rest of it if an earlier run was interrupted.
 struct ApplyJob: PlannedJob {
     private let undo: UndoEngine
     private let plan: Plan

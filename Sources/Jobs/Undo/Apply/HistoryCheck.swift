@@ -36,7 +36,7 @@ struct HistoryCheck {
         } + reversals(way: way)
     }
 
-    /// Why `--apply` must not begin. It compares whole rows, which is enough for tables with a key.
+    /// Why `--whole-rows` must not begin. It compares whole rows, which is enough for tables with a key.
     func obstaclesToApply() throws(ToolError) -> [String] {
         guard !keyless.isEmpty else { return [] }
         let way = "use --repair with --trust-values"

@@ -2,7 +2,7 @@ import Common
 import MySQLClient
 import MySQLWire
 
-/// The schedule of `--apply` and `--rewind`: each transaction of the log is undone in a transaction of its own, or not at all.
+/// The schedule of `--whole-rows` and `--rewind`: each transaction of the log is undone in a transaction of its own, or not at all.
 final class WholeTransactions: UndoSchedule {
     /// What becomes of the transactions.
     enum Ending {

@@ -155,7 +155,7 @@ extension UndoEngine {
         return (plan, verdict, preflight.lacksPrepare || mayBeCopy || lacksDefinition)
     }
 
-    /// The earlier runs of the same `--apply` that may have to be continued; nil if there are none.
+    /// The earlier runs of the same `--whole-rows` that may have to be continued; nil if there are none.
     private var begunRuns: BegunRuns? {
         // A run that has undone nothing cannot be continued. With --gtid, a command selects the same changes even if the binlog has grown.
         let begun = transactions.includes(nil, mariaDB: nil) ? runs.filter { $0.value.undone > 0 && $0.value.transactions > 0 } : [:]

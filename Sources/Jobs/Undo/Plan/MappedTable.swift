@@ -17,7 +17,7 @@ final class MappedTable {
     let knowsNames: Bool
     /// See ``TableMapEvent/hasGeneratedKey``. It is needed for every event, and reading it from ``map`` would copy that.
     let hasGeneratedKey: Bool
-    /// Whether it is the table in which `--apply` keeps its runs.
+    /// Whether it is the table in which `--whole-rows` keeps its runs.
     let isOfRuns: Bool
     /// The rows that the filters select.
     let rows: WantedRows

@@ -1,7 +1,7 @@
 import BinlogInput
 import Common
 
-/// Earlier runs of the same `--apply`.
+/// Earlier runs of the same `--whole-rows`.
 extension Planner {
     /// Looks for an earlier run that ends with the last transaction.
     mutating func findRun() {

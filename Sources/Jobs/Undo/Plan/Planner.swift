@@ -8,7 +8,7 @@ import Terminal
 /// (`+Schema`), and what `--not-in` demands (`+Tail`).
 struct Planner: ~Copyable {
     let options: UndoEngine
-    /// With `--apply`: the runs that the target knows.
+    /// With `--whole-rows`: the runs that the target knows.
     var runs: BegunRuns?
 
     var plan = Plan()
@@ -112,7 +112,7 @@ struct Planner: ~Copyable {
         list.keptBlocks.cut(to: transaction.keptList)
     }
 
-    /// Whether the transaction belongs into ``Plan/keptUnits``. A repair needs all that are kept, and `--apply` those that
+    /// Whether the transaction belongs into ``Plan/keptUnits``. A repair needs all that are kept, and `--whole-rows` those that
     /// ``HistoryCheck`` reads.
     var listsKept: Bool {
         guard options.mode == .repair || options.mode == .apply && undone.hasKeylessTable && transaction.isOfOtherServer else {

@@ -70,7 +70,7 @@ extension Preflight {
                 gtid: transaction.name, file: input.path, position: transaction.begin,
                 reason:
                     "this transaction was executed after the selected ones, and may depend on them; select it too, or use "
-                    + "--apply --disable-log-bin if an earlier rewind already undid it"
+                    + "--repair URL --whole-rows --disable-log-bin if an earlier rewind already undid it"
             ))
     }
 }

@@ -26,7 +26,7 @@ struct Transaction {
     var xa: (xid: [UInt8], end: XATransaction.End)?
     /// Whether it is an XA transaction that is judged because its end is known.
     var isDecidedXA = false
-    /// Whether a run of `--apply` or `--repair` made it, and it is left out for that reason.
+    /// Whether a run of `--repair` made it, and it is left out for that reason.
     var isOfRun = false
     /// Whether the filters for transactions would select it, but only the target has it, and not the inputs.
     var isMissed = false

@@ -47,11 +47,11 @@ package struct UndoEngine {
     package var ignoresCascades = false
     /// The copy that is examined in the place of a server, and what the target had executed before the end of the copy was read.
     var serverCopy: (copy: CopiedLog, executed: Target.Executed)?
-    /// The server of `--apply` or `--verify`, which may have the files after the last input.
+    /// The server of `--repair` or `--verify`, which may have the files after the last input.
     var server: Target?
     /// The login at the target, for inputs that are the same server.
     var targetLogin: Credentials?
-    /// With `--apply`: the runs that the target knows.
+    /// With `--whole-rows`: the runs that the target knows.
     var runs: [String: RunProgress.State] = [:]
     /// The names of the target's runs that have rows in ``UndoMemory``.
     var rememberedRuns: [[UInt8]] = []

@@ -4,7 +4,7 @@ package enum UndoMode: Hashable, Sendable {
     case check
     /// Write the SQL or the binlog that undoes them.
     case write
-    /// `--apply`: undo them on a server, one whole transaction at a time.
+    /// `--whole-rows`: undo them on a server, one whole transaction at a time.
     case apply
     /// `--repair`: undo them on a server, column by column, and list the rows in conflict.
     case repair

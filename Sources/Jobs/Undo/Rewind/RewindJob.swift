@@ -11,7 +11,7 @@ import Terminal
 /// It first checks everything that can be checked without a change. Then it takes three steps, and each can be repeated after a crash:
 ///
 /// 1. It rolls back the XA transactions that these transactions have left prepared. Their locks could block the next step.
-/// 2. It undoes the committed row changes, as `--apply` does.
+/// 2. It undoes the committed row changes, as `--whole-rows` does.
 /// 3. It prepares the XA transactions again that were prepared earlier, and that these transactions have ended.
 final class RewindJob: PlannedJob {
     /// Nothing else writes there. So only a transaction without a session can hold a lock, and waiting for longer rarely helps.

@@ -3,7 +3,7 @@ import Job
 import MySQLClient
 import MySQLWire
 
-/// The progress of `--apply`, in a table on the target. Each transaction that undoes changes also updates this table. So no change is
+/// The progress of `--whole-rows`, in a table on the target. Each transaction that undoes changes also updates this table. So no change is
 /// undone twice, even if the tool or the server stops at any point.
 ///
 /// The row of a run stays after its end, so that the same command does not undo anything twice. The row of a `--repair` has 0

@@ -6,7 +6,7 @@ extension UndoEngine {
     /// Compares the rows on a server with what the planned changes left; in the mode ``UndoMode/verifyUndone``, with what they were before.
     ///
     /// It checks only the last change of each row, and only the keys by which rows are found. For other unique keys and foreign keys, use
-    /// `--apply --dry-run`, which takes locks.
+    /// `--whole-rows --dry-run`, which takes locks.
     ///
     /// - Parameters:
     ///   - report: Takes a line for each conflict.

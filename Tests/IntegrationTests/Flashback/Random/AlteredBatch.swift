@@ -4,7 +4,7 @@ import TestSupport
 /// Random tables of one database whose rows change while they are altered, and the undoing of these changes: the same for the same seed.
 struct AlteredBatch {
     enum Way: String, CaseIterable {
-        case sql, sqlWithSchema = "sql with a schema", binlog, binlogWithSchema = "binlog with a schema", apply = "--apply"
+        case sql, sqlWithSchema = "sql with a schema", binlog, binlogWithSchema = "binlog with a schema", apply = "--whole-rows"
 
         var hasSchema: Bool { self != .sql && self != .binlog }
         /// Whether columns are found by their names.
@@ -226,15 +226,15 @@ struct AlteredBatch {
 
     /// Undoes the changes, unless a dry run stops.
     private func apply(_ tables: [AlteredCase], _ binlog: String) async throws -> Stop? {
-        let arguments = ["--yes", "--apply", server.url] + zoneOptions + selection(tables, binlog)
+        let arguments = ["--yes", "--whole-rows", "--repair", server.url] + zoneOptions + selection(tables, binlog)
         let trial = try await Command.flashback(["--dry-run"] + arguments)
         guard trial.status == .code(0) else {
             let lastLine = trial.errors.split(separator: "\n").last { table(in: $0, among: tables) != nil }
-            return try stop("--apply ended with \(trial.status): \(trial.errors)", at: lastLine, among: tables)
+            return try stop("--whole-rows ended with \(trial.status): \(trial.errors)", at: lastLine, among: tables)
         }
         let result = try await Command.flashback(arguments)
         guard result.status == .code(0) else {
-            throw WrongResult(description: "after a good dry run, --apply ended with \(result.status): \(result.errors)")
+            throw WrongResult(description: "after a good dry run, --whole-rows ended with \(result.status): \(result.errors)")
         }
         return nil
     }

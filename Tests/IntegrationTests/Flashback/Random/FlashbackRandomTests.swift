@@ -8,7 +8,7 @@ extension IntegrationTests {
         func random() async throws {
             let folder = try TemporaryFolder("data")
             _ = try folder.write((0..<12).map { "\($0 * 2)\n" }.joined(), to: "numbers")
-            // Without the older releases of MySQL, MariaDB's sixth seed is the first that --apply undoes.
+            // Without the older releases of MySQL, MariaDB's sixth seed is the first that --whole-rows undoes.
             let run = RandomRun(
                 filter: "RandomFlashback", casesPerSeed: 1, ordinarySeeds: { $0 == .mariadb ? 6 : 4 }, variesLetterCase: true)
             let tallies = try await run.run { (seed, site, tally: inout RandomTally) in

@@ -1,7 +1,7 @@
 import Foundation
 import TestSupport
 
-/// Runs one random case on a server: changes the tables, undoes and redoes the changes, and undoes them with SQL or `--apply`.
+/// Runs one random case on a server: changes the tables, undoes and redoes the changes, and undoes them with SQL or `--whole-rows`.
 /// Compares all rows after each step.
 struct RandomCaseRun {
     let test: RandomCase
@@ -37,8 +37,8 @@ struct RandomCaseRun {
             tally.noteExact(.redone)
         }
         if test.way == .apply {
-            guard try await flashback(.apply, ["--yes", "--apply", server.url, binlog], into: &tally) else { return tally }
-            try await expect(before, from: try await apply(try folder.write("", to: "nothing.sql")), "undone by --apply")
+            guard try await flashback(.apply, ["--yes", "--whole-rows", "--repair", server.url, binlog], into: &tally) else { return tally }
+            try await expect(before, from: try await apply(try folder.write("", to: "nothing.sql")), "undone by --whole-rows")
             tally.noteExact(.apply)
         } else if try await write(test.way, from: binlog, to: "undo.sql", into: &tally) {
             let warnings = test.way.hasSchema ? [] : test.hazards.intersection(RandomHazard.warned)
@@ -78,7 +78,7 @@ struct RandomCaseRun {
     private func applyBinlog(_ name: String) async throws -> [String] {
         let script = folder.path("\(name).decoded")
         try await server.decode(folder.path(name), to: script)
-        // If the server's binlog has later changes, --apply restores no row without its parent, also if the row never had one.
+        // If the server's binlog has later changes, --whole-rows restores no row without its parent, also if the row never had one.
         if test.way == .apply, test.script.contains("foreign_key_checks=0") {
             try (Data("SET sql_log_bin=0;\n".utf8) + Data(contentsOf: URL(filePath: script))).write(to: URL(filePath: script))
         }

@@ -17,7 +17,7 @@ enum RandomHazard: String, CaseIterable {
     /// SQL cannot reach the old rows of MariaDB's versioned tables.
     case history = "SQL cannot change its history rows"
 
-    /// `--apply` needs tables with transactions.
+    /// `--whole-rows` needs tables with transactions.
     case engine = "uses the non-transactional storage engine"
 
     /// Without a schema, the head of the SQL warns of these, and its result is not compared.

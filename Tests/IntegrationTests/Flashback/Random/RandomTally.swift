@@ -2,7 +2,7 @@
 struct RandomTally: RandomRunTally {
     /// A way that changes are undone.
     enum Way: String, CaseIterable, Comparable {
-        case binlog, redone = "binlog, undone again", sql, sqlWithSchema = "sql with a schema", apply = "--apply"
+        case binlog, redone = "binlog, undone again", sql, sqlWithSchema = "sql with a schema", apply = "--whole-rows"
 
         var hasSchema: Bool { self == .sqlWithSchema || self == .apply }
 

@@ -11,7 +11,7 @@ extension Command {
 }
 
 extension ScriptedServer {
-    /// Its address for `--schema` and `--apply`.
+    /// Its address for `--schema` and `--whole-rows`.
     var url: String { "mysql://root@127.0.0.1:\(port)" }
 
     /// Runs a script and returns what the client prints, whatever its exit status.

@@ -140,14 +140,19 @@ extension RepairedServer {
 
     fileprivate func refusesSelectionAfterInputs(on mysql: MySQLServer) async throws {
         try await begin(with: Self.items(2))
+        // --since must be after the second in which the file begins.
+        try await run("DO SLEEP(1.1)")
+        let since = try await sinceNow()
         try await run("UPDATE t SET price=0 WHERE id=1")
         let file = try #require(try mysql.binlogFiles.last)
         try await run("FLUSH BINARY LOGS")
         let missed = try await commit("UPDATE t SET price=0 WHERE id=2")
-        let errors = try await flashback(["--yes", "--apply", url, "--until", "2099-01-01T00:00:00Z", file], expecting: 64)
+        let errors = try await flashback(
+            ["--yes", "--whole-rows", "--repair", url, "--until", "2099-01-01T00:00:00Z", file], expecting: 64)
         #expect(errors.contains("after the end of the inputs (first: \(missed))"), "\(errors)")
         try await expect("SELECT price FROM t", ["0", "0"])
-        #expect(try await flashback(["--yes", "--apply", url, "--since", "2001-01-01T00:00:00Z", file]).contains("they are not undone"))
+        #expect(
+            try await flashback(["--yes", "--whole-rows", "--repair", url, file] + since).contains("they are not undone"))
         try await expect("SELECT price FROM t", ["10", "0"])
     }
 

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension IntegrationTests {
-    /// `flashback --repair`, and `--apply` on a server that has gone on writing. The cases of a test share its servers.
+    /// `flashback --repair`, and `--whole-rows` on a server that has gone on writing. The cases of a test share its servers.
     @Suite("Flashback after later writes", .serialized) struct FlashbackAfterWrites {
         @Test("each row is repaired, counted as done or listed, and later writes stay")
         func rows() async throws {

@@ -93,7 +93,7 @@ extension RepairedServer {
     /// A table without a key shows if a DELETE is undone twice.
     fileprivate static let keyless = "\(items(1)); CREATE TABLE k (v INT); INSERT INTO k VALUES (1), (2), (3), (4)"
 
-    /// Makes three transactions, and an `--apply` that stops after the last one, because the row of the second one was changed since.
+    /// Makes three transactions, and an `--whole-rows` that stops after the last one, because the row of the second one was changed since.
     fileprivate func interruptApply() async throws -> (all: String, second: String) {
         var second = ""
         let all = try await gtids {

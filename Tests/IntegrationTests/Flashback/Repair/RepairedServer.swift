@@ -11,7 +11,7 @@ import Testing
 ///     try await server.expect("SELECT price FROM t", ["10", "20", "30"])
 struct RepairedServer: Sendable {
     enum Mode: String, CaseIterable {
-        case apply = "--apply"
+        case apply = "--whole-rows"
         case repair = "--repair"
     }
 
@@ -152,8 +152,8 @@ struct RepairedServer: Sendable {
         line: Int = #line
     ) async throws -> Outcome {
         let folder = try TemporaryFolder("repair")
-        var arguments = [mode.rawValue, url, "--gtid", gtids, "--yes"] + options
-        if mode == .repair { arguments += ["--conflicts", folder.path("conflicts")] }
+        var arguments = ["--repair", url, "--gtid", gtids, "--yes"] + options
+        arguments += mode == .repair ? ["--conflicts", folder.path("conflicts")] : ["--whole-rows"]
         if mode == .apply || input != nil { arguments.append(input ?? url) }
         let result = try await Command.run(Repository.program("flashback"), arguments, environment: Self.environment)
         let lines = folder.text("conflicts")
