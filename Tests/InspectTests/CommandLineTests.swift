@@ -54,7 +54,7 @@ import ToolArguments
         #expect(named == [utc + 18_000_000_000, utc + 18_000_000_000])
         #expect(try FilterOptions.parse(["--start-datetime", text]).times().map { $0.ambiguity == nil } == [local == utc])
         #expect(try FilterOptions.parse(["--start-datetime", text, "--time-zone", "UTC"]).times().map(\.ambiguity) == [nil])
-        #expect(try FilterOptions.parse(["--since", text, "--time-zone", "BST"]).timeZoneWarning?.contains("Asia/Dhaka") == true)
+        #expect(try FilterOptions.parse(["--since", text, "--time-zone", "JST"]).timeZoneWarning?.contains("Asia/Tokyo") == true)
     }
 
     @Test("if both names of an option are used, both values count")

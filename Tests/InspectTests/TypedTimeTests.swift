@@ -70,9 +70,10 @@ import Testing
         #expect(try FilterOptions.parse(["--since", text]).hasRelativeTimes)
     }
 
-    @Test func `only the short names of zones that mislead are refused`() {
-        #expect(TypedTime.refusal(ofTimeZone: "BST")?.contains("Europe/London") == true)
-        #expect(TypedTime.warning(forTimeZone: "BST")?.contains("Asia/Dhaka, and not as Europe/London") == true)
-        #expect([nil, "JST", "CET", "Europe/London"].allSatisfy { TypedTime.refusal(ofTimeZone: $0) == nil })
+    @Test func `only the short names of zones that mislead are refused`() throws {
+        let error = #expect(throws: TimeText.ParseError.self) { try Self.time("7:05", zone: "BST") }
+        #expect(error?.description.contains("use a name such as Europe/London") == true)
+        #expect(throws: (any Error).self) { try FilterOptions.parse(["--since", "2026-07-01 12:00", "--time-zone", "IST"]) }
+        for zone in ["JST", "CET", "Europe/London"] { _ = try Self.time("7:05", zone: zone) }
     }
 }

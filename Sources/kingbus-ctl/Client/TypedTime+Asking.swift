@@ -11,7 +11,6 @@ extension TypedTime {
     /// - Throws: if the time or the zone is not understood, or if the zone is a short name that misleads, such as BST.
     // RENAME cut:=recoveryPoint:
     init(cut text: String, option: String, timeZone: String?) throws(ValidationError) {
-        if let refusal = Self.refusal(ofTimeZone: timeZone) { throw ValidationError(refusal) }
         do { try self.init(text, option: option, timeZone: timeZone) } catch { throw ValidationError("\(error)") }
     }
 

@@ -21,8 +21,10 @@ extension IntegrationTests {
                 let result = try await Command.succeed(program, arguments + Self.since, environment: Self.berlin)
                 #expect(result.errors.hasPrefix("\(name): \(Self.notice)"), "\(result.errors)")
                 #expect(result.errors.contains(Self.doubt) == (name == "flashback"), "\(result.errors)")
-                let named = try await Command.succeed(program, arguments + Self.since + ["--time-zone", "BST"], environment: Self.berlin)
-                #expect(named.errors.contains("BST is read as Asia/Dhaka") && !named.errors.contains("if you mean"), "\(named.errors)")
+                let named = try await Command.succeed(program, arguments + Self.since + ["--time-zone", "JST"], environment: Self.berlin)
+                #expect(named.errors.contains("JST is read as Asia/Tokyo") && !named.errors.contains("if you mean"), "\(named.errors)")
+                let refused = try await Command.run(program, arguments + Self.since + ["--time-zone", "BST"], environment: Self.berlin)
+                #expect(refused.status == .code(64) && refused.errors.contains("Europe/London"), "\(refused.errors)")
             }
         }
 

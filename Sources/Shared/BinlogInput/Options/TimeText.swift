@@ -34,7 +34,12 @@ package struct TimeText {
     /// - Parameters:
     ///   - timeZone: for times without a zone: a name of the time zone database, `+02:00`, or `SYSTEM` for the machine's.
     ///   - machine: the zone whose abbreviations are known even if they have another meaning elsewhere.
+    /// - Throws: if the zone is unknown, or is a short name that stands for several zones, such as BST.
     package init(timeZone: String, now: Date = Date(), machine: Zone = .machine) throws(ParseError) {
+        if let meaning = Zone.aliases[timeZone.asTyped], let other = Zone.otherMeanings[timeZone.asTyped] {
+            throw ParseError(
+                description: "--time-zone \(timeZone) is ambiguous; use a name such as \(other) or \(meaning), or an offset such as +02:00")
+        }
         guard let zone = Zone(named: timeZone.asTyped) else {
             let name = Zone.resolved(timeZone)
             throw ParseError(description: "unknown \(name == timeZone ? "--time-zone" : "TZ") '\(name)'; \(Self.zoneHint)")

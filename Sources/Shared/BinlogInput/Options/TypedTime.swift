@@ -74,16 +74,9 @@ package struct TypedTime: Sendable {
         }
     }
 
-    /// A warning if `--time-zone` is one of Java's short names, which scripts for older releases may use.
+    /// A warning if `--time-zone` is one of Java's short names, such as JST.
     package static func warning(forTimeZone name: String?) -> String? {
         guard let name = name?.asTyped, let meaning = Zone.aliases[name] else { return nil }
-        let other = Zone.otherMeanings[name].map { ", and not as \($0)" } ?? ""
-        return "--time-zone \(name) is read as \(meaning)\(other); abbreviations are ambiguous, so use a full zone name instead"
-    }
-
-    /// The reason to refuse a `--time-zone` by which people mean different zones, such as BST; nil for other values.
-    package static func refusal(ofTimeZone name: String?) -> String? {
-        guard let name = name?.asTyped, let meaning = Zone.aliases[name], let other = Zone.otherMeanings[name] else { return nil }
-        return "--time-zone \(name) is ambiguous; use a name such as \(other) or \(meaning), or an offset such as +02:00"
+        return "--time-zone \(name) is read as \(meaning); abbreviations are ambiguous, so use a full zone name instead"
     }
 }

@@ -26,7 +26,7 @@ package enum Zone: Sendable {
         return String(name.split(separator: "zoneinfo/").last ?? "UTC")
     }
 
-    /// Java's short names. Releases up to 0.4.0 accept them, but the database does not have them, and people mean other zones by some.
+    /// Java's short names. The time zone database does not have them.
     static let aliases = [
         "ACT": "Australia/Darwin", "AET": "Australia/Sydney", "AGT": "America/Argentina/Buenos_Aires", "ART": "Africa/Cairo",
         "AST": "America/Anchorage", "BET": "America/Sao_Paulo", "BST": "Asia/Dhaka", "CAT": "Africa/Maputo", "CNT": "America/St_Johns",
@@ -36,7 +36,7 @@ package enum Zone: Sendable {
         "PST": "America/Los_Angeles", "SST": "Pacific/Guadalcanal", "VST": "Asia/Ho_Chi_Minh",
     ]
 
-    /// What people also mean by some of those names, hours away from Java's meaning.
+    /// The other common meaning of some of Java's short names, hours away from Java's. `--time-zone` refuses these names.
     static let otherMeanings = [
         "ACT": "Australia/Sydney", "ART": "America/Argentina/Buenos_Aires", "AST": "America/Halifax", "BST": "Europe/London",
         "CST": "Asia/Shanghai", "ECT": "America/Guayaquil", "IST": "Asia/Jerusalem", "MIT": "Pacific/Marquesas", "NST": "America/St_Johns",
