@@ -16,11 +16,11 @@ enum SampleStatus {
     ) -> [UInt8] {
         Array(
             """
-            {"version":"0.2.0","feature_level":2,"cluster_id":"c","node":"n1","leader":\(leader),"term":3,"commit_index":42,"applied_index":42,
+            {"version":"0.8.0","feature_level":2,"cluster_id":"c","node":"n1","leader":\(leader),"term":3,"commit_index":42,"applied_index":42,
              "server_id":1,"server_uuid":"\(source)","executed_gtid_set":"\(source):1-23","purged_gtid_set":"","alerts":[\(alerts)],
              "members":[{"name":"n1","role":"leader","reachable":\(reachable),"match_index":42,"applied_index":42,
                          "peer":"127.0.0.1:7707","mysql":"127.0.0.1:3307","admin":"127.0.0.1:8707","disk_free_bytes":1073741824,
-                         "version":"0.2.0","feature_level":2}],
+                         "version":"0.8.0","feature_level":2}],
              "upstream":\(upstream),"replicas":[\(replicas)],"something_new":{"later":true}}
             """.utf8)
     }
@@ -120,8 +120,8 @@ enum SampleStatus {
         #expect(
             plain == """
                 cluster      c
-                answered by  n1 (version 0.2.0)
-                version      0.2.0, feature level 2
+                answered by  n1 (version 0.8.0)
+                version      0.8.0, feature level 2
                 leader       n1, term 3
                 log          committed to 42, applied to 42
                 executed     3e11fa47-71ca-11e1-9e33-c80aa9429562:1-23
@@ -129,7 +129,7 @@ enum SampleStatus {
                 upstream     running, db1:3306, semi-sync, behind by 2.0 KiB, 0.5 s
 
                 MEMBER  ROLE    REACHABLE  MATCH  APPLIED  PEER            MYSQL           ADMIN           FREE     VERSION
-                n1      leader  yes        42     42       127.0.0.1:7707  127.0.0.1:3307  127.0.0.1:8707  1.0 GiB  0.2.0
+                n1      leader  yes        42     42       127.0.0.1:7707  127.0.0.1:3307  127.0.0.1:8707  1.0 GiB  0.8.0
 
                 REPLICA  NODE  USER  ADDRESS         SERVER ID  STATE      SENT                                     UNSENT
                 7        n1    repl  127.0.0.1:5555  2          streaming  3e11fa47-71ca-11e1-9e33-c80aa9429562:23  0 transactions, 0 s
@@ -184,7 +184,7 @@ enum SampleStatus {
     func unknown() throws {
         let json = SampleStatus.json(reachable: false, upstream: SampleStatus.upstream(state: "connecting"))
         let text = text(try SampleStatus.status(json))
-        #expect(text.contains(/\nn1 +- +no +- +- +\S+ +\S+ +\S+ +- +was 0.2.0\n/), "\(text)")
+        #expect(text.contains(/\nn1 +- +no +- +- +\S+ +\S+ +\S+ +- +was 0.8.0\n/), "\(text)")
         #expect(!text.contains("semi-sync"))
     }
 

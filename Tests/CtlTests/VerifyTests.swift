@@ -168,7 +168,7 @@ import Testing
 
     @Test("a problem that is also an alert is listed once")
     func complaints() throws {
-        let alert = #"{"code":"member_unreachable","message":"member n1 is not reachable: nothing was heard","hint":"h"}"#
+        let alert = #"{"code":"member_unreachable","subject":"n1","message":"member n1 is not reachable: nothing was heard","hint":"h"}"#
         #expect(
             try SampleStatus.status(SampleStatus.json(reachable: false, alerts: alert)).complaints.map(\.hint) == ["h"])
     }

@@ -53,13 +53,15 @@ package struct AdminClient: Sendable {
             self.body = body
         }
 
+        /// - Throws: if the body has another type, or is the status of a node before 0.8.0.
         func decoded<Value: Decodable>(_ type: Value.Type = Value.self) throws(ToolError) -> Value {
-            do { return try JSON.decode(type, from: body) } catch {
-                throw ToolError(
-                    .failure, "\(endpoint): this version cannot parse the response (\(error))",
-                    hint: "use the same Kingbus version as the node"
-                )
+            let value: Value
+            do { value = try JSON.decode(type, from: body) } catch {
+                throw ToolError(.failure, "\(endpoint): this version cannot parse the response (\(error))", hint: decodingHint)
             }
+            guard let status = value as? StatusAnswer else { return value }
+            if let error = refusal(of: NodeRelease(node: status.node, version: status.version), at: endpoint) { throw error }
+            return value
         }
     }
 
@@ -113,7 +115,9 @@ package struct AdminClient: Sendable {
         client.known.token.withLock { $0 = token }
         client.use(endpoints)
         let outcome: Swift.Result<Result, ToolError>
-        do throws(ToolError) { outcome = .success(try await body(client)) } catch { outcome = .failure(error) }
+        do throws(ToolError) { outcome = .success(try await body(client)) } catch {
+            outcome = .failure(await client.addingUpgradeAdvice(to: error))
+        }
         http.shutDown()
         return try outcome.get()
     }
