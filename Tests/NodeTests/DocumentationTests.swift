@@ -76,14 +76,6 @@ import Testing
         #expect(try Self.matches(#"runbook: docs/monitoring\.md#(\w+)"#, in: rules) == Set(names.map { $0.lowercased() }))
     }
 
-    @Test func `the index has the headings that the rules of an older release link to`() throws {
-        let released: Set<String> = [
-            "NodeDown", "NoLeader", "NotReading", "BehindPrimary", "ReplicaBehind", "ReplicaGone", "ConsumerBehind", "DiskFillsUp",
-            "SlowDisk", "SlowCommits", "LeaderChanges", "CertificateExpires", "MixedReleases", "NeedsAttention",
-        ]
-        #expect(try Self.matches(#"\n### Kingbus(\w+)\n"#, in: Self.read("docs/operating.md")) == released)
-    }
-
     @Test func `the pages for operators have every alert`() throws {
         #expect(try Self.missing(Set(AlertCode.allCases.map(\.rawValue)), in: "docs/reference/alerts.md") == [])
     }
@@ -128,18 +120,10 @@ import Testing
         #expect(Set(names).count == names.count)
     }
 
-    @Test(arguments: ["after-failover", "install", "kubernetes", "library", "pitr", "placement", "recovery", "rejoin", "servers"])
-    func `a path that an older release names leads to its page`(name: String) throws {
-        let text = try Self.read("docs/\(name).md")
-        #expect(text.contains("/\(name).md)"))
-    }
-
-    @Test(arguments: ["Sources", "packaging"]) func `today's files do not send users to such a path`(folder: String) throws {
-        let former = "after-failover|install|kubernetes|library|operating|pitr|placement|recovery|rejoin|servers"
-        // The options file must stay as it was released; see PackagingTests.
-        for file in try Self.files(in: folder, suffix: "") where file != "packaging/kingbus.yaml" {
+    @Test(arguments: ["Sources", "packaging"]) func `every page that a program or a package names exists`(folder: String) throws {
+        for file in try Self.files(in: folder, suffix: "") {
             guard let text = try? Self.read(file), text.contains("docs/") else { continue }
-            #expect(try Self.matches(#"docs/(\#(former))\.md"#, in: text) == [], "\(file)")
+            for page in try Self.matches(#"\b(docs/[\w/-]+\.md)"#, in: text) { #expect((try? Self.read(page)) != nil, "\(file): \(page)") }
         }
     }
 

@@ -30,9 +30,7 @@ runbook_part() {
 }
 
 start_shop() {
-    local first=$package
-    # Earlier releases have no init.
-    if [ -n "$older_package" ] && dpkg --compare-versions "$(dpkg-deb --field "$older_package" Version)" ge 0.6.0; then first=$older_package; fi
+    local first=${older_package:-$package}
     say "The short way, with ${first##*/}"
     start_plain_replication
     package=$first install_on desk "${nodes[@]}"
@@ -53,11 +51,6 @@ upgrade_shop() {
         check_adopted
     done
     wait_for 30 "the new release" shop_reports "^version +$(dpkg-deb --field "$package" Version),"
-    # Release 0.6.0 has made no role, no read token and no bundle for the proxy.
-    with 's/CREATE ROLE/& IF NOT EXISTS/' run_sql db1 docs/reference/by-hand.md "Register servers for a failover" 1 '^CREATE ROLE'
-    run desk docs/guides/proxy.md "Upgrades and new nodes"
-    start_nodes shop
-    for machine in "${nodes[@]}"; do inline "$machine" docs/guides/install.md "sudo systemctl reload kingbus@shop"; done
 }
 
 # shop_reports PATTERN: whether the status has it, whatever the exit code is.

@@ -1,4 +1,4 @@
-# The part of scripts/day that upgrades a cluster from the package of an older release, as docs/guides/cluster.md describes.
+# The part of scripts/day that upgrades a cluster from the package of the previous release, as docs/guides/cluster.md describes.
 # shellcheck shell=bash
 
 upgrade_part() {

@@ -18,6 +18,16 @@ extension IntegrationTests {
             #expect(image.contains("\nUSER \(pod.text("securityContext.runAsUser")):\(pod.text("securityContext.runAsGroup"))\n"))
         }
 
+        @Test("the chart works with only the values of release 0.5.0, which --reuse-values keeps")
+        func oldValues() async throws {
+            let folder = try TemporaryFolder()
+            try FileManager.default.copyItem(atPath: RenderedChart.path, toPath: folder.path("chart"))
+            let values = try String(contentsOfFile: Repository.root + "/scripts/kubernetes.d/values-0.5.0.yaml", encoding: .utf8)
+            _ = try folder.write(values, to: "chart/values.yaml")
+            let result = try await RenderedChart.helm(["template", "kingbus", folder.path("chart")])
+            #expect(result.status == .code(0) && result.text.contains("kind: StatefulSet"), "\(result.errors)")
+        }
+
         @Test(
             "values that would harm a cluster are refused",
             arguments: [

@@ -27,7 +27,7 @@ spec:
             - |
               {{- if not .Values.manualUpdates }}
               if ! { command -v curl && command -v jq; } >/dev/null; then
-                echo "The updater needs an image with curl and jq. Set image.tag to 0.6.0 or newer, or manualUpdates=true." >&2
+                echo "The updater needs an image with curl and jq. Add them to the image, or set manualUpdates=true." >&2
                 exit 1
               fi
               {{- end }}
