@@ -12,10 +12,12 @@ import Testing
         _ step: PrimaryAnswer.Step, _ server: String?, epoch: UInt64, waitsFor: String? = nil, problems: [String] = []
     ) -> ServersAnswer {
         let servers = ["db1", "db2"].map { name in
-            ServerStatus(
+            var status = ServerStatus(
                 name: name, address: "\(name):3306", serverUUID: "u", role: name == server ? .primary : .replica, standing: .member,
                 priority: 100, version: "9.7.4", readOnly: name != server, lagSeconds: name == server ? nil : 0, missingGTIDSet: "",
                 surplusGTIDSet: "", reachedBy: name == "db1" ? ["n1", "n2"] : [], problems: name == "db1" ? problems : [])
+            status.problemCodes = status.problems.map { _ in "task_failed" }
+            return status
         }
         return ServersAnswer(
             servers: servers, primary: PrimaryAnswer(server: server, address: server.map { "\($0):3306" }, epoch: epoch, step: step),
@@ -179,6 +181,7 @@ import Testing
         var servers = answer(.open, "db1", epoch: 1, problems: ["its user could not undo transactions there after a failover"]).servers
         (servers[1].role, servers[1].standing, servers[1].missingGTIDSet) = (.left, .undoing, "\(SampleStatus.source):3-14")
         servers[1].problems = ["it cannot become the primary: it does not answer"]
+        servers[1].problemCodes = ["server_unsuitable"]
         #expect(ServerTable(servers: servers, alerts: []).lines[2].hasPrefix("db2     gone (was the primary)  "))
         servers[1].reachedBy = ["n1"]
         var table = ServerTable(servers: servers, alerts: [])
@@ -190,7 +193,7 @@ import Testing
         #expect(table.problems.count == 2 && table.problems[0].hasPrefix("db1: its user"))
         table = ServerTable(
             servers: servers,
-            alerts: [AlertAnswer(code: "server_unsuitable", message: "db2 cannot become the primary: it does not answer", hint: "")])
+            alerts: [AlertAnswer(code: "server_unsuitable", subject: "db2", message: "db2 cannot become the primary", hint: "")])
         #expect(table.problems.count == 1)
         #expect(ServerTable(servers: [], alerts: []).lines.isEmpty)
 

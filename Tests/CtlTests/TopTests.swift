@@ -26,6 +26,7 @@ import Testing
                 name: "db\(number)", address: "db\(number):3306", serverUUID: "u\(number)", role: number == 1 ? .primary : .replica,
                 standing: .member, priority: 100, version: "8.4.2", readOnly: number != 1, lagSeconds: 0, missingGTIDSet: "",
                 surplusGTIDSet: "", reachedBy: ["n1"], problems: number == 1 ? problems : [])
+            server.problemCodes = server.problems.map { _ in "task_failed" }
             server.zone = number < 3 ? "east" : nil
             return server
         }

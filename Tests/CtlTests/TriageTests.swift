@@ -30,10 +30,12 @@ import Testing
 
     private func servers(problems: (String) -> [String] = { _ in [] }) -> [ServerStatus] {
         ["db1", "db2", "db3"].map {
-            ServerStatus(
+            var server = ServerStatus(
                 name: $0, address: "\($0):3306", serverUUID: $0, role: $0 == "db1" ? .primary : .replica, standing: .member,
                 priority: $0 == "db3" ? 0 : 100, version: "8.4.2", readOnly: $0 != "db1", lagSeconds: 0, missingGTIDSet: "",
                 surplusGTIDSet: "", reachedBy: ["n1"], problems: problems($0))
+            server.problemCodes = server.problems.map { _ in "task_failed" }
+            return server
         }
     }
 
