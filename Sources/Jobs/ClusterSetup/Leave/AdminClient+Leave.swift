@@ -12,15 +12,15 @@ extension AdminClient {
     /// - Returns: what stays at the server.
     package func remove(_ server: ServerStatus, isLast: Bool) async throws(ToolError) -> [String] {
         let reason: String
-        var request = ServerLeaving()
-        request.keepReplication = true
+        var leaving = ServerLeaving()
+        leaving.keepReplication = true
         do throws(ToolError) {
             guard server.standing == .member, !server.reachedBy.isEmpty else {
                 throw ToolError(
                     .failure, server.standing == .member ? "it does not respond" : "it has not rejoined as a replica",
                     apiCode: .serverUnreachable)
             }
-            return try await leave(server.name, request).warnings
+            return try await leave(server.name, leaving).warnings
         } catch {
             guard error.has(.serverUnreachable, .serverRefuses, .notReplicating) else { throw error }
             reason = error.message.split(separator: " was not given back: ").last.map(String.init) ?? error.message
