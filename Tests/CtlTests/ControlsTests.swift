@@ -10,7 +10,8 @@ import Testing
         let settings = FailoverSettingsAnswer(detectAfter: 90, stuckAfter: nil, maxPerHour: 2, enableEvents: false)
         #expect(
             settings.text
-                == "detect-after   1m30s\nrefused-after  never\nstuck-after    never\nmax-per-hour   2\nenable-events  no\ntarget-lag     never\n"
+                == "detect-after   1m30s\nrefused-after  never\nstuck-after    never\nmax-per-hour   2\nenable-events  no\n"
+                + "cross-zones    yes\ntarget-lag     never\n"
         )
         #expect(try FailoverSettingsCommand.parse(["--refused-after", "0.5s"]).refusedAfter == .at(ShortAgeAmount(milliseconds: 500)))
         #expect(try FailoverSettingsCommand.parse(["--refused-after", "never"]).refusedAfter == .unlimited)

@@ -21,7 +21,8 @@ enum SampleStatus {
              "members":[{"name":"n1","role":"leader","reachable":\(reachable),"match_index":42,"applied_index":42,
                          "peer":"127.0.0.1:7707","mysql":"127.0.0.1:3307","admin":"127.0.0.1:8707","disk_free_bytes":1073741824,
                          "version":"0.8.0","feature_level":2}],
-             "upstream":\(upstream),"replicas":[\(replicas)],"something_new":{"later":true}}
+             "upstream":\(upstream),"replicas":[\(replicas)],"gone_replicas":[],"refused":[],"maintenance":[],
+             "something_new":{"later":true}}
             """.utf8)
     }
 

@@ -131,7 +131,8 @@ import Testing
             MembersAnswer.self,
             from: Array(
                 """
-                {"members":[{"name":"n1","role":"learner","reachable":false,"match_index":3,"applied_index":4,"peer":"p","disk_free_bytes":9}]}
+                {"members":[{"name":"n1","role":"learner","reachable":false,"match_index":3,"applied_index":4,"peer":"p","disk_free_bytes":9}],
+                 "feature_level":8}
                 """.utf8))
         #expect(members.role(of: "n1") == .learner)
         #expect(
@@ -157,7 +158,7 @@ import Testing
         }
         let json = #"{"members":[\#(members.joined(separator: ","))],"feature_level":\#(level)}"#
         let answer = try JSON.decode(MembersAnswer.self, from: Array(json.utf8))
-        #expect(Releases.text(answer.members, featureLevel: try #require(answer.featureLevel)) == line)
+        #expect(Releases.text(answer.members, featureLevel: answer.featureLevel) == line)
     }
 
     @Test("special characters of a name are encoded in a path")

@@ -119,11 +119,12 @@ struct ExportCommand: CtlCommand {
     }
 
     private static func lines(_ answer: ServersAnswer, _ tls: TLSSettings) -> [String] {
-        guard !answer.servers.isEmpty, let settings = answer.settings else { return [] }
+        guard !answer.servers.isEmpty else { return [] }
+        let settings = answer.settings
         let servers = answer.servers.map { server in
-            let plain = server.url.flatMap { try? MySQLURL(parsing: String($0.prefix { $0 != "?" })) }
+            let plain = try? MySQLURL(parsing: String(server.url.prefix { $0 != "?" }))
             let isImplied = tls.servers != nil && plain?.completed(by: tls.servers).withoutPassword == server.url
-            let url = YAMLNode.quoted((isImplied ? plain?.withoutPassword : server.url) ?? "")
+            let url = YAMLNode.quoted((isImplied ? plain?.withoutPassword : nil) ?? server.url)
             let more =
                 (server.priority == RegisteredServer.defaultPriority ? "" : ", priority: \(server.priority)")
                 + (server.zone.map { ", zone: \(YAMLNode.quoted($0))" } ?? "")
@@ -134,7 +135,7 @@ struct ExportCommand: CtlCommand {
             "failover:", "  mode: \(answer.automatic ? "auto" : "manual")", "  detect-after: \(age(settings.detectAfter))",
             "  stuck-after: \(age(settings.stuckAfter))", "  max-per-hour: \(settings.maxPerHour)",
             "  enable-events: \(settings.enableEvents)",
-            "  cross-zones: \(settings.crossZones != false)", "  refused-after: \(settings.refusalTime?.text ?? "none")",
+            "  cross-zones: \(settings.crossZones)", "  refused-after: \(settings.refusalTime?.text ?? "none")",
         ] + lag
     }
 

@@ -103,7 +103,7 @@ extension FailoverSettingsAnswer {
         table.add(["stuck-after", stuckAfter.map(QuantityText.text) ?? "never"])
         table.add(["max-per-hour", "\(maxPerHour)"])
         table.add(["enable-events", enableEvents ? "yes" : "no"])
-        if let crossZones { table.add(["cross-zones", crossZones ? "yes" : "no"]) }
+        table.add(["cross-zones", crossZones ? "yes" : "no"])
         table.add(["target-lag", targetLag.map(QuantityText.text) ?? "never"])
         return table.text
     }

@@ -37,8 +37,8 @@ struct MembersCommand: AsyncParsableCommand {
             let answer = try await client.request(API.members)
             return CommandView(answer: answer.raw) { () throws(ToolError) in
                 let members = try answer.decoded()
-                let releases = members.featureLevel.map { "\nversion  \(Releases.text(members.members, featureLevel: $0))\n" }
-                return MemberTable.text(members.members) + (releases ?? "")
+                let releases = Releases.text(members.members, featureLevel: members.featureLevel)
+                return MemberTable.text(members.members) + "\nversion  \(releases)\n"
             }
         }
     }

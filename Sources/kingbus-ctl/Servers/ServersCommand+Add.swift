@@ -111,7 +111,7 @@ extension ServersCommand {
         /// The URL with the TLS of the cluster. One without any option for TLS also keeps those with which the server is registered.
         func completedURL(_ known: ServerStatus?, _ tls: TLSSettings) -> String {
             guard var completed = try? MySQLURL(parsing: url) else { return url }
-            if !url.contains("ssl-"), let own = known?.url.flatMap(LinkTLS.init(ofURL:)), LinkTLS(of: completed).isWeaker(than: own) {
+            if !url.contains("ssl-"), let own = known.flatMap({ LinkTLS(ofURL: $0.url) }), LinkTLS(of: completed).isWeaker(than: own) {
                 completed = completed.completed(by: own)
             }
             return completed.completed(by: tls.servers).withoutPassword
@@ -128,7 +128,7 @@ extension ServersCommand {
             guard !isGiven, let file = try ClusterAccess(connection).passwordFile else {
                 return try server.password(file: passwordFile, connection.logLevel)
             }
-            guard let known, !clone, let typed = try? MySQLURL(parsing: url), let own = try? MySQLURL(parsing: known.url ?? ""),
+            guard let known, !clone, let typed = try? MySQLURL(parsing: url), let own = try? MySQLURL(parsing: known.url),
                 (own.user, own.host, own.port) == (typed.user, typed.host, typed.port)
             else { return try SecretFile.read(file) }
             // The leader does not send the stored one over a weaker link.

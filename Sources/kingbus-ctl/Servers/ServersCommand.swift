@@ -176,7 +176,7 @@ extension ServersAnswer {
         if let server = servers.first(where: { $0.name == next }) {
             lines.append("\(server.name) would be promoted next: \(server.choice ?? "")")
         }
-        lines += (maintenance ?? []).map(\.line)
+        lines += maintenance.map(\.line)
         if let waitsFor { lines.append("waiting for \(waitsFor)") }
         lines += ServerTable.lines(about: servers, \.problems)
         return table.text + lines.map { $0 + "\n" }.joined()

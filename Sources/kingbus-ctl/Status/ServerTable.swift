@@ -24,7 +24,7 @@ struct ServerTable {
     /// The zones if there are any, and each kind of link if one of them checks or shows a certificate. A weaker one then stands out.
     static func optionalColumns(for servers: [ServerStatus]) -> [(title: String, cell: (ServerStatus) -> String?)] {
         let links: [(title: String, cell: (ServerStatus) -> String?)] = [
-            ("TLS", { $0.url.flatMap(LinkTLS.init(ofURL:))?.description }), ("REPLICATION TLS", { $0.replicationTLS }),
+            ("TLS", { LinkTLS(ofURL: $0.url)?.description }), ("REPLICATION TLS", { $0.replicationTLS }),
         ]
         let shown = links.filter { link in servers.compactMap(link.cell).contains { $0.hasPrefix("verify") || $0.hasSuffix("+cert") } }
         return (servers.contains { $0.zone != nil } ? [("ZONE", { $0.zone })] : []) + shown

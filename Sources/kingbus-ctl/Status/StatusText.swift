@@ -29,8 +29,8 @@ struct StatusText {
         }
         if !status.replicas.isEmpty { parts.append(replicas) }
         if let proxies = status.proxies { parts.append(Self.text(proxies)) }
-        if let refused = status.refused, !refused.isEmpty { parts.append(Self.text(refused)) }
-        if let maintenance = status.maintenance, !maintenance.isEmpty { parts.append(maintenance.map { $0.line + "\n" }.joined()) }
+        if !status.refused.isEmpty { parts.append(Self.text(status.refused)) }
+        if !status.maintenance.isEmpty { parts.append(status.maintenance.map { $0.line + "\n" }.joined()) }
         if let warnings = status.warnings { parts.append(warnings.map { "warning: \($0)".onOneLine + "\n" }.joined()) }
         parts.append(health)
         return parts.joined(separator: "\n")
@@ -39,7 +39,7 @@ struct StatusText {
     private var summary: String {
         var table = Table(["cluster", status.clusterName.map { "\($0) (\(status.clusterID ?? ""))" } ?? status.clusterID ?? Wording.absent])
         table.add(["answered by", "\(status.node) (version \(status.version))"])
-        if let level = status.featureLevel { table.add(["version", Releases.text(status.members, featureLevel: level)]) }
+        table.add(["version", Releases.text(status.members, featureLevel: status.featureLevel)])
         table.add(["leader", "\(status.leader ?? "none"), term \(status.term)"])
         table.add(["log", "committed to \(status.commitIndex), applied to \(status.appliedIndex)"])
         table.add(["executed", Wording.briefSet(status.executedGTIDSet)])
@@ -136,14 +136,15 @@ extension ServersAnswer {
 
     /// The expected time of a failover and the state of flow control, with a name for each row.
     func lagRows(hasLeader: Bool) -> [(String, String)] {
-        guard let delay = commitDelaySeconds, primary.server != nil else { return [] }
+        guard primary.server != nil else { return [] }
         guard hasLeader else { return [("failover", Self.withoutLeader)] }
         var rows: [(String, String)] = []
         if let next {
             let time = failoverSeconds.map { "would take about \(Wording.seconds($0)) after a crash" } ?? "would wait for its apply backlog"
             rows.append(("failover", "to \(next), \(time)" + (automatic && paused == nil ? "" : "; manual only")))
         }
-        if let target = settings?.targetLag {
+        if let target = settings.targetLag {
+            let delay = commitDelaySeconds
             let effect = delay > 0 ? "delays commits by \(Int(min(delay, 1) * 1000 + 0.5)) ms" : "is not delaying commits"
             rows.append(("target lag", "\(Wording.age(target)); flow control \(effect)"))
         }

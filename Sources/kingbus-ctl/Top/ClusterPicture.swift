@@ -167,7 +167,7 @@ struct TopView: Encodable {
         @Nullable var paused: String?
         @Nullable var next: String?
         /// Nil if the node's release knows neither these nor the next primary.
-        var settings: FailoverSettingsAnswer?
+        var settings: FailoverSettingsAnswer
     }
 
     /// As the leader sees the cluster. Members that do not answer here are unreachable. Replicas with the most lag come first.

@@ -48,10 +48,10 @@ struct TopText {
 
     /// `db2 is next; automatic after 3 s`. The reason for a pause comes last, because a narrow window cuts it.
     private static func text(_ failover: TopView.Failover) -> String {
-        let next = failover.next.map { "\($0) is next; " } ?? (failover.settings == nil ? "" : "no candidate; ")
+        let next = failover.next.map { "\($0) is next; " } ?? "no candidate; "
         guard failover.automatic else { return next + "not automatic" }
         if let reason = failover.paused { return next + "paused: \(reason)" }
-        return next + "automatic" + (failover.settings.map { " after \($0.detectAfter) s" } ?? "")
+        return next + "automatic after \(failover.settings.detectAfter) s"
     }
 
     private var members: [String] {
@@ -107,7 +107,7 @@ struct TopText {
             for row in rows { table.add(kept(row)) }
             if table.lines.allSatisfy({ $0.count <= columns }) { break }
         }
-        let maintenance = (view.status.maintenance ?? []).map(\.line)
+        let maintenance = view.status.maintenance.map(\.line)
         let problems = ServerTable(servers: view.servers, alerts: view.status.alerts).problems
         return table.lines + (maintenance + problems).flatMap { Wording.wrapped($0.naming(cluster: cluster), columns: columns) }
     }
@@ -142,7 +142,7 @@ struct TopText {
 
     /// Those that are behind or gone come first, because the end of the list may not fit.
     private var replicas: [String] {
-        let (connected, gone) = (view.status.replicas, view.status.goneReplicas ?? [])
+        let (connected, gone) = (view.status.replicas, view.status.goneReplicas)
         guard !connected.isEmpty || !gone.isEmpty else { return ["no replica is connected"] }
         var table = Table(["REPLICA", "NODE", "STATE", "UNSENT", "RATE"])
         func add(_ name: String, _ rest: [String]) {

@@ -121,8 +121,7 @@ extension ApplyPlan {
         add(["replicas: apply the file's node list and TLS settings"]) { [client, report, replicationTLS] () throws(ToolError) in
             let answer = try await client.call(API.servers)
             for server in answer.servers where server.name != answer.primary.server && !away.contains(server.name) {
-                guard let url = server.url else { continue }
-                let addition = ServerAddition(name: server.name, url: url)
+                let addition = ServerAddition(name: server.name, url: server.url)
                 let join = ServerJoin(addition: addition, client: client, report: report, replicationTLS: replicationTLS)
                 guard try await join.prepare().serverUUID != nil else { throw ToolError(.failure, "\(server.name) does not respond") }
             }

@@ -82,7 +82,7 @@ struct ApplyPlan {
         }
         // Without a name, only its servers show that this is the right cluster.
         let urls = (file.servers ?? []).map(\.addition.url)
-        guard servers.servers.isEmpty || servers.servers.contains(where: { urls.contains($0.url ?? "") }) else {
+        guard servers.servers.isEmpty || servers.servers.contains(where: { urls.contains($0.url) }) else {
             throw ToolError(
                 .failure, "the nodes belong to an unnamed cluster, and the file lists none of that cluster's servers",
                 hint: "\(hint), or start from the output of kingbus-ctl export", apiCode: .otherCluster)
@@ -156,7 +156,7 @@ struct ApplyPlan {
             if file.isAutomatic == true { warnings.append("failover requires MySQL servers, but the file lists none") }
             return
         }
-        let old = (present.servers.isEmpty ? nil : present.settings) ?? FailoverSettingsAnswer(.initial)
+        let old = present.servers.isEmpty ? FailoverSettingsAnswer(.initial) : present.settings
         let (wanted, client) = (file.policy, client)
         let changes = [
             Self.difference("detect-after", old.detectAfter, wanted.detectAfter.map { $0.seconds }, Wording.age),

@@ -22,7 +22,7 @@ struct OwnLogins: Sendable {
     init?(_ servers: BypassJob.Servers, known answer: ServersAnswer?, log: GTIDSet, isForced: Bool, dialogue: Dialogue) throws(ToolError) {
         let registered = answer?.servers ?? []
         var all = registered.compactMap { server -> BypassJob.Login? in
-            guard let url = server.url.flatMap({ try? MySQLURL(parsing: $0) }) else { return nil }
+            guard let url = try? MySQLURL(parsing: server.url) else { return nil }
             let file = servers.listed.first { $0.name == server.name }?.passwordFile ?? servers.passwordFile
             return BypassJob.Login(name: server.name, url: url, passwordFile: file, isCandidate: server.priority > 0)
         }

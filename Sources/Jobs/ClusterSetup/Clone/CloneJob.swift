@@ -136,7 +136,7 @@ package struct CloneJob: PlannedJob {
 
     /// - Returns: false if the server is in a maintenance of a person, which must stay if the copy fails.
     private func beginMaintenance() async throws(ToolError) -> Bool {
-        let present = try await client.call(API.servers).maintenance?.first { $0.server == name }
+        let present = try await client.call(API.servers).maintenance.first { $0.server == name }
         guard present == nil else { return false }
         try await client.request(
             API.beginMaintenance, MaintenanceRequest(server: name, seconds: 7 * 86_400, reason: Self.maintenanceReason))
@@ -148,7 +148,7 @@ package struct CloneJob: PlannedJob {
     ) async throws(ToolError) -> (name: String, login: CloneCopy.Login, tls: LinkTLS, plugins: [ServerPlugin]) {
         let servers = try await client.call(API.servers)
         guard let donor = CloneSubject.donor(for: name, release: recipient.facts.release, servers, onlyPrimary: fromPrimary),
-            let url = try? MySQLURL(parsing: donor.url ?? "")
+            let url = try? MySQLURL(parsing: donor.url)
         else {
             let versions = servers.servers.filter { $0.name != name && (!fromPrimary || $0.role != .replica) }.map {
                 "\($0.name) \($0.isSuspect == true ? "is suspect" : $0.version.map { "runs \($0)" } ?? "does not respond")"

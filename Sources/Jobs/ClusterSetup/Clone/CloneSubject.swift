@@ -130,7 +130,7 @@ struct CloneSubject {
                 && server.version.map { canCopy(between: ServerVersion(parsing: $0), release) } == true
         }
         // A candidate has no filter, no hole and no transactions of its own.
-        let replicas = fitting.filter { !onlyPrimary && $0.role == .replica && $0.isCandidate == true && $0.lagSeconds ?? .max <= 10 }
+        let replicas = fitting.filter { !onlyPrimary && $0.role == .replica && $0.isCandidate && $0.lagSeconds ?? .max <= 10 }
         // The next primary comes last, because a failover would end the copy.
         return replicas.first { $0.name != servers.next } ?? replicas.first ?? fitting.first { $0.role == .primary }
     }

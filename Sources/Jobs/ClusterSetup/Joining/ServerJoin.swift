@@ -190,7 +190,7 @@ extension ServerStatus {
 
     /// A phrase if Kingbus would check less at the server than now; otherwise nil.
     func weakening(by addition: ServerAddition) -> String? {
-        guard let old = url.flatMap(LinkTLS.init(ofURL:)), let new = LinkTLS(ofURL: addition.url), new.isWeaker(than: old) else {
+        guard let old = LinkTLS(ofURL: url), let new = LinkTLS(ofURL: addition.url), new.isWeaker(than: old) else {
             return nil
         }
         return "WEAKEN TLS for Kingbus's connections to this server from \(old) to \(new)"

@@ -120,7 +120,7 @@ package struct RotateJob: PlannedJob {
         if !others.isEmpty { warnings.append("Kingbus uses a different account on \(Wording.list(others)); its password is not rotated") }
     }
 
-    private static func user(at server: ServerStatus?) -> String? { server?.url.flatMap { try? MySQLURL(parsing: $0).user } }
+    private static func user(at server: ServerStatus?) -> String? { server.flatMap { try? MySQLURL(parsing: $0.url).user } }
 
     package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool { try dialogue.allows(changes, warnings: warnings) }
 

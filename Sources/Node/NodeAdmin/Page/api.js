@@ -81,7 +81,7 @@ const timeOf = event => Date.parse(event.time) / SECOND;
 const primaryChanges = () => seen.events.filter(({ kind }) => kind === "promoted");
 
 /** The maintenance of a server, or for null that of the cluster. */
-const maintenanceOf = name => seen.failover.maintenance?.find(({ server }) => server === name);
+const maintenanceOf = name => seen.failover.maintenance.find(({ server }) => server === name);
 
 const upstreamAddress = ({ host, port }) => host && `${host.includes(":") ? `[${host}]` : host}:${port}`;
 const host = address => address.replace(/:\d+$/, "");

@@ -200,7 +200,7 @@ function drillSection({ drill }) {
 }
 
 function refusedSection({ refused }) {
-  if (!refused?.length) return null;
+  if (!refused.length) return null;
   const [shown, more] = shortened("refused", refused, MOST_ROWS), title = "Refused in the last hour";
   const rows = shown.map(({ user, host, address, node, last, count, reason }) => h("tr", {},
     h("th", { scope: "row" }, `${user || "unknown"}@${host || address}`, h("small", {}, `on ${node}`)),

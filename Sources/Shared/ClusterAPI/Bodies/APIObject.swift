@@ -11,7 +11,7 @@ import Synchronization
 ///         package init() {}
 ///     }
 ///
-/// A field that is added to an answer must be optional, because older nodes do not send it. It needs no parameter in an initialiser.
+/// A field that is added to an answer must be optional, because nodes of the previous release do not send it. It needs no parameter in an initialiser.
 ///
 /// The traps in this file are for wrong declarations. JSON cannot reach them: the decoder throws if a required field is missing.
 package protocol APIObject: Codable, Hashable, Sendable {
@@ -73,7 +73,7 @@ package struct FieldDeclaration: @unchecked Sendable {  // `type` is used only t
     package enum Presence: Sendable {
         /// Always, with null for nil.
         case always
-        /// If the value is not nil. The OpenAPI document lists the key as required: as a rule, only older releases leave it out.
+        /// If the value is not nil. The OpenAPI document lists the key as required: use this for a field that the previous release lacks.
         case newer
         /// If the value is not nil, which it is in most answers.
         case occasional
@@ -134,7 +134,9 @@ package struct Field<Value: Codable & Hashable & Sendable>: Hashable, Sendable {
     }
 
     /// A field with an initial value.
-    package init(wrappedValue: Value, _ meaning: String) { storage = .declared(Declared(meaning, nil, .always, wrappedValue)) }
+    package init(wrappedValue: Value, _ meaning: String, key: String? = nil) {
+        storage = .declared(Declared(meaning, key, .always, wrappedValue))
+    }
 
     package var wrappedValue: Value {
         get {

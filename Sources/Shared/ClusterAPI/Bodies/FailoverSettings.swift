@@ -10,8 +10,8 @@ package struct FailoverSettingsAnswer: APIObject {
     package var maxPerHour: UInt64
     @Field("Whether a new primary runs the scheduled events that were enabled on the former primary.")
     package var enableEvents: Bool
-    @Field("Whether an automatic failover may promote a server outside the primary's zone.", .newer)
-    package var crossZones: Bool?
+    @Field("Whether an automatic failover may promote a server outside the primary's zone.")
+    package var crossZones: Bool = true
     @Field(
         "Fail over after the primary has closed the binlog dump and its host has refused connections for this many seconds: 0.05 "
             + "to 3600. Null for never.")

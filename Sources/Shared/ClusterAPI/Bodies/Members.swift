@@ -4,12 +4,12 @@ package struct MembersAnswer: APIObject {
     package var members: [MemberStatus]
     @Field(
         "The feature level, which limits what the cluster log may contain. "
-            + "It increases automatically once all members support a higher one.", .newer)
-    package var featureLevel: UInt64?
+            + "It increases automatically once all members support a higher one.")
+    package var featureLevel: UInt64
 
     package init() {}
 
-    package init(members: [MemberStatus], featureLevel: UInt64?) {
+    package init(members: [MemberStatus], featureLevel: UInt64) {
         self.members = members
         self.featureLevel = featureLevel
     }

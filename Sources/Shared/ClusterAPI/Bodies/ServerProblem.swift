@@ -29,7 +29,7 @@ package struct ServerProblem: Hashable, Sendable {
 extension ServerStatus {
     /// ``problems`` and ``problemCodes`` as pairs.
     package var codedProblems: [ServerProblem] {
-        zip(problemCodes ?? [], problems).map { ServerProblem(.init(rawValue: $0), $1) }
+        zip(problemCodes, problems).map { ServerProblem(.init(rawValue: $0), $1) }
     }
 
     /// The problems that none of the alerts reports.

@@ -1,3 +1,5 @@
+import LogFormat
+
 /// `GET /v1/servers`, and the answer to every change of the servers.
 package struct ServersAnswer: APIObject {
     @Field("The registered MySQL servers, ordered by name.")
@@ -12,16 +14,16 @@ package struct ServersAnswer: APIObject {
     package var next: String?
     @Field("Why no failover would happen now, although automatic failover is enabled. Otherwise null.")
     package var paused: String?
-    @Field("The automatic failover settings.", .newer)
-    package var settings: FailoverSettingsAnswer?
-    @Field("The active maintenance windows: first for the whole cluster, then for individual servers.", .newer)
-    package var maintenance: [MaintenanceStatus]?
+    @Field("The automatic failover settings.")
+    package var settings: FailoverSettingsAnswer = FailoverSettingsAnswer(.initial)
+    @Field("The active maintenance windows: first for the whole cluster, then for individual servers.")
+    package var maintenance: [MaintenanceStatus] = []
     @Field(
         "The estimated write downtime if the primary crashed now, in seconds. Present only if the next primary is not stalled.",
         .occasional)
     package var failoverSeconds: Double?
-    @Field("The delay that flow control currently adds to a commit, in seconds: 0 to 0.1.", .newer)
-    package var commitDelaySeconds: Double?
+    @Field("The delay that flow control currently adds to a commit, in seconds: 0 to 0.1.")
+    package var commitDelaySeconds: Double = 0
 
     package init() {}
 
@@ -96,14 +98,14 @@ package struct ServerStatus: APIObject {
     package var problems: [String]
     @Field("The server's zone. Servers in the primary's zone are preferred for promotion. Null if it has none.")
     package var zone: String?
-    @Field("Whether the server could be promoted now.", key: "candidate", .newer)
-    package var isCandidate: Bool?
+    @Field("Whether the server could be promoted now.", key: "candidate")
+    package var isCandidate: Bool = false
     @Field("Why the server would or would not be promoted next. Null for the primary.")
     package var choice: String?
-    @Field("The URL with which the server is registered, without the password.", .newer)
-    package var url: String?
-    @Field("The code of each problem, in the same order: that of its alert, or primary_read_only, task_failed or advice.", .newer)
-    package var problemCodes: [String]?
+    @Field("The URL with which the server is registered, without the password.")
+    package var url: String = ""
+    @Field("The code of each problem, in the same order: that of its alert, or primary_read_only, task_failed or advice.")
+    package var problemCodes: [String] = []
     @Field(
         "The ssl-mode of the replication connection, plus +cert if it uses a client certificate. Present only for a responding replica.",
         .occasional)

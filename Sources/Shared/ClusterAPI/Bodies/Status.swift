@@ -7,8 +7,8 @@ package struct StatusAnswer: APIObject {
     package var version: String
     @Field(
         "The feature level, which limits what the cluster log may contain. "
-            + "It increases automatically once all members support a higher one.", .newer)
-    package var featureLevel: UInt64?
+            + "It increases automatically once all members support a higher one.")
+    package var featureLevel: UInt64
     @Field("The cluster's UUID. Null until the cluster exists.")
     package var clusterID: String?
     @Field("The cluster's name. Absent if it has none.", .occasional)
@@ -44,12 +44,12 @@ package struct StatusAnswer: APIObject {
     package var upstream: UpstreamStatusAnswer
     @Field("The replicas and other binlog clients that are connected to any node.")
     package var replicas: [ReplicaStatus]
-    @Field("Binlog clients that disconnected in the last hour and have not reconnected, newest first. Excludes registered servers.", .newer)
-    package var goneReplicas: [GoneReplica]?
-    @Field("Binlog clients that were refused in the last hour and not served since, newest first.", .newer)
-    package var refused: [RefusedReader]?
-    @Field("The active maintenance windows: first for the whole cluster, then for individual servers.", .newer)
-    package var maintenance: [MaintenanceStatus]?
+    @Field("Binlog clients that disconnected in the last hour and have not reconnected, newest first. Excludes registered servers.")
+    package var goneReplicas: [GoneReplica] = []
+    @Field("Binlog clients that were refused in the last hour and not served since, newest first.")
+    package var refused: [RefusedReader] = []
+    @Field("The active maintenance windows: first for the whole cluster, then for individual servers.")
+    package var maintenance: [MaintenanceStatus] = []
     @Field("The state of the archive. Absent if the cluster has none.", .occasional)
     package var archive: ArchiveAnswer?
     @Field("The recoverable time range, as verified by restore drills.", .newer)
@@ -63,9 +63,9 @@ package struct StatusAnswer: APIObject {
     package init() {}
 
     package init(
-        version: String, featureLevel: UInt64?, clusterID: String?, node: String, leader: String?, term: UInt64, commitIndex: UInt64,
+        version: String, featureLevel: UInt64, clusterID: String?, node: String, leader: String?, term: UInt64, commitIndex: UInt64,
         appliedIndex: UInt64, serverID: UInt32?, serverUUID: String?, executedGTIDSet: String, purgedGTIDSet: String,
-        alerts: [AlertAnswer], members: [MemberStatus], upstream: UpstreamStatusAnswer, replicas: [ReplicaStatus], refused: [RefusedReader]?
+        alerts: [AlertAnswer], members: [MemberStatus], upstream: UpstreamStatusAnswer, replicas: [ReplicaStatus], refused: [RefusedReader]
     ) {
         self.version = version
         self.featureLevel = featureLevel
