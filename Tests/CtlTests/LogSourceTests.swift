@@ -10,8 +10,10 @@ import Testing
 private let source = "3e11fa47-71ca-11e1-9e33-c80aa9429562"
 
 private func transaction(_ number: Int, _ summary: String = "rows of shop.t") -> LocatedTransaction {
-    LocatedTransaction(
+    var transaction = LocatedTransaction(
         gtid: "\(source):\(number)", time: "T\(number)", microseconds: 0, file: "f", position: 4, serverID: 1, summary: summary)
+    transaction.effect = summary.hasPrefix("rows of ") ? .rows : .init(statement: summary)
+    return transaction
 }
 
 /// The cut after a transaction.

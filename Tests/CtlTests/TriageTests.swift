@@ -4,7 +4,7 @@ import Testing
 
 @testable import kingbus_ctl
 
-/// Causes before consequences. The statuses have no field `triage`, like those of released nodes.
+/// Causes before consequences.
 @Suite struct TriageTests {
     private static let stuck = AlertAnswer(
         code: .primaryStuck, subject: "db1", message: "db1 is the primary, and its clients wait",
@@ -68,7 +68,8 @@ import Testing
 
     @Test func `top begins with the cause and the way out, and promises no failover without a leader`() {
         let view = TopView(
-            status: withoutMajority, servers: servers(), failover: .init(automatic: true, paused: nil, next: "db2", settings: nil),
+            status: withoutMajority, servers: servers(),
+            failover: .init(automatic: true, paused: nil, next: "db2", settings: FailoverSettingsAnswer(.initial)),
             history: [],
             consumers: [], transactionsPerSecond: nil, replicaRates: [:])
         let lines = TopText(view: view, palette: Palette(isOn: false)).lines(columns: 80, rows: 24)

@@ -109,7 +109,7 @@ extension IntegrationTests {
                 try await Flashback.flashback(["--output", "binlog", "-o", output, file])
                 try await Mysqlbinlog.replay([output], into: server)
             }
-            try await expectUndone("--whole-rows", "--repair") {
+            try await expectUndone("--whole-rows") {
                 try await Flashback.flashback(["--yes", "--whole-rows", "--repair", server.flashbackURL, $0])
             }
 

@@ -7,8 +7,7 @@ const MOST_ALERTS = 3, MOST_EVENTS = 8, MOST_ROWS = 10;
 function findings({ alerts, triage, members, upstream, replicas }) {
   const names = [...members, ...seen.failover.servers].map(({ name }) => name);
   const text = message => names.some(name => message.startsWith(name)) ? message : sentence(message);
-  // A node sends no triage while a new leader takes over.
-  const causes = triage?.causes ?? alerts.map(({ message, ...rest }) => ({ messages: [message], ...rest }));
+  const causes = triage?.causes ?? [];
   const found = causes.map(({ messages, hint, code }) => ({ messages: messages.map(text), hint, code, level: code ? "bad" : "warn" }));
   const add = (message, hint) => found.push({ messages: [message], hint, code: "", level: "warn" });
   const isKnown = start => alerts.some(alert => alert.code.startsWith(start));
