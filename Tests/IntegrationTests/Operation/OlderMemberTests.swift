@@ -34,10 +34,10 @@ extension IntegrationTests {
             try first.launch()
             let message = "n2 runs 0.7.0 or older, and this release can share a cluster only with 0.8.0 or newer"
             try await eventually("the refusal") { (try? await status(of: first))?.contains(message) == true }
-            let before = try await status(of: first).firstMatch(of: /"applied_index":\d+/)?.output
+            let before = try #require(try await status(of: first).firstMatch(of: /"applied_index":\d+/)).output
             try await write(storedAt: second)
             #expect(try await first.get("/readyz").status == 503 && first.errors.contains("error no connection to n2: \(message)"))
-            #expect(try await status(of: first).firstMatch(of: /"applied_index":\d+/)?.output == #require(before))
+            #expect(try await status(of: first).firstMatch(of: /"applied_index":\d+/)?.output == before)
 
             try await second.stop()
             try await second.start()

@@ -1,10 +1,10 @@
 import ClusterAPI
-import LogFormat
 import MySQLClient
 import NIOCore
 import NodeAdmin
 import Testing
 
+@testable import LogFormat
 @testable import NodeFailover
 @testable import NodeStatus
 

@@ -1,10 +1,10 @@
 import ClusterAPI
 import Common
-import LogFormat
 import MySQLClient
 import NIOCore
 import Testing
 
+@testable import LogFormat
 @testable import NodeFailover
 @testable import NodeStatus
 @testable import NodeUpstream

@@ -2,6 +2,7 @@ import Common
 import LogFormat
 import NIOCore
 import Raft
+import Synchronization
 import TestSupport
 import Testing
 

@@ -50,8 +50,8 @@ import Testing
         #expect(messages(view(done, done, secret("B", unreadable: ["user repl"]))) == [])
     }
 
-    @Test func `members with another token or CA are named, unless their release or their secret allows no comparison`() {
-        func alerts(_ prints: [String: String]?..., silent: Set<String> = [], lastSecret: String = "A") -> [AlertAnswer] {
+    @Test func `members with another token or CA are named, unless their secret allows no comparison`() {
+        func alerts(_ prints: [String: String]..., silent: Set<String> = [], lastSecret: String = "A") -> [AlertAnswer] {
             var view = view(secret("A"), secret("A"), secret(lastSecret), silent: silent)
             view.own.fingerprints = prints[0]
             for (id, heard) in view.heard { view.heard[id]?.report.fingerprints = prints[heard.report.name == "n2" ? 1 : 2] }
@@ -61,8 +61,8 @@ import Testing
         let end = ", so an old token or CA may still be accepted"
         #expect(alerts(new, new, old).map(\.message) == ["n3 does not have the same admin token, CA file as n1, n2" + end])
         #expect(alerts(["read-token": "6"], old, old).map(\.message) == ["n1 does not have the same read token as n2, n3" + end])
-        #expect(alerts(new, nil, old).map { $0.code == "secret_change" && $0.hint.hasPrefix("Install the newest bundle") } == [true])
-        #expect(alerts(new, new, new).isEmpty && alerts(new, nil, nil).isEmpty && alerts(new, new, [:]).isEmpty)
+        #expect(alerts(new, [:], old).map { $0.code == "secret_change" && $0.hint.hasPrefix("Install the newest bundle") } == [true])
+        #expect(alerts(new, new, new).isEmpty && alerts(new, new, [:]).isEmpty)
         #expect(alerts(new, new, old, silent: ["n3"]).isEmpty && alerts(new, new, old, lastSecret: "B").isEmpty)
     }
 

@@ -151,8 +151,6 @@ import Testing
         var settings = ClusterSettings(segmentSize: 1 << 20)
         let records = (1...30).map { BypassRecord(id: $0, primaryUUID: Self.uuid(1)).at($0 == 1 ? .running : .ended) }
         settings.note(bypasses: records)
-        #expect(settings.failover.bypasses.isEmpty)
-        settings.featureLevel = .supported
         settings.note(bypasses: records + [records[29].at(.running)])
         #expect(settings.failover.bypasses == [records[0]] + records.suffix(15))
         #expect(try ClusterSettings(decoding: settings.encoded().span.bytes) == settings)

@@ -96,7 +96,7 @@ extension RestoredServer {
         if let server = registered.first(where: { $0.serverUUID == uuid }) { return "the registered server \(server.name)" }
         if status.upstream.serverUUID == uuid { return "the upstream" }
         if let replica = status.replicas.first(where: { $0.serverUUID == uuid }) { return "the replica \(replica.shownName)" }
-        if let replica = status.goneReplicas?.first(where: { $0.serverUUID == uuid }) { return "the replica \(replica.name)" }
+        if let replica = status.goneReplicas.first(where: { $0.serverUUID == uuid }) { return "the replica \(replica.name)" }
         return log.entries.contains { "\($0.source)" == uuid } ? "a primary whose transactions are in the cluster log" : nil
     }
 

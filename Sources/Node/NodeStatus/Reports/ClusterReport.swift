@@ -71,10 +71,8 @@ package struct ClusterReport: Codable, Hashable, Sendable {
     package var proxies: [KnownProxies.Sighting] = []
 
     /// Whether the node cannot poll a registered server, because its secret file lacks the secret that decrypts the server's password.
-    func cannotAsk(_ server: String) -> Bool {  // RENAME cannotAsk=cannotPoll
-        guard secret.isWrong, let polled = failover.quietSeconds else { return false }
-        return polled[server] == nil
-    }
+    // RENAME cannotAsk=cannotPoll
+    func cannotAsk(_ server: String) -> Bool { secret.isWrong && failover.quietSeconds[server] == nil }
 
     /// The highest level that both the node and this build support.
     package var supportedLevel: FeatureLevel {
