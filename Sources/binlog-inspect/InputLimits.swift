@@ -18,7 +18,7 @@ struct InputLimits {
     init(_ inputs: InputList, _ options: InspectOptions) {
         (filter, verifies) = (options.filter, options.verify)
         hasBeginning = inputs.beginning != nil
-        guard let beginning = inputs.beginning, filter.included == nil, filter.since == nil || beginning.cuts(filter) else { return }
+        guard let beginning = inputs.beginning, filter.included == nil, filter.since == nil || beginning.truncates(filter) else { return }
         let kind = InputKind(of: inputs.all[0])
         // An archive has said so already.
         if kind == .archive, filter.since != nil, !options.verify { return }

@@ -73,7 +73,7 @@ import Testing
     func purged() throws {
         #expect(try refusal(plan(), purged: "1-5:21") == "accepted")
         #expect(try refusal(plan(), purged: "1-5:19").contains("has purged: \(Self.source):19"))
-        #expect(try refusal(plan("1-19")) == "accepted" && plan("1-19").isAtCut)
+        #expect(try refusal(plan("1-19")) == "accepted" && plan("1-19").isAtRecoveryPoint)
     }
 
     @Test("errant transactions of the backup get other advice than the server's own, and can be accepted")
@@ -84,7 +84,7 @@ import Testing
         copied.acceptedErrant = try GTIDSet(parsing: "\(Self.other):1,\(Self.own):1,\(Self.source):20")
         #expect(refusal(copied) == "accepted")
         // Only what the server had at the beginning is accepted.
-        #expect(try copied.surplus(in: set("1-20,\(Self.other):1,\(Self.own):1")) == set("20,\(Self.own):1"))
+        #expect(try copied.errant(in: set("1-20,\(Self.other):1,\(Self.own):1")) == set("20,\(Self.own):1"))
     }
 
     // MARK: - The filter

@@ -180,6 +180,6 @@ import Testing
         #expect(TopText.fitted(sections, rows: 10) == ["a", "b", "", "MEMBER", "n1", "", "REPLICA", "1", "2", "… 2 more lines"])
         #expect(TopText.fitted(sections, rows: 4) == ["a", "b", "", "MEMBER"])
         #expect(Wording.wrapped("one two three", columns: 8, first: "  ") == ["  one", "  two", "  three"])
-        #expect(LiveScreen.cut("\u{1b}[31mdegraded\u{1b}[0m", to: 3) == "\u{1b}[31mdeg\u{1b}[0m")
+        #expect(LiveScreen.truncated("\u{1b}[31mdegraded\u{1b}[0m", to: 3) == "\u{1b}[31mdeg\u{1b}[0m")
     }
 }

@@ -33,7 +33,7 @@ import Testing
         #expect(again.recovered.committedState?.index == 5)
         #expect(again.recovered.committedState?.executed.count == 3)
         #expect(again.recovered.identity == MemberIdentity(name: "n1", incarnation: 9))
-        #expect(again.recovered.cutOff == nil)
+        #expect(again.recovered.truncation == nil)
     }
 
     @Test("a new directory is an empty log, and its identity stays")

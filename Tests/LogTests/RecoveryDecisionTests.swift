@@ -21,7 +21,7 @@ import Testing
         Case(flaw: .damage, place: .earlierFile, isDurable: true): .refuseCorruption,
         Case(flaw: .damage, place: .beginningOfLastFile, isDurable: false): .removeFile,
         Case(flaw: .damage, place: .beginningOfLastFile, isDurable: true): .refuseCorruption,
-        Case(flaw: .damage, place: .entriesOfLastFile, isDurable: false): .cutOff,
+        Case(flaw: .damage, place: .entriesOfLastFile, isDurable: false): .truncate,
         Case(flaw: .damage, place: .entriesOfLastFile, isDurable: true): .refuseCorruption,
         Case(flaw: .contradiction, place: .earlierFile, isDurable: false): .refuseCorruption,
         Case(flaw: .contradiction, place: .earlierFile, isDurable: true): .refuseCorruption,

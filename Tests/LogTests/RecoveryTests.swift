@@ -54,7 +54,7 @@ import Testing
             let log = try openLog(fileSystem)
             let whole = ends.count { $0 <= length }
             #expect(log.recovered.lastIndex == UInt64(whole))
-            #expect((log.recovered.cutOff != nil) == !ends.contains(length))
+            #expect((log.recovered.truncation != nil) == !ends.contains(length))
             try expectLog(log, holds: Array(sample.entries[..<whole]))
             #expect(fileSystem.contents(segmentPath).count == ends[whole - 1])
             log.stop()
@@ -87,7 +87,7 @@ import Testing
                 fileSystem.alter(segmentPath) { $0[offset] ^= 1 << UInt8(bit) }
                 let log = try openLog(fileSystem)
                 let whole = ends.count { $0 <= offset }
-                #expect(log.recovered.lastIndex == UInt64(whole) && log.recovered.cutOff != nil)
+                #expect(log.recovered.lastIndex == UInt64(whole) && log.recovered.truncation != nil)
                 try expectLog(log, holds: Array(sample.entries[..<whole]))
                 log.stop()
             }

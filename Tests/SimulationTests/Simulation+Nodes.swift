@@ -70,7 +70,7 @@ extension Simulation {
             return
         }
         let recovered = log.recovered
-        if recovered.cutOff != nil { oracle.totals.tornTails += 1 }
+        if recovered.truncation != nil { oracle.totals.tornTails += 1 }
         let purged = log.catalog.segments()[0].startState
         var marks = oracle.committed(before: recovered.firstIndex)
         guard marks.last.map({ $0.chain == purged.chain }) ?? true else {

@@ -23,11 +23,11 @@ extension Simulation {
         let raft = life.consensus.raft
         var support = LevelSupport(term: raft.term, leader: raft.id)
         if sabotage == .raisesLevelUnasked {
-            for member in raft.configuration.members { support.note(.supported, of: member, in: raft.term) }
+            for member in raft.configuration.members { support.record(.supported, of: member, in: raft.term) }
         }
-        let maxAge = UInt64(ClusterReports.maxSilence.nanoseconds / 1000)
+        let maxAge = UInt64(ClusterReports.reportTimeout.nanoseconds / 1000)
         for (member, report) in life.levels where now - report.time <= maxAge {
-            support.note(report.level, of: member, in: report.term)
+            support.record(report.level, of: member, in: report.term)
         }
         life.consensus.raiseFeatureLevel(support)
     }

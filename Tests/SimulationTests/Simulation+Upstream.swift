@@ -97,7 +97,7 @@ extension Simulation {
         let upstream = life.upstream
         guard upstream.isConnected else { return }
         note(life.node, "is cut off from the source")
-        if let term = upstream.term { while let batch = upstream.dump?.assembler.takeBatch(eager: true) { propose(batch, term, life) } }
+        if let term = upstream.term { while let batch = upstream.dump?.assembler.nextBatch(eager: true) { propose(batch, term, life) } }
         upstream.isConnected = false
         upstream.connection += 1
         upstream.dump = nil
@@ -126,7 +126,7 @@ extension Simulation {
         let upstream = life.upstream
         guard let term = upstream.term else { return }
         while let inFlight = upstream.dump?.inFlight, inFlight < plan.window,
-            let batch = upstream.dump?.assembler.takeBatch(eager: inFlight == 0)
+            let batch = upstream.dump?.assembler.nextBatch(eager: inFlight == 0)
         {
             propose(batch, term, life)
         }
@@ -207,7 +207,7 @@ extension Simulation {
 
     private func sendDueACK(_ life: Life) {
         guard life.upstream.dump?.source.isOpen == true else { return }
-        if let end = life.upstream.dump?.pacer.takeDue(at: pacerClock) { send(ack: end, life) }
+        if let end = life.upstream.dump?.pacer.removeDue(at: pacerClock) { send(ack: end, life) }
         guard let due = life.upstream.dump?.pacer.nextDue else { return }
         later(UInt64((due - pacerClock).nanoseconds) / 1000 + 1, on: life) { $0.sendDueACK($1) }
     }

@@ -49,9 +49,9 @@ final class RepairLog {
         let engine = job.engine
         guard !engine.namesTransactions else { return }
         var later = "a later --since"
-        if engine.archives[inputs[0]]?.cutsSelection != true {
+        if engine.archives[inputs[0]]?.truncatesSelection != true {
             // A connection may have begun at any time.
-            guard let beginning, beginning.cuts(engine.transactions) || engine.transactions.since == nil && input != nil else { return }
+            guard let beginning, beginning.truncates(engine.transactions) || engine.transactions.since == nil && input != nil else { return }
             job.logLine(.warning, "\(beginning); to include them, \(Self.advice)")
             later = "--since \(Wording.time(beginning.time + 1))"
         }
@@ -82,7 +82,7 @@ final class RepairLog {
         let found: ExaminedLog
         do throws(ToolError) { found = try examineOnce(engine, addsFiles: addsFiles) } catch {
             guard error.file == "--gtid", input != nil else { throw error }
-            let cause = beginning.flatMap { $0.cuts(engine.transactions) ? "\($0); \(Self.advice)" : nil }
+            let cause = beginning.flatMap { $0.truncates(engine.transactions) ? "\($0); \(Self.advice)" : nil }
             throw ToolError(
                 error.code, file: error.file, error.reason, hint: cause ?? "check the GTID, and that this server has executed it")
         }

@@ -23,7 +23,7 @@ package struct EventReader: ~Copyable {
     /// Bytes of the current event that are buffered.
     @usableFromInline var headCount = 0
     /// Whether an error was thrown because the input ends inside an event.
-    package private(set) var isCut = false  // RENAME isCut=isTruncated
+    package private(set) var isTruncated = false
     @usableFromInline let entries: EntryCheck
     /// The log's state after the last entry of a segment that was checked.
     package var logState: LogState? { entries.verifier.state }
@@ -280,13 +280,13 @@ package struct EventReader: ~Copyable {
 
     @usableFromInline
     mutating func invalidHeader(_ error: CodecError) -> ToolError {
-        isCut = error.code == .truncated
+        isTruncated = error.code == .truncated
         return damage(error.reason)
     }
 
     @usableFromInline
     mutating func endsInside(_ start: UInt64? = nil) -> ToolError {
-        isCut = true
+        isTruncated = true
         let length = header.map { "an event of \($0.eventLength) bytes (\($0.type))" } ?? "an event header"
         return damage("the file ends in the middle of \(length)", at: start)
     }

@@ -250,7 +250,7 @@ final class EventStream {
     /// Calls `body`, and adds the place of the current event to an error.
     private func read<Result>(_ source: Source, _ body: () throws(ToolError) -> Result) throws(RowChangeError) -> Result {
         do throws(ToolError) { return try body() } catch {
-            guard source.reader.isCut else { throw RowChangeError(error, path: path, offset: position.offset) }
+            guard source.reader.isTruncated else { throw RowChangeError(error, path: path, offset: position.offset) }
             let end = position.offset + UInt64(source.reader.header?.eventLength ?? 0)
             throw end <= source.size ?? 0 ? shortened : truncation(source)
         }

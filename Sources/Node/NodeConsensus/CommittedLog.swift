@@ -38,14 +38,14 @@ package final class CommittedLog: Sendable {
         }
 
         /// Updates `incomplete` and `eventBytes` after an entry was added to the state.
-        mutating func note(_ header: EntryHeader) {  // RENAME note=trackEvents
+        mutating func trackEvents(_ header: EntryHeader) {
             guard header.kind == .events else { return }
             eventBytes &+= header.payloadLength
             if header.chunk != .middle { incomplete = header.chunk == .begin ? Beginning(header) : nil }
         }
 
         /// Updates `purged` after an entry was added to the state. The settings show how far back the archive reaches.
-        mutating func notePurged(after header: EntryHeader, in catalog: SegmentCatalog) {  // RENAME notePurged=updatePurged
+        mutating func updatePurged(after header: EntryHeader, in catalog: SegmentCatalog) {
             if header.kind == .segment || header.kind == .settings { purged = catalog.purgedSet(state) }
         }
     }

@@ -18,7 +18,7 @@ final class CompletedWrites: Sendable {
     }
 
     /// Returns ``count``, and resets it to 0.
-    func take() -> Int { completed.exchange(0, ordering: .sequentiallyConsistent) }  // RENAME take=drain
+    func drain() -> Int { completed.exchange(0, ordering: .sequentiallyConsistent) }
 
     /// For the loop, before it sleeps. Each thread first stores and then loads, so at least one of them sees what the other has done.
     ///

@@ -23,9 +23,9 @@ extension Consensus {
             try committed.update { snapshot in
                 while appliedIndex < index, let entry = tail.first {
                     try snapshot.state.fold(entry)
-                    snapshot.note(entry.header)
+                    snapshot.trackEvents(entry.header)
                     if entry.header.kind == .settings || entry.header.kind == .segment { settings = snapshot.state.settings }
-                    snapshot.notePurged(after: entry.header, in: log.catalog)
+                    snapshot.updatePurged(after: entry.header, in: log.catalog)
                     if entry.header.kind == .membership { mayHaveMembers = true }
                     if entry.header.kind == .purge { purges = true }
                     if let completion = tail.removeFirst() { completions.append(completion) }
@@ -39,7 +39,7 @@ extension Consensus {
             if mayHaveMembers { publishMembership() }
             for completion in completions { completion(.committed) }
             finishReads()
-            settle()
+            prepareIngest()
         } catch {
             fatal("a committed entry cannot be applied: \(error)")
         }
@@ -79,9 +79,9 @@ extension Consensus {
         try committed.update { snapshot in
             try log.catalog.forEachEntry(from: appliedIndex + 1, through: index) { header, payload in
                 try snapshot.state.fold(header, payload: payload)
-                snapshot.note(header)
+                snapshot.trackEvents(header)
                 if header.kind == .settings || header.kind == .segment { changed = snapshot.state.settings }
-                snapshot.notePurged(after: header, in: log.catalog)
+                snapshot.updatePurged(after: header, in: log.catalog)
                 appliedIndex = header.index
             }
             snapshot.visibleIndex = snapshot.state.visibleIndex

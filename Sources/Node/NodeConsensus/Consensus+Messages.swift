@@ -97,7 +97,7 @@ extension Consensus {
             "the cluster has purged Raft log entries that this node is missing, so this node's log restarts from a snapshot",
             metadata: ["was_at": "\(factory.state.index)", "begins_at": "\(entry.header.index)"])
         // This node cannot find out any more whether its earlier proposals were committed.
-        for completion in tail.takeCompletions() { completion(.unknown) }
+        for completion in tail.removeCompletions() { completion(.unknown) }
         factory = EntryFactory(state: state)
         tail = UnappliedTail(firstIndex: entry.header.index)
         tail.append(entry, completion: nil)
@@ -140,7 +140,7 @@ extension Consensus {
         do {
             if firstNew <= factory.state.index { try rollBack(to: firstNew - 1) }
             for entry in entries[known...] {
-                try factory.take(entry)
+                try factory.append(entry)
                 tail.append(entry, completion: nil)
             }
         } catch {

@@ -181,7 +181,7 @@ extension Consensus {
         loop.preconditionInEventLoop()
         guard ingestTerm == term else { return }
         ingestTerm = nil
-        settle()
+        prepareIngest()
     }
 
     /// Transfers leadership to the voter with the most complete log, if this node leads and there is another voter.
@@ -230,7 +230,7 @@ extension Consensus {
     /// Aborts a transaction that an earlier upstream connection has left incomplete. If there is none, lets the next upstream connection begin.
     ///
     /// This does nothing until everything in the log is committed and applied, and the last entry is of this leader's term.
-    func settle() {  // RENAME settle=prepareIngest
+    func prepareIngest() {
         guard ingestTerm == nil, raft.role == .leader, !raft.isTransferring, appliedIndex == raft.log.lastIndex,
             raft.log.term(at: appliedIndex) == raft.term
         else { return }

@@ -22,7 +22,7 @@ extension Consensus {
     ///   - timeout: in election timeouts. If a request or a response is lost, the request is repeated within this time.
     ///   - responseTimeout: the part of `timeout` within which a leader must respond, in election timeouts; nil for all of it.
     ///   - completion: called once, on this loop. It gets false if no leader with a quorum has responded in time, or if this node lags too much.
-    package func catchUp(timeout: Int = 10, answerTimeout responseTimeout: Int? = nil, completion: @escaping @Sendable (Bool) -> Void) {  // RENAME answerTimeout:=responseTimeout:
+    package func catchUp(timeout: Int = 10, responseTimeout: Int? = nil, completion: @escaping @Sendable (Bool) -> Void) {
         loop.preconditionInEventLoop()
         guard !isStopped else { return completion(false) }
         countSleptTicks()

@@ -76,7 +76,7 @@ extension Consensus {
         advance(by: count)
         repeatReads()
         // A failed transfer of leadership may have kept this leader from reading the upstream.
-        settle()
+        prepareIngest()
         // Once in an election timeout, `Raft` forgets which members it has heard from. No learner counts as caught up just
         // after that, so check at each heartbeat.
         if ticks % UInt64(raft.options.heartbeatTicks) < count { promoteLearners() }

@@ -147,7 +147,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
         let transfers = waitingTransfers
         waitingTransfers.removeAll()
         for transfer in transfers { transfer.completion(.unknown) }
-        for completion in tail.takeCompletions() { completion(.unknown) }
+        for completion in tail.removeCompletions() { completion(.unknown) }
     }
 
     // MARK: - The output of Raft
@@ -219,7 +219,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     }
 
     private func reportCompletedWrites() {
-        let count = completedWrites.take()
+        let count = completedWrites.drain()
         guard count > 0 else { return }
         let last = writesInFlight[offset: count - 1]
         writesInFlight.removeFirst(count)

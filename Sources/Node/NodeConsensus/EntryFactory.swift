@@ -33,7 +33,7 @@ package struct EntryFactory {
     /// Adds an entry that another leader has created.
     ///
     /// - Throws: ``CodecError`` if it does not continue this log.
-    mutating func take(_ entry: LogEntry) throws(CodecError) { try state.fold(entry) }  // RENAME take=append
+    mutating func append(_ entry: LogEntry) throws(CodecError) { try state.fold(entry) }
 
     /// Creates a segment entry. `next` is the current state, with changes only in the fields that a segment entry may change.
     package mutating func segment(_ next: LogState, term: UInt64, commitIndex: UInt64) throws(CodecError) -> LogEntry {

@@ -14,7 +14,7 @@ package struct LevelSupport: Sendable {
     }
 
     /// Adds the level that a member has reported in `term`.
-    package mutating func note(_ level: FeatureLevel, of member: MemberID, in term: UInt64) {  // RENAME note=record
+    package mutating func record(_ level: FeatureLevel, of member: MemberID, in term: UInt64) {
         if term == self.term { levels[member] = level }
     }
 

@@ -24,7 +24,7 @@ package struct LogPart: Hashable, Sendable {
 /// How many segments each rule allows to purge. Only whole segments at the beginning of the log are purged, and never the last one.
 extension [LogPart] {
     /// - Parameter limit: segments are purged while the log is larger than this, in bytes.
-    package func surplus(beyondBytes limit: UInt64) -> Int {  // RENAME surplus=excess
+    package func excess(beyondBytes limit: UInt64) -> Int {
         var left = reduce(0) { $0 + $1.byteCount }
         return dropLast().prefix { part in
             defer { left -= part.byteCount }

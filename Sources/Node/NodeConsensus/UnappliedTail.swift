@@ -40,7 +40,7 @@ struct UnappliedTail {
     }
 
     /// Returns all completions, and removes them so that none is called twice. The entries stay.
-    mutating func takeCompletions() -> [Completion] {  // RENAME takeCompletions=removeCompletions
+    mutating func removeCompletions() -> [Completion] {
         items.indices.compactMap { index in
             defer { items[index].completion = nil }
             return items[index].completion

@@ -13,7 +13,7 @@ extension Consensus {
     func waitForResult<Value: Sendable>(of start: @escaping @Sendable (@escaping @Sendable (Value) -> Void) -> Void) -> Value? {
         loop.preconditionNotInEventLoop()
         let waiter = Waiter<Value>()
-        loop.execute { start { waiter.answer($0) } }
+        loop.execute { start { waiter.deliver($0) } }
         return waiter.wait(until: .inMilliseconds(Self.blockingTimeoutMilliseconds))
     }
 

@@ -105,7 +105,7 @@ final class DecisionLoop: @unchecked Sendable {  // Only the thread uses the var
         memoryTerm = term
         hooks.reset()
         tasks.interruptAll()
-        environment.monitor.hurry(false)
+        environment.monitor.setFastPolling(false)
         flowControl.end()
         proxyDrain.end()
         reporter.resetStatus()
@@ -129,8 +129,8 @@ final class DecisionLoop: @unchecked Sendable {  // Only the thread uses the var
             return false
         }
         // After a crash of the primary, the candidates' responses must show soon whether they have caught up.
-        let mayHaveCrashed = view.isDumpCut && view.drainSeconds != nil && !view.isPrimarySilent
-        environment.monitor.hurry(view.settings.primary?.step != .open || view.allFacts.isEmpty || mayHaveCrashed)
+        let mayHaveCrashed = view.isDumpBroken && view.drainSeconds != nil && !view.isPrimaryUnreachable
+        environment.monitor.setFastPolling(view.settings.primary?.step != .open || view.allFacts.isEmpty || mayHaveCrashed)
         reconnectIfPrimaryIsBack(view)
         checkPrimaryIfDumpIsSuspect(view)
         let trace = RuleTrace()
@@ -163,7 +163,7 @@ final class DecisionLoop: @unchecked Sendable {  // Only the thread uses the var
 
     /// Passes a decision to the leader's memory, the proxies, the other threads and the other members.
     private func publish(_ action: FailoverDecision.Action, lacksCandidate: Bool, view: FailoverDecision.View) {
-        memory.decided(action)
+        memory.recordDecision(action)
         if proxyDrain.update(after: action, in: view, at: .now()) { reporter.sendNow() }
         isQuiet = action == .idle && view.isQuiet
         published.withLock { summary in
@@ -172,7 +172,7 @@ final class DecisionLoop: @unchecked Sendable {  // Only the thread uses the var
         }
         reporter.updateStatus { status in
             status.keep(only: view.settings.servers.map(\.name))
-            status.decided(action, at: .now())
+            status.recordDecision(action, at: .now())
         }
     }
 
@@ -180,7 +180,7 @@ final class DecisionLoop: @unchecked Sendable {  // Only the thread uses the var
     private func commit(_ change: FailoverDecision.Change, view: FailoverDecision.View, epoch: UInt64, term: UInt64) -> Bool {
         guard writer.commit(change, event: FailoverDecision(view).event(for: change), epoch: epoch, term: term) else { return false }
         // Once a former primary has rejoined, the failures of its earlier tasks no longer matter.
-        if case .standing(.member, let name, _, _, _) = change { reporter.updateStatus { $0.ended(at: name, failure: nil, at: .now()) } }
+        if case .standing(.member, let name, _, _, _) = change { reporter.updateStatus { $0.recordTaskEnd(at: name, failure: nil, at: .now()) } }
         return true
     }
 
@@ -189,7 +189,7 @@ final class DecisionLoop: @unchecked Sendable {  // Only the thread uses the var
     private func reconnectIfPrimaryIsBack(_ view: FailoverDecision.View) {
         let isUnreachable = environment.unreachablePrimary != nil
         let wasUnreachable = exchange(&wasPrimaryUnreachable, with: isUnreachable)
-        if wasUnreachable, !isUnreachable, !view.isPulling { environment.upstream.tryAgain() }
+        if wasUnreachable, !isUnreachable, !view.isReadingBinlog { environment.upstream.tryAgain() }
     }
 
     /// Lets ``Upstream`` check the primary at once if the binlog dump seems to run, but the primary's transactions do not arrive. The
@@ -198,7 +198,7 @@ final class DecisionLoop: @unchecked Sendable {  // Only the thread uses the var
         guard let name = view.settings.openPrimary?.name, let facts = view[name].facts else { return }
         let areCommitsStalled = facts.isAwaitingACK && view[name].progress.commitSeconds >= ServerProgress.stuckSeconds
         let hasUnstoredCommits = facts.waitsForACK && !facts.executed.isSubset(of: view.log)
-        let isSuspect = view.isPulling && (areCommitsStalled || hasUnstoredCommits)
+        let isSuspect = view.isReadingBinlog && (areCommitsStalled || hasUnstoredCommits)
         if !exchange(&wasDumpSuspect, with: isSuspect), isSuspect { environment.upstream.checkServerInUse() }
     }
 }
@@ -206,10 +206,10 @@ final class DecisionLoop: @unchecked Sendable {  // Only the thread uses the var
 extension FailoverDecision.View {
     /// Whether no rule waits for time to pass: all servers respond, commits complete, and no task runs or is to be repeated.
     fileprivate var isQuiet: Bool {
-        guard isPulling, !isDumpCut, !areEventsBackingOff else { return false }
+        guard isReadingBinlog, !isDumpBroken, !areEventsBackingOff else { return false }
         return settings.servers.allSatisfy { server in
             let record = self[server.name]
-            guard let facts = record.facts, record.isReady, !record.wasRestored else { return false }
+            guard let facts = record.facts, record.isReady, !record.justRanOptionalTask else { return false }
             return !facts.isAwaitingACK && facts.slowCommits.isEmpty && !facts.isLocked && facts.bypass == nil
                 && record.progress.starvedSeconds == 0 && record.progress.stalledSeconds == 0
         }

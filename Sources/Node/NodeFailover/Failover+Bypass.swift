@@ -36,21 +36,21 @@ extension Failover {
                 continuation.resume(returning: Result(catching: run))
             }.detach()
         }
-        for server in settings.servers { watch.ask(server.name) }
+        for server in settings.servers { monitor.pollNow(server.name) }
         return try result.get()
     }
 
     private func bypassTarget(_ server: RegisteredServer, isNeeded: Bool) -> BypassRun.Target {
         let target = environment.target(server)
-        let reserve = watch.reserve(at: server.name)
-        let isUnreachable = watch.silent.contains(server.name)
+        let reserve = monitor.reserve(at: server.name)
+        let isUnreachable = monitor.unreachable.contains(server.name)
         return BypassRun.Target(
             name: server.name, isCandidate: server.priority > 0, serverUUID: server.serverUUID,
             connect: { () throws(ClientError) in
-                if let connection = reserve?.take() { return connection }
+                if let connection = reserve?.acquire() { return connection }
                 guard let target else { throw ClientError(.unsupported, at: server.address, "its password cannot be decrypted") }
                 guard !isUnreachable else { throw ClientError(.unreachable, at: server.address, "it does not respond") }
                 return try BypassRun.logIn(to: target.url, password: target.password, isNeeded: isNeeded)
-            }, release: { reserve?.takeBack($0) })
+            }, release: { reserve?.giveBack($0) })
     }
 }

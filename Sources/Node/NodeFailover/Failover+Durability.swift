@@ -24,14 +24,14 @@ extension Failover {
     ///
     /// - Returns: the durability that its current settings give. The caller stores that instead of "suspect".
     package func accept(suspect server: RegisteredServer) async throws(NodeError) -> Durability {
-        await awaitNewAnswer(of: server.name)
-        guard let facts = watch.answers[server.name]?.facts, let durability = facts.durability else {
+        await awaitNewResponse(of: server.name)
+        guard let facts = monitor.responses[server.name]?.facts, let durability = facts.durability else {
             throw NodeError("it does not respond")
         }
         if let reason = server.reasonToLeaveAlone(facts) { throw NodeError(reason) }
         let required = view().required
         try await withLockedSession(server, within: Self.requestTimeout) { (session) throws(ServerTaskError) in
-            try session.skipHoles(in: required)
+            try session.skipGaps(in: required)
         }
         return durability
     }

@@ -32,7 +32,7 @@ extension Failover {
     ///
     /// - Returns: false if it does not have that package, does not respond, or is not a read-only replica of a current primary.
     package func allowPackageUpdate(at server: RegisteredServer) async throws(NodeError) -> Bool {
-        guard server.standing == .member, watch.answers[server.name]?.facts.isReadOnly == true,
+        guard server.standing == .member, monitor.responses[server.name]?.facts.isReadOnly == true,
             consensus.committed.snapshot.state.settings.failover.primary.map({ $0.step == .open && $0.server != server.name }) == true
         else { return false }
         // This does not acquire the `TaskLock`, so that a task that is running on the server can finish.
@@ -60,7 +60,7 @@ extension Failover {
             } catch {
                 guard let login, let now = try? session.inventory() else { throw error }
                 try session.runTogether(["STOP REPLICA"] + login.statements(at: now.replica) + ["START REPLICA"])
-                try session.tryToVerifyNodes(with: login.authority)
+                try session.tryToVerifyNodes(with: login.caFile)
                 return "\(error.reason); it was reverted to replicating from the Kingbus nodes"
             }
         }
@@ -69,8 +69,7 @@ extension Failover {
     /// Stops the primary's commits from waiting for the cluster's ACKs. Semi-sync stays enabled if the primary's own replicas send ACKs.
     ///
     /// - Returns: nil on success. Otherwise why the change is not safe now; nothing is changed then.
-    // RENAME endWaiting=stopWaitingForACKs
-    package func endWaiting(_ handback: Handback, at server: RegisteredServer) async throws(NodeError) -> String? {
+    package func stopWaitingForACKs(_ handback: Handback, at server: RegisteredServer) async throws(NodeError) -> String? {
         try await withLockedSession(server) { (session) throws(ServerTaskError) in
             // When semi-sync is disabled, MySQL confirms all waiting commits to their clients, even if no node has stored them. So the
             // commits that are pending now must complete first, which shows that none is stuck.

@@ -8,15 +8,15 @@ extension Failover {
     /// them: it kills the sessions of ``MisplacedWriters``, and looks for the ``LagCause`` of a replica that lags.
     func examineAtLogins(logger: Logger) {
         let writers = MisplacedWriters(logger: logger)
-        watch.onLogin { [weak self] name, connection, facts in
+        monitor.onLogin { [weak self] name, connection, facts in
             guard let self else { return }
             let role = consensus.currentRole
             let settings = consensus.committed.snapshot.state.settings.failover
             guard role.isLeader else { return }
-            if MisplacedWriters.areEnded(at: name, facts, settings: settings, now: UnixTime.now.seconds) {
-                writers.end(at: name, over: connection, isCurrent: consensus.validityCheck(term: role.term, epoch: settings.primary?.epoch))
+            if MisplacedWriters.shouldBeKilled(at: name, facts, settings: settings, now: UnixTime.now.seconds) {
+                writers.killSessions(at: name, over: connection, isCurrent: consensus.validityCheck(term: role.term, epoch: settings.primary?.epoch))
             }
-            if let response = watch.answers[name] { lagCauses.examine(name, response, over: connection, logger: logger) }
+            if let response = monitor.responses[name] { lagCauses.examine(name, response, over: connection, logger: logger) }
         }
     }
 }

@@ -11,10 +11,10 @@ import NodeUpstream
 extension Failover {
     /// Polls a server, and waits at most two seconds for a response that is newer than this call. The operator may have changed the server
     /// just before the request.
-    package func awaitNewAnswer(of name: String) async {  // RENAME awaitNewAnswer=awaitNewResponse
+    package func awaitNewResponse(of name: String) async {
         let begin = NIODeadline.now()
-        watch.ask(name)
-        while watch.answers[name]?.askedAt ?? begin <= begin, .now() < begin + .seconds(2), !Task.isCancelled {
+        monitor.pollNow(name)
+        while monitor.responses[name]?.queriedAt ?? begin <= begin, .now() < begin + .seconds(2), !Task.isCancelled {
             try? await Task.sleep(for: .milliseconds(10))
         }
     }
@@ -66,16 +66,15 @@ extension Failover {
     /// A transaction that a held server has applied after an errant one. It may depend on the errant one, so a rollback is not possible.
     ///
     /// - Returns: nil if there is none, or if none is found within three seconds.
-    // RENAME transactionAfterSurplus=transactionAfterErrant
-    package func transactionAfterSurplus(of server: RegisteredServer) async -> GTID? {
+    package func transactionAfterErrant(of server: RegisteredServer) async -> GTID? {
         let log = view().log
         return try? await withTarget(server, within: .seconds(3)) { (target) throws(ServerTaskError) in
             let executed = try ServerSession(at: target).gtidSet("gtid_executed")
-            let ofRollback = executed.committed(at: "\(SurplusUndoing.ownSource)")
+            let ofRollback = executed.committed(at: "\(ErrantRollback.ownSource)")
             let errant = server.errant(in: executed, log: log)
             let toRollBack = errant.subtracting(server.surplus).subtracting(ofRollback)
             guard !toRollBack.isEmpty else { return nil }
-            return try SurplusCopy(of: toRollBack, at: target).laterChange(besides: errant.union(server.surplus))
+            return try ErrantCopy(of: toRollBack, at: target).laterChange(besides: errant.union(server.surplus))
         }
     }
 

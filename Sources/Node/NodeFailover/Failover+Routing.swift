@@ -10,18 +10,18 @@ extension Failover {
     ///
     /// - Returns: nil if the server does not respond to this node.
     package func writability(of server: RegisteredServer) -> (isWritable: Bool, askedAt: NIODeadline)? {
-        watch.answers[server.name].map { response in
-            (response.facts.serverUUID == server.serverUUID && !response.facts.isReadOnly && !response.facts.isOffline, response.askedAt)
+        monitor.responses[server.name].map { response in
+            (response.facts.serverUUID == server.serverUUID && !response.facts.isReadOnly && !response.facts.isOffline, response.queriedAt)
         }
     }
 
     /// Whether a server had reached `max_connections` at its last poll.
-    package func isFull(_ name: String) -> Bool { healthCheck(of: name).answer?.facts.hasFreeConnection == false }
+    package func isFull(_ name: String) -> Bool { healthCheck(of: name).response?.facts.hasFreeConnection == false }
 
     /// The replication lag of a replica, in seconds; nil if clients should not read from it, or its lag is not known.
     package func lagSeconds(ofReadable name: String) -> UInt64? {
         let check = healthCheck(of: name)
-        guard let response = check.answer, let lag = response.progress.lagSeconds(of: response.facts, behind: check.log) else { return nil }
+        guard let response = check.response, let lag = response.progress.lagSeconds(of: response.facts, behind: check.log) else { return nil }
         return check.reasonNotToRead(from: name, maxLag: lag) == nil ? lag : nil
     }
 }

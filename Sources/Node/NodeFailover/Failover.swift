@@ -23,7 +23,7 @@ import NodeUpstream
 /// The extensions serve the requests of operators and proxies. Any thread may call this type.
 package final class Failover: Sendable {
     /// Polls the servers, and keeps their last responses.
-    package let watch: ServerMonitor  // RENAME watch=monitor
+    package let monitor: ServerMonitor
     package let flowControl: FlowControl
     package let proxyDrain: ProxyDrain = ProxyDrain()
     /// Nil without `--failover-hook`.
@@ -43,20 +43,19 @@ package final class Failover: Sendable {
     ///   - address: the address at which replicas connect to this node.
     ///   - caFile: the file from which MySQL servers may be able to read the CA of the nodes; nil if there is none.
     ///   - hook: the program that the leader runs around a primary change.
-    // RENAME authority:=caFile:
     package init(
-        consensus: Consensus, upstream: Upstream, sealer: Sealer, times: LogTimes, address: HostPort?, authority caFile: String? = nil,
+        consensus: Consensus, upstream: Upstream, sealer: Sealer, times: LogTimes, address: HostPort?, caFile: String? = nil,
         hook: FailoverHook?, logger: Logger
     ) {
         let monitor = ServerMonitor(logger: logger) {
             times.moment(of: consensus.committed.snapshot, isLeader: consensus.currentRole.isLeader)
         }
         let tools = ServerTools(
-            folder: Self.absolute(consensus.log.directory) + "/surplus", node: consensus.log.recovered.identity.name, logger: logger)
+            directory: Self.absolute(consensus.log.directory) + "/surplus", node: consensus.log.recovered.identity.name, logger: logger)
         self.consensus = consensus
         self.times = times
         self.logger = logger
-        self.watch = monitor
+        self.monitor = monitor
         hookTrial = hook.map { HookTrial($0, logger: logger) }
         flowControl = FlowControl(upstream: upstream, monitor: monitor)
         environment = FailoverEnvironment(
@@ -85,23 +84,22 @@ package final class Failover: Sendable {
     ///   - cluster: returns what the members report.
     ///   - onResponse: called on any thread if a server's response differs from its last one.
     ///   - onChange: called on any thread if ``report`` has changed in a way that the other members must know at once.
-    // RENAME onAnswer:=onResponse:
     package func start(
-        cluster: @escaping @Sendable () -> any PrimaryWitnesses, onAnswer onResponse: @escaping @Sendable () -> Void,
+        cluster: @escaping @Sendable () -> any PrimaryWitnesses, onResponse: @escaping @Sendable () -> Void,
         onChange: @escaping @Sendable () -> Void
     ) {
         environment.setWitnesses(cluster)
         reporter.setSender(onChange)
         settingsChanged(consensus.committed.snapshot.state.settings.failover)
-        watch.onChange { [weak self] in
+        monitor.onChange { [weak self] in
             guard let self else { return }
             onResponse()
             reporter.sendIfUrgent()
             if consensus.currentRole.isLeader { wake() }
         }
         // A broken dump is the first sign of a crash. The monitor would notice the crash only at its next poll, up to a second later.
-        environment.upstream.onConnectionCut { [weak self] in
-            if let primary = self?.environment.primaryName { self?.watch.ask(primary) }
+        environment.upstream.onConnectionBroken { [weak self] in
+            if let primary = self?.environment.primaryName { self?.monitor.pollNow(primary) }
             self?.wake()
         }
         examineAtLogins(logger: logger)
@@ -112,7 +110,7 @@ package final class Failover: Sendable {
     package func stop() {
         signal.stop()
         hookTrial?.stop()
-        watch.stop()
+        monitor.stop()
         decisions.join()
         tasks.interruptAll()
         signal.wait(while: { tasks.isRunningAny || hookTrial?.isRunning == true })
@@ -123,9 +121,9 @@ package final class Failover: Sendable {
 
     /// Passes the committed settings to the monitor, and wakes the decision loop.
     package func settingsChanged(_ settings: FailoverSettings) {
-        watch.setServers(settings.servers.compactMap(environment.target))
-        watch.setPrimary(settings.openPrimary?.name)
-        watch.setCrashTime(settings.policy.crashMilliseconds.map { .milliseconds(Int64($0)) })
+        monitor.setServers(settings.servers.compactMap(environment.target))
+        monitor.setPrimary(settings.openPrimary?.name)
+        monitor.setCrashTime(settings.policy.crashMilliseconds.map { .milliseconds(Int64($0)) })
         wake()
     }
 
@@ -135,7 +133,7 @@ package final class Failover: Sendable {
     package var report: FailoverReport { reporter.report }
 
     /// Call this with each ``report`` that goes to the other members, so that the next important change of it follows at once.
-    package func noteSent(_ report: FailoverReport?) { reporter.markSent(report) }  // RENAME noteSent=markSent
+    package func markSent(_ report: FailoverReport?) { reporter.markSent(report) }
 
     /// The current view, for the status and for an operator's request. Of the leader's ``FailoverMemory``, it has only the evidence.
     package func view() -> FailoverDecision.View {
@@ -147,9 +145,9 @@ package final class Failover: Sendable {
     /// What this node can report to a load balancer about a server now.
     package func healthCheck(of name: String) -> HealthCheck {
         // Read the responses before the log and its age, so that the responses do not look older than they are.
-        let responses = watch.answers
+        let responses = monitor.responses
         let state = consensus.committed.snapshot.state
-        var check = HealthCheck(settings: state.settings.failover, log: state.executed, answer: responses[name], now: UnixTime.now.seconds)
+        var check = HealthCheck(settings: state.settings.failover, log: state.executed, response: responses[name], now: UnixTime.now.seconds)
         check.logAgeSeconds = times.ageSeconds()
         check.allFacts = responses.mapValues(\.facts)
         return check
@@ -160,11 +158,11 @@ package final class Failover: Sendable {
 
     /// Whether commits on the primary wait for an ACK, or will as soon as the cluster has caught up. That is assumed for each registered
     /// primary that has responded to this node. The nodes need their standby connections before the commits begin to wait.
-    package var isAwaited: Bool { environment.primaryName.flatMap(watch.lastAnswer) != nil }  // RENAME isAwaited=areACKsExpected
+    package var areACKsExpected: Bool { environment.primaryName.flatMap(monitor.lastResponse) != nil }
 
     /// Whether SHOW REPLICAS on the primary lacks this node. The standby connection of a 0.8.0 follower replaces the leader's row.
     package var isUnlisted: Bool {
-        guard let readers = environment.primaryName.flatMap({ watch.answers[$0] })?.facts.readers else { return false }
+        guard let readers = environment.primaryName.flatMap({ monitor.responses[$0] })?.facts.readers else { return false }
         let serverID = consensus.committed.snapshot.state.serverID
         let address = environment.address
         return !readers.contains {
@@ -173,13 +171,13 @@ package final class Failover: Sendable {
     }
 
     /// The name of the primary if this node cannot reach it; otherwise nil.
-    package var silentPrimary: String? { environment.unreachablePrimary }  // RENAME silentPrimary=unreachablePrimary
+    package var unreachablePrimary: String? { environment.unreachablePrimary }
 
     /// The promotable servers that this leader cannot reach, while it needs a new primary and has no candidate. Another node may reach one
     /// of them, and should lead then.
-    package var missedCandidates: [String] {  // RENAME missedCandidates=unreachableCandidates
+    package var unreachableCandidates: [String] {
         guard decisions.summary.lacksCandidate else { return [] }
-        let unreachable = watch.silent
+        let unreachable = monitor.unreachable
         let servers = consensus.committed.snapshot.state.settings.failover.servers
         return servers.filter { $0.priority > 0 && unreachable.contains($0.name) }.map(\.name)
     }

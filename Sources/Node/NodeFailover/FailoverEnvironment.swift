@@ -24,7 +24,7 @@ final class FailoverEnvironment: Sendable {
     let address: HostPort?
     private let sealer: Sealer
     private let tools: ServerTools
-    /// See ``NodeLogin/authority``.
+    /// See ``NodeLogin/caFile``.
     private let caFile: String?
     private let shared = Mutex(State())
 
@@ -50,23 +50,23 @@ final class FailoverEnvironment: Sendable {
     var primaryName: String? { consensus.committed.snapshot.state.settings.failover.openPrimary?.name }
 
     /// The name of the current primary if this node cannot reach it; otherwise nil.
-    var unreachablePrimary: String? { primaryName.flatMap { monitor.silent.contains($0) ? $0 : nil } }
+    var unreachablePrimary: String? { primaryName.flatMap { monitor.unreachable.contains($0) ? $0 : nil } }
 
     /// All that this node sees now.
     func observe() -> FailoverObservation {
         // Read the responses before the log. Otherwise a transaction that arrives in between would look errant.
-        let responses = monitor.answers
+        let responses = monitor.responses
         let snapshot = consensus.committed.snapshot
         let state = snapshot.state
         let status = upstream.status
         let changedByOperator = shared.withLock { $0.requested.servers(in: responses) }
         let dump = FailoverObservation.Dump(
-            isPulling: status.state == .running && status.fullDisks.isEmpty, isCut: status.isCut,
+            isReading: status.state == .running && status.fullDisks.isEmpty, isBroken: status.isDumpBroken,
             quietSeconds: Double((.now() - status.lastArrival).nanoseconds) / 1e9)
         let primary = state.settings.failover.primary?.server
         return FailoverObservation(
-            settings: state.settings, log: state.executed, required: state.requiredOfServers, purged: snapshot.purged, answers: responses,
-            lastAnswers: monitor.lastAnswers, formerReaders: monitor.formerReaders.mapValues { $0.besides(state) },
+            settings: state.settings, log: state.executed, required: state.requiredOfServers, purged: snapshot.purged, responses: responses,
+            lastResponses: monitor.lastResponses, formerReaders: monitor.formerReaders.mapValues { $0.besides(state) },
             refusingLogins: Set(monitor.loginFailures.keys), requested: changedByOperator, witnesses: primary == nil ? nil : witnesses,
             dump: dump, isPortClosed: primary.map(monitor.isPortClosed) ?? false, address: address, now: UnixTime.now.seconds)
     }
@@ -90,12 +90,12 @@ final class FailoverEnvironment: Sendable {
         // The list is rotated by the number of servers, so that each newly added replica connects to another node first.
         let first = settings.failover.servers.count % sources.serving.count
         let nodes = sources.serving[first...] + sources.serving[..<first] + sources.lost.sorted { "\($0)" < "\($1)" }
-        let channels = monitor.lastAnswers.sorted { $0.key < $1.key }.compactMap(\.value.facts.channel)
+        let channels = monitor.lastResponses.sorted { $0.key < $1.key }.compactMap(\.value.facts.channel)
         let strongestTLS = channels.map(\.tls.withoutNodeAuthority).filter(\.isOn).max { $0.link.isWeaker(than: $1.link) }
         return NodeLogin(
             nodes: nodes.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }, password: SecretBytes(password.utf8),
             staleSource: settings.formerSettings.last(where: \.wasPrimary)?.channel?.source, wanted: wantedChannel,
-            usualTLS: strongestTLS, authority: caFile)
+            usualTLS: strongestTLS, caFile: caFile)
     }
 
     /// See ``Failover/wantedChannel``.
@@ -112,12 +112,12 @@ final class FailoverEnvironment: Sendable {
     /// otherwise kill that session as a leftover of an earlier task.
     func beginRequest(at name: String) {
         shared.withLock { $0.requested.begin(at: name) }
-        monitor.ask(name)
+        monitor.pollNow(name)
     }
 
     func endRequest(at name: String) {
         shared.withLock { $0.requested.end(at: name, .now()) }
-        monitor.ask(name)
+        monitor.pollNow(name)
     }
 
     func isRequestRunning(at name: String) -> Bool { shared.withLock { $0.requested.isRunning(at: name) } }

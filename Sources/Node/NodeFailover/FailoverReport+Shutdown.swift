@@ -15,7 +15,7 @@ extension FailoverReport.Shutdown {
     ///     closed port, also shows a shutdown.
     ///   - hasSlowCommits: according to the server's last response.
     init?(reportedAt: NIODeadline?, dump: Upstream.Status, isPortClosed: Bool, hasSlowCommits: Bool, now: NIODeadline) {
-        let hasEndedCleanly = dump.isCut && dump.isDrained
+        let hasEndedCleanly = dump.isDumpBroken && dump.isDrained
         guard let time = reportedAt ?? (hasEndedCleanly && isPortClosed ? dump.lastArrival : nil) else { return nil }
         // An idle dump alone proves nothing. A dump is also idle if the network has failed, which the closed port rules out, or while a
         // slow commit waits for the primary's disk.

@@ -33,7 +33,7 @@ final class FailoverReporter: Sendable {
         let status = state.withLock { $0.status }
         let monitor = environment.monitor
         var report = FailoverReport(
-            silent: monitor.silent.sorted(), waitsFor: status.waitsFor, problems: status.problems, quietSeconds: monitor.quietSeconds,
+            silent: monitor.unreachable.sorted(), waitsFor: status.waitsFor, problems: status.problems, quietSeconds: monitor.secondsSinceContact,
             primary: primaryReport, denied: status.denied, refusing: monitor.refusing.sorted())
         if environment.consensus.currentRole.isLeader {
             report.digests = monitor.digests
@@ -47,11 +47,11 @@ final class FailoverReporter: Sendable {
     private var primaryReport: FailoverReport.Primary? {
         let monitor = environment.monitor
         // Read the response before the log. Otherwise a transaction that arrives in between would look errant.
-        guard let name = environment.primaryName, let (response, isRecent) = monitor.lastAnswer(of: name) else { return nil }
+        guard let name = environment.primaryName, let (response, isRecent) = monitor.lastResponse(of: name) else { return nil }
         let log = environment.consensus.committed.snapshot.state
         guard let server = log.settings.failover.openPrimary, server.name == name else { return nil }
         return FailoverReport.Primary(
-            name: server.name, ageSeconds: Double((NIODeadline.now() - response.askedAt).nanoseconds) / 1e9,
+            name: server.name, ageSeconds: Double((NIODeadline.now() - response.queriedAt).nanoseconds) / 1e9,
             lossRisk: server.reasonToLeaveAlone(response.facts) ?? response.facts.weaknesses.first,
             unstored: "\(response.facts.executed.subtracting(log.executed))",
             isWritable: isRecent && server.reasonNotToWrite(response) == nil, answeredAt: response.facts.time,

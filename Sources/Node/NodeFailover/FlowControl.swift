@@ -39,7 +39,7 @@ package final class FlowControl: Sendable {
     package func prepareSwitchover(to server: String) {
         let last = state.withLock { exchange(&$0.switchover, with: (server, .now() + Self.switchoverTime)) }
         let isNewRequest = last?.server != server || last?.until ?? .distantPast < .now()
-        if isNewRequest { monitor.ask(server) }
+        if isNewRequest { monitor.pollNow(server) }
     }
 
     /// Computes and applies the limit. The decision loop calls this after each poll.

@@ -42,14 +42,14 @@ struct HookDriver {
     /// - Returns: whether a result has arrived or was committed, so that the leader should decide again at once.
     mutating func reconcile(in term: UInt64) -> Bool {
         guard !signal.isStopped else { return false }
-        let ended = runner?.takeEnded() ?? []
-        for (call, failure) in ended { schedule.ended(call, failure: failure, at: .now()) }
+        let ended = runner?.removeFinished() ?? []
+        for (call, failure) in ended { schedule.recordEnd(call, failure: failure, at: .now()) }
         let now = UnixTime.now.seconds
         var trial = consensus.committed.snapshot.state.settings
         if schedule.record(in: &trial, at: now) {
             // The hook has canceled a switchover. The command that requested it shows the primary's problems, so the reason goes there.
             if let reason = schedule.cancellation, let name = trial.failover.openPrimary?.name {
-                reporter.updateStatus { $0.ended(at: name, failure: reason, at: .now()) }
+                reporter.updateStatus { $0.recordTaskEnd(at: name, failure: reason, at: .now()) }
             }
             return writer.commit(term: term) { [schedule] in schedule.record(in: &$0, at: now) }
         }

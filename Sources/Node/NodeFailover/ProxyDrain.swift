@@ -14,7 +14,7 @@ package final class ProxyDrain: Sendable {
         /// It is not 0, and differs for each switchover.
         package var number: UInt64
         /// Whether the proxies must close the connections with a paused request; see ``ProxyDrain/lockTime``.
-        package var cutsWaiting: Bool = false  // RENAME cutsWaiting=closesPaused
+        package var closesPaused: Bool = false
     }
 
     private struct State {
@@ -41,7 +41,7 @@ package final class ProxyDrain: Sendable {
     ///
     /// - Parameter drained: the number of the last drain that it has completed; nil if it cannot drain, or stops.
     /// - Returns: whether a switchover may be able to continue now.
-    package func note(_ proxy: String, drained: UInt64?, at now: NIODeadline = .now()) -> Bool {  // RENAME note=recordPoll
+    package func recordPoll(_ proxy: String, drained: UInt64?, at now: NIODeadline = .now()) -> Bool {
         state.withLock { state in
             if state.proxies.count >= Self.maxProxies { state.proxies = state.proxies.filter { now - $0.value.at < Self.proxyExpiry } }
             guard state.proxies.count < Self.maxProxies || state.proxies[proxy] != nil else { return false }
@@ -72,7 +72,7 @@ package final class ProxyDrain: Sendable {
                 state.request = Request(number: .random(in: 1...UInt64(UInt32.max)))
                 state.beganAt = now
             } else if before != nil, now - state.beganAt >= Self.lockTime, view[step.server].facts?.isSuperReadOnly == false {
-                state.request?.cutsWaiting = true
+                state.request?.closesPaused = true
             }
             return state.request != before
         }

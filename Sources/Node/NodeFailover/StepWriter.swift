@@ -37,7 +37,7 @@ final class StepWriter: Sendable {
     func commit(_ change: FailoverDecision.Change, event: HistoryEvent?, epoch: UInt64, term: UInt64) -> Bool {
         let now = UnixTime.now.seconds
         let isCommitted = commit(term: term) { settings in
-            if let event { settings.note(event) }
+            if let event { settings.addEvent(event) }
             return change.apply(to: &settings, epoch: epoch, at: now)
         } onError: { [logger] error in
             logger.error("failed to store a failover step in the cluster log: \(error)")
@@ -113,14 +113,14 @@ final class StepWriter: Sendable {
     private func log(_ change: FailoverDecision.Change, epoch: UInt64) {
         let metadata: Logger.Metadata = ["epoch": "\(consensus.committed.snapshot.state.settings.failover.primary?.epoch ?? epoch)"]
         switch change {
-        case .keep: logger.notice("the switchover was aborted; the primary is unchanged", metadata: metadata)
+        case .abortSwitchover: logger.notice("the switchover was aborted; the primary is unchanged", metadata: metadata)
         case .endMaintenance: logger.notice("a maintenance window has expired", metadata: metadata)
         case .resumeMaintenance: logger.notice("the primary change is complete, and maintenance continues", metadata: metadata)
-        case .trust: logger.notice("the primary has recovered its lost transactions", metadata: metadata)
-        case .close(let cause, _, _, _, _):
+        case .unbar: logger.notice("the primary has recovered its lost transactions", metadata: metadata)
+        case .stopAcknowledging(let cause, _, _, _, _):
             logger.notice("Kingbus no longer acknowledges commits from the primary: \(cause.text)", metadata: metadata)
         case .choose(let name): logger.notice("\(name) was chosen for promotion", metadata: metadata)
-        case .open(let name): logger.notice("\(name) is the primary", metadata: metadata)
+        case .promote(let name): logger.notice("\(name) is the primary", metadata: metadata)
         case .events(let events): logger.info("recorded \(events.names.count) scheduled events for the next primary", metadata: metadata)
         case .bypasses(let bypasses):
             logger.warning("a bypass has \(bypasses.allSatisfy { $0.step == .ended } ? "ended" : "started")", metadata: metadata)
@@ -143,16 +143,16 @@ extension FailoverDecision.Change {
     /// The name by which a test selects this step in `KINGBUS_TEST_LAST_STEP`.
     fileprivate var stepName: String {
         switch self {
-        case .keep, .open: "\(PrimaryStep.Step.open)"
+        case .abortSwitchover, .promote: "\(PrimaryStep.Step.open)"
         case .endMaintenance, .resumeMaintenance: "maintenance"
-        case .trust: "trusted"
+        case .unbar: "trusted"
         case .events: "events"
         case .durability: "durability"
         case .bypasses: "bypass"
         case .beginReset: "resetting"
         case .endReset: "reset"
         case .checked: "checked"
-        case .close: "\(PrimaryStep.Step.closed)"
+        case .stopAcknowledging: "\(PrimaryStep.Step.closed)"
         case .choose: "\(PrimaryStep.Step.chosen)"
         case .standing(let standing, _, _, _, _): "\(standing)"
         }

@@ -53,7 +53,7 @@ final class TaskRunner: Sendable {
     ) -> Bool {
         guard let server = view.settings[name], var target = environment.target(server) else { return false }
         if case .replicate = task { target.required = memory.goal(of: name, required: view.required) }
-        target.answeredAt = server.answeredAt
+        target.respondedAt = server.answeredAt
         if let facts = view[name].facts {
             target.bypassID = facts.bypass?.record.id ?? 0
             target.isReceiving = facts.channel?.isReceiving == true
@@ -62,7 +62,7 @@ final class TaskRunner: Sendable {
         target.login = environment.nodeLogin()
         target.reserve = environment.monitor.reserve(at: name)
         target.tools.stopper = Stopper()
-        memory.began(task, for: task.owner(at: name))
+        memory.recordTaskStart(task, for: task.owner(at: name))
         run(task, at: target, term: term)
         return true
     }
@@ -73,7 +73,7 @@ final class TaskRunner: Sendable {
         return { [environment] in
             guard isDecisionValid() else { return false }
             // This task kills the session that holds the `TaskLock`. Since the decision, an operator's request may have acquired that lock.
-            if task == .endEarlierTask { return !environment.isRequestRunning(at: name) }
+            if task == .killEarlierTask { return !environment.isRequestRunning(at: name) }
             // A server that is being removed gets its former settings back. A late task must not apply those of Kingbus again.
             return environment.consensus.committed.snapshot.state.settings.failover[name]?.isLeaving == false
         }
@@ -96,8 +96,8 @@ final class TaskRunner: Sendable {
     func collectOutcomes(of term: UInt64, into memory: inout FailoverMemory) {
         for ended in state.withLock({ exchange(&$0.ended, with: []) }) where ended.term == term {
             let name = ended.task.owner(at: ended.server)
-            memory.ended(for: name, with: ended.outcome, at: ended.endedAt)
-            environment.monitor.ask(name)
+            memory.recordTaskEnd(for: name, with: ended.outcome, at: ended.endedAt)
+            environment.monitor.pollNow(name)
             if let failure = ended.outcome.failure {
                 reportFailure(failure, of: ended.task, for: name)
             } else {
@@ -110,22 +110,22 @@ final class TaskRunner: Sendable {
         // An outdated task shows nothing about the server, so the status keeps the failure of the task before it.
         guard !failure.isOutdated else { return }
         // A failure that needs an operator makes the server held, and the cluster log then has the reason.
-        let problem = failure.needsPerson ? nil : failure.reason
-        reporter.updateStatus { $0.ended(at: name, failure: problem, isDenied: failure.isDenied, at: .now()) }
+        let problem = failure.needsOperator ? nil : failure.reason
+        reporter.updateStatus { $0.recordTaskEnd(at: name, failure: problem, isDenied: failure.isDenied, at: .now()) }
         logger.warning("\(name): \(failure.reason)", metadata: ["task": "\(task.name)"])
     }
 
     private func handleSuccess(of task: ServerTask, for name: String) {
         // This task only cleans up after an earlier one, whose failure must stay in the status.
-        guard task != .endEarlierTask else { return }
-        reporter.updateStatus { $0.ended(at: name, failure: nil, at: .now()) }
+        guard task != .killEarlierTask else { return }
+        reporter.updateStatus { $0.recordTaskEnd(at: name, failure: nil, at: .now()) }
         if task.isRestoring { logger.notice("\(name): applied the settings that Kingbus requires", metadata: ["goal": "\(task.goal)"]) }
         if task == .renewLogin { logger.notice("\(name) now uses the current replication password") }
         if case .refetchRelayLog = task { logger.notice("\(name) could not read its relay log and is fetching those transactions again") }
         if case .receive(let address) = task { logger.notice("\(name) now replicates from the node at \(address)") }
         // `Upstream` may have refused the server because it was still a replica. Let it connect again at once.
-        if [.endReplication, .endBackupAndReplication, .open].contains(task) { environment.upstream.tryAgain() }
+        if [.stopReplication, .killBackupAndStopReplication, .makeWritable].contains(task) { environment.upstream.tryAgain() }
         // These tasks enable semi-sync. The status shows that only after `Upstream` has checked the server.
-        if [.open, .restoreWaiting, .restorePrimary].contains(task) { environment.upstream.checkServerInUse() }
+        if [.makeWritable, .restoreSemiSync, .restorePrimary].contains(task) { environment.upstream.checkServerInUse() }
     }
 }

@@ -91,8 +91,8 @@ package struct ClusterObserver: Sendable {
         return ClusterView(
             own: report(), membership: state.membership, featureLevel: state.settings.featureLevel,
             leader: role.isLeader ? identity.name : role.leaderName,
-            heard: reports.all, refusals: peers.refusals, now: .now(),
-            unreached: Set(peers.unreached.filter { .now() - $0.since > ClusterReports.maxSilence }.map(\.id)))
+            received: reports.all, refusals: peers.refusals, now: .now(),
+            unreached: Set(peers.unreached.filter { .now() - $0.since > ClusterReports.reportTimeout }.map(\.id)))
     }
 
     /// The registered servers as this node sees them.
@@ -100,7 +100,7 @@ package struct ClusterObserver: Sendable {
         let state = committed.snapshot.state
         var overview = ServerOverview(
             view: failover.view(), cluster: cluster ?? clusterView(), clusterUUID: "\(state.serverUUID)",
-            loginFailures: failover.watch.loginFailures, withPrivilegedRoles: failover.watch.withPrivilegedRoles,
+            loginFailures: failover.monitor.loginFailures, withPrivilegedRoles: failover.monitor.withPrivilegedRoles,
             history: state.settings.history,
             hasServerLogin: !state.settings.sealedServerLogin.isEmpty)
         overview.readers = overview.view.allFacts.mapValues { $0.readers.besides(state) }
@@ -176,7 +176,7 @@ package struct ClusterObserver: Sendable {
         report.failover = failover.report
         report.diskStalledSeconds = Double(log.stalledNanoseconds / 1_000_000) / 1000
         report.zone = zone
-        report.proxies = proxies.sightings()
+        report.proxies = proxies.contacts()
         report.registered = mysql.registeredReplicas
         let received = reports.all
         let others = state.membership.members.filter { $0.name != identity.name }
@@ -337,7 +337,7 @@ package struct ClusterObserver: Sendable {
         let now = NIODeadline.now()
         let received = reports.all
         return peers.unreached.compactMap { unreached in
-            guard now - unreached.since > ClusterReports.maxSilence, received[unreached.id]?.isFresh(now) == true,
+            guard now - unreached.since > ClusterReports.reportTimeout, received[unreached.id]?.isFresh(now) == true,
                 let member = state.membership.members.first(where: { memberID($0) == unreached.id })
             else { return nil }
             return AlertAnswer(

@@ -103,7 +103,7 @@ package struct ACKPacer: Sendable {
     }
 
     /// Removes the held ACKs that are due, and returns the newest, which covers the others; nil if none is due.
-    mutating func takeDue(at now: NIODeadline) -> UpstreamPosition? {  // RENAME takeDue=removeDue
+    mutating func removeDue(at now: NIODeadline) -> UpstreamPosition? {
         var end: UpstreamPosition?
         while let due = nextDue, due <= now || limit == nil { end = held.removeFirst().end }
         return end

@@ -45,7 +45,7 @@ final class ACKWaker {
             preconditionFailure("a connection that wakes stores nothing")
         }
         handler.onReady = { [self, unowned handler] context in
-            guard !isOver else { return handler.leave(context) }
+            guard !isOver else { return handler.closeQuietly(context) }
             dump = (handler, context)
             handler.beginDump(context)
         }
@@ -78,7 +78,7 @@ final class ACKWaker {
         upstream.loop.preconditionInEventLoop()
         guard !exchange(&isOver, with: true) else { return }
         timer.take()?.cancel()
-        if let dump = dump.take() { dump.handler.leave(dump.context) }
+        if let dump = dump.take() { dump.handler.closeQuietly(dump.context) }
         transfer.take()?()
         upstream.shared.withLock { $0.isWaking = false }
     }

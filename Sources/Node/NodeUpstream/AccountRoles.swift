@@ -19,16 +19,15 @@ package enum AccountRoles: Hashable, Sendable {
     case privileged
 
     /// Turns off the roles of a session.
-    package static let giveUp: String = "SET ROLE NONE"  // RENAME giveUp=disableStatement
+    package static let disableStatement: String = "SET ROLE NONE"
 
     /// The query for the privileges of an account without those of its roles.
-    package static func question(about grants: Grants) -> String { "SHOW GRANTS FOR \(grants.account)" }  // RENAME question=ownGrantsQuery
+    package static func ownGrantsQuery(about grants: Grants) -> String { "SHOW GRANTS FOR \(grants.account)" }
 
     /// - Parameters:
     ///   - grants: the privileges of a session, including those of its roles.
     ///   - response: the result of ``ownGrantsQuery(about:)``.
-    // RENAME answer:=response:
-    package init(in grants: Grants, answer response: ResultSet) { self = Grants(response) == grants ? .empty : .privileged }
+    package init(in grants: Grants, response: ResultSet) { self = Grants(response) == grants ? .empty : .privileged }
 }
 
 extension Grants {

@@ -97,8 +97,7 @@ package struct CandidateChoice: Sendable {
     ///
     /// - Returns: whether the failure differs from the candidate's last one.
     @discardableResult
-    // RENAME ended=recordFailure
-    mutating func ended(_ index: Int, _ failure: UpstreamFailure, after progress: Progress, at now: NIODeadline) -> Bool {
+    mutating func recordFailure(_ index: Int, _ failure: UpstreamFailure, after progress: Progress, at now: NIODeadline) -> Bool {
         guard candidates.indices.contains(index) else { return false }
         var candidate = candidates[index]
         let isNews = candidate.failure?.code != failure.code || candidate.failure?.kind != failure.kind
@@ -130,13 +129,13 @@ package struct CandidateChoice: Sendable {
     }
 
     /// Records that Kingbus ended a connection for a reason that is not the server's fault. The candidate keeps its turn.
-    mutating func left(at now: NIODeadline) {  // RENAME left=recordOwnDisconnect
+    mutating func recordOwnDisconnect(at now: NIODeadline) {
         retryAt = now + Self.firstDelay
         retried = nil
     }
 
     /// Records that a candidate sends events or heartbeats. Call this again from time to time during the dump.
-    mutating func served(_ index: Int, at now: NIODeadline) {  // RENAME served=recordServing
+    mutating func recordServing(_ index: Int, at now: NIODeadline) {
         guard candidates.indices.contains(index) else { return }
         last = index
         // Forget the failures of later candidates, so that they are tried at once when this one fails.
@@ -152,15 +151,14 @@ package struct CandidateChoice: Sendable {
     }
 
     /// An earlier candidate that is due for a probe while the leader replicates from `current`; nil if there is none.
-    func toProbe(before current: Int, at now: NIODeadline) -> Int? {  // RENAME toProbe=candidateToProbe
+    func candidateToProbe(before current: Int, at now: NIODeadline) -> Int? {
         candidates.indices.first { $0 < current && max(candidates[$0].notBefore, candidates[$0].probeNotBefore) <= now }
     }
 
     /// Records that an earlier candidate was probed, and will not be used until an operator acts. Its probes become rarer.
     ///
     /// - Parameter isUsable: whether the candidate passed the probe, although the leader keeps the current server.
-    // RENAME passedOver=recordPassedOver isSound:=isUsable:
-    mutating func passedOver(_ index: Int, isSound isUsable: Bool, at now: NIODeadline) {
+    mutating func recordPassedOver(_ index: Int, isUsable: Bool, at now: NIODeadline) {
         guard candidates.indices.contains(index) else { return }
         if isUsable { candidates[index].failure = nil }
         candidates[index].probes += 1
@@ -169,7 +167,7 @@ package struct CandidateChoice: Sendable {
     }
 
     /// Records that an earlier candidate was probed and can be used. Kingbus connects to it next.
-    mutating func takeBack(_ index: Int, at now: NIODeadline) {  // RENAME takeBack=failBack
+    mutating func failBack(_ index: Int, at now: NIODeadline) {
         guard candidates.indices.contains(index) else { return }
         last = index
         candidates[index].isFailbackTarget = true
@@ -177,7 +175,7 @@ package struct CandidateChoice: Sendable {
     }
 
     /// Whether no candidate can be used until an operator acts.
-    var isBlocked: Bool { !candidates.isEmpty && candidates.allSatisfy { $0.failure?.needsPerson == true } }
+    var isBlocked: Bool { !candidates.isEmpty && candidates.allSatisfy { $0.failure?.needsOperator == true } }
 
     /// Why the candidates cannot be used, in their order.
     var failures: [UpstreamFailure] { candidates.compactMap(\.failure) }

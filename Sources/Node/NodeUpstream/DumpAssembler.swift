@@ -26,7 +26,7 @@ struct DumpAssembler {
     /// What the assembler must know of the log when the dump begins.
     struct Start {
         /// The GTID set of the dump request. Transactions in it are not stored again.
-        var held: GTIDSet  // RENAME held=requestSet
+        var requestSet: GTIDSet
         /// Where the log's last event ends; nil on the first contact.
         var stored: UpstreamPosition?
         /// The format that the log's last segment has; nil on the first contact.
@@ -38,7 +38,7 @@ struct DumpAssembler {
         /// When the upstream began the file with the log's last event, in seconds since 1970; nil if it is not known.
         var fileTime: UInt32?
         /// The transaction of the log with which the dump must begin; see ``Upstream/Resumption``.
-        var first: HeldTransaction?
+        var first: LoggedTransaction?
     }
 
     private let start: Start
@@ -58,7 +58,7 @@ struct DumpAssembler {
     /// Whether the dump has passed the log's last event, so that ROTATE and FORMAT_DESCRIPTION events must be stored.
     private var isPastStored: Bool
     /// ``Start/first``, until its GTID event has arrived and so has proved that the dump began at the right position.
-    private var unproved: HeldTransaction?
+    private var unproved: LoggedTransaction?
     /// Whether the log already has the current transaction.
     private var isSkipping = false
 
@@ -88,7 +88,7 @@ struct DumpAssembler {
     /// The commit time of the newest event, in seconds since 1970.
     private(set) var lastTimestamp: UInt32 = 0
     /// The newest transaction.
-    private(set) var lastTransaction: HeldTransaction?
+    private(set) var lastTransaction: LoggedTransaction?
     private(set) var heartbeats: UInt64 = 0
     /// The heartbeats that have moved the position, because the upstream had left out transactions.
     private var gaps: UInt64 = 0
@@ -154,7 +154,7 @@ struct DumpAssembler {
     /// Whether a part of a transaction or of an event has arrived, and its rest has not.
     var isIncomplete: Bool { builder.isInTransaction || large != nil }
 
-    mutating func takeBatch(eager: Bool) -> Batch? { builder.next(eager: eager) }  // RENAME takeBatch=nextBatch
+    mutating func nextBatch(eager: Bool) -> Batch? { builder.next(eager: eager) }
 
     /// Processes bytes from the socket.
     mutating func receive(_ received: RawSpan) throws(UpstreamFailure) {
@@ -469,8 +469,8 @@ struct DumpAssembler {
             guard header.type == .gtid || header.type == .gtidTagged else { throw anonymous(header) }
             let event = try GTIDEvent(decoding: head, checksum: checksum)
             guard let gtid = event.gtid else { throw anonymous(header) }
-            isSkipping = start.held.contains(gtid)
-            lastTransaction = HeldTransaction(gtid: gtid, times: CommitTimes(event, header), isFromServer: true, place: position)
+            isSkipping = start.requestSet.contains(gtid)
+            lastTransaction = LoggedTransaction(gtid: gtid, times: CommitTimes(event, header), isFromServer: true, place: position)
             return isSkipping ? nil : .begins
         case .continues: return isSkipping ? nil : .continues
         case .ends:

@@ -33,7 +33,7 @@ extension CommitTimes {
 }
 
 /// What identifies a transaction of the cluster log: enough to compare it with a server's transaction, or to begin a dump at it.
-struct HeldTransaction: Hashable, Sendable {  // RENAME HeldTransaction=LoggedTransaction
+struct LoggedTransaction: Hashable, Sendable {
     var gtid: GTID
     var times: CommitTimes
     /// Whether the log is known to have got the transaction from the server with which it is compared.

@@ -41,7 +41,7 @@ struct ProbeSchedule: Sendable {
     }
 
     /// Makes the probe of a candidate due, unless it has refused a login.
-    mutating func hasten(_ candidate: Int, at now: NIODeadline) {  // RENAME hasten=makeDue
+    mutating func makeDue(_ candidate: Int, at now: NIODeadline) {
         guard let known = candidates[candidate], known.refusals == 0 else { return }
         candidates[candidate]?.notBefore = min(known.notBefore, now)
     }
@@ -49,7 +49,7 @@ struct ProbeSchedule: Sendable {
     /// Records which transactions of a candidate neither the log nor the server in use has.
     ///
     /// - Returns: the candidate's stranded transactions, if it had none before; otherwise nil.
-    mutating func note(_ unique: GTIDSet, at candidate: Int) -> GTIDSet? {  // RENAME note=recordUnique
+    mutating func recordUnique(_ unique: GTIDSet, at candidate: Int) -> GTIDSet? {
         let known = candidates[candidate, default: Candidate()]
         let stranded = unique.intersection(known.unique)
         candidates[candidate] = Candidate(notBefore: known.notBefore, unique: unique, stranded: stranded)
@@ -59,7 +59,7 @@ struct ProbeSchedule: Sendable {
     /// Records whether commits at a candidate wait for an ACK that nobody sends.
     ///
     /// - Returns: whether they have begun to wait.
-    mutating func note(awaitsACK: Bool, at candidate: Int) -> Bool {  // RENAME note=record
+    mutating func record(awaitsACK: Bool, at candidate: Int) -> Bool {
         guard !awaitsACK else { return awaiting.insert(candidate).inserted }
         awaiting.remove(candidate)
         return false
@@ -69,7 +69,7 @@ struct ProbeSchedule: Sendable {
     func awaiting(besides current: Int) -> [Int] { awaiting.subtracting([current]).sorted() }
 
     /// Records that a candidate has refused a login. Kingbus does not log in there again for a long time.
-    mutating func refused(_ candidate: Int, at now: NIODeadline) {  // RENAME refused=recordRefusal
+    mutating func recordRefusal(_ candidate: Int, at now: NIODeadline) {
         var known = candidates[candidate, default: Candidate()]
         known.refusals += 1
         known.notBefore = now + CandidateChoice.delay(after: known.refusals, from: Self.firstRefusalDelay, upTo: Self.maxRefusalDelay)
@@ -77,13 +77,13 @@ struct ProbeSchedule: Sendable {
     }
 
     /// Records that a candidate has accepted a login.
-    mutating func accepted(_ candidate: Int) {  // RENAME accepted=recordLogin
+    mutating func recordLogin(_ candidate: Int) {
         guard let known = candidates[candidate], known.refusals > 0 else { return }
         candidates[candidate] = Candidate(unique: known.unique, stranded: known.stranded)
     }
 
     /// Whether a candidate may be probed now, because it has not refused a login lately.
-    func mayAsk(_ candidate: Int, at now: NIODeadline) -> Bool {  // RENAME mayAsk=mayProbe
+    func mayProbe(_ candidate: Int, at now: NIODeadline) -> Bool {
         guard let known = candidates[candidate], known.refusals > 0 else { return true }
         return known.notBefore <= now
     }

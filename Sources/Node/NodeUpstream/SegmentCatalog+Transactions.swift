@@ -28,7 +28,7 @@ extension SegmentCatalog {
     ///   - limit: the highest entry that is committed.
     /// - Returns: nil if the log does not have such a transaction, or no longer.
     /// - Throws: ``LogError`` or ``CodecError`` if a segment cannot be read.
-    func lastComparable(of gtids: GTIDSet, serverEpoch: UInt64?, through limit: UInt64) throws -> HeldTransaction? {
+    func lastComparable(of gtids: GTIDSet, serverEpoch: UInt64?, through limit: UInt64) throws -> LoggedTransaction? {
         let segments = segments().filter { $0.firstIndex <= limit }
         var remaining = gtids
         for _ in 0..<Self.maxSearchedSegments {
@@ -36,7 +36,7 @@ extension SegmentCatalog {
                 let last = entry.ranges.last.flatMap({ GTID(tsid: entry.tsid, number: $0.upperBound) }),
                 let number = segments.lastIndex(where: { !$0.executedBefore.contains(last) })
             else { return nil }
-            var best: HeldTransaction?
+            var best: LoggedTransaction?
             try segments[number].searchEnd(through: segments.lastEntry(of: number, limit: limit)) { reader, limit in
                 var hasLast = false
                 try reader.forEachTransaction(through: limit, serverEpoch: serverEpoch) { logged, isEmpty in
@@ -58,9 +58,9 @@ extension SegmentCatalog {
     /// - Returns: nil if it is not in the upstream's file in which the log ends, or if sending it again would take longer than a scan of
     ///   that file.
     /// - Throws: ``LogError`` or ``CodecError`` if a segment cannot be read.
-    func lastTransaction(of state: LogState) throws -> HeldTransaction? {
+    func lastTransaction(of state: LogState) throws -> LoggedTransaction? {
         let segments = segments().filter { $0.firstIndex <= state.visibleIndex }
-        var last: HeldTransaction?
+        var last: LoggedTransaction?
         for number in segments.indices.suffix(Self.maxSearchedSegments).reversed() where last == nil {
             guard segments[number].epoch == state.epoch else { return nil }
             try segments[number].searchEnd(through: segments.lastEntry(of: number, limit: state.visibleIndex)) { reader, limit in
@@ -87,7 +87,7 @@ extension SegmentReader {
 
     /// Calls `body` with each transaction up to the entry `limit`, until it returns false.
     fileprivate mutating func forEachTransaction(
-        through limit: UInt64, serverEpoch: UInt64?, _ body: (HeldTransaction, _ isEmpty: Bool) -> Bool
+        through limit: UInt64, serverEpoch: UInt64?, _ body: (LoggedTransaction, _ isEmpty: Bool) -> Bool
     ) throws {
         let checksum = segment.checksum
         while let entry = try nextEntry(through: limit) {
@@ -95,7 +95,7 @@ extension SegmentReader {
             // An aborted transaction may have come again with other contents.
             if entry.chunk == .begin, entry.index == segment.abortedRunIndex { continue }
             // A transaction that may still be empty, and how many of its statements were read.
-            var open: (logged: HeldTransaction, statements: Int)?
+            var open: (logged: LoggedTransaction, statements: Int)?
             while payloadRemaining > 0 {
                 let count = try fillPayload(atLeast: EventHeader.byteCount)
                 let header = try EventHeader(decoding: payload(count))
@@ -121,7 +121,7 @@ extension SegmentReader {
                     let place = UpstreamPosition(file: entry.file, offset: entry.position &+ (entry.payloadLength - payloadRemaining))
                     let times = CommitTimes(event, header)
                     let isFromServer = entry.epoch == serverEpoch
-                    open = event.gtid.map { (HeldTransaction(gtid: $0, times: times, isFromServer: isFromServer, place: place), 0) }
+                    open = event.gtid.map { (LoggedTransaction(gtid: $0, times: times, isFromServer: isFromServer, place: place), 0) }
                 }
                 // The first chunk of a large transaction has only one GTID event.
                 if entry.chunk == .begin { break }

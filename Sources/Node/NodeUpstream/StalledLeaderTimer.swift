@@ -30,9 +30,9 @@ package struct StalledLeaderTimer: Sendable {
     ///   - executed: the committed transactions of the log.
     ///   - alternatives: returns the members that could replicate. It is called only if this node has failed for too long.
     package mutating func successors(
-        isLeader: Bool, isSilent isUnreachable: Bool,  // RENAME isSilent:=isUnreachable:
+        isLeader: Bool, isUnreachable: Bool,
         lacksCandidate: Bool = false, _ status: Upstream.Status, executed: GTIDSet, at now: NIODeadline,
-        pullers alternatives: () -> [Member]  // RENAME pullers:=alternatives:
+        alternatives: () -> [Member]
     ) -> [Member] {
         if !isLeader { hasFollowed = true }
         if healthyAt > now, hasFollowed, executed != executedAtTransfer { healthyAt = now }

@@ -32,7 +32,7 @@ struct StalledLogins<Login: Equatable> {
     /// Records that a login has got no response in time.
     ///
     /// - Returns: a login that must be closed, because there are too many.
-    mutating func stalled(_ login: Login, _ failure: UpstreamFailure, at now: NIODeadline) -> Login? {  // RENAME stalled=recordStall
+    mutating func recordStall(_ login: Login, _ failure: UpstreamFailure, at now: NIODeadline) -> Login? {
         if obstacle(at: now) == nil {
             pauses += 1
             pause = (now + CandidateChoice.delay(after: pauses, from: Self.firstPause, upTo: .hours(24 * 7)), failure)
@@ -46,8 +46,7 @@ struct StalledLogins<Login: Equatable> {
     /// - Parameters:
     ///   - failure: nil if it has succeeded.
     ///   - duration: how long it took.
-    // RENAME ended=recordEnd
-    mutating func ended(_ login: Login, _ failure: UpstreamFailure?, after duration: TimeAmount, at now: NIODeadline) {
+    mutating func recordEnd(_ login: Login, _ failure: UpstreamFailure?, after duration: TimeAmount, at now: NIODeadline) {
         let wasStalled = open.contains(login)
         open.removeAll { $0 == login }
         guard let failure else { return resetPauses() }

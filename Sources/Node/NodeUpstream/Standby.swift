@@ -33,7 +33,7 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     /// What a node knows about the leader's dump.
     package struct Situation: Sendable {
         package enum Leader: Sendable {
-            case pulls  // RENAME pulls=replicates
+            case replicates
             /// The leader is about to connect to the server.
             case connects
             /// The server has no free connection for the leader.
@@ -102,7 +102,7 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     private var isReady: Bool { ready?.handler.isReady ?? false }
 
     /// Returns the connection if it leads to `candidate` and the server still responds. It then belongs to the caller.
-    func take(for candidate: Int) -> Ready? {  // RENAME take=acquire
+    func acquire(for candidate: Int) -> Ready? {
         upstream.loop.preconditionInEventLoop()
         guard let ready, ready.candidate == candidate, ready.handler.isReady else { return nil }
         self.ready = nil
@@ -112,7 +112,7 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     /// Closes the connection, and forgets earlier failures.
     func end() {
         upstream.loop.preconditionInEventLoop()
-        if let ready { ready.handler.leave(ready.context) }
+        if let ready { ready.handler.closeQuietly(ready.context) }
         ready = nil
         isOutdated = false
         settingsChanged(isRenewed: false)
@@ -171,7 +171,7 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     private func apply(_ situation: Situation) {
         isWanted = situation.isAwaited ?? isWanted
         // The leader has just logged in, so the cause of this node's failures is probably gone, too.
-        if situation.leader == .pulls, leader != .pulls {
+        if situation.leader == .replicates, leader != .replicates {
             failures = 0
             notBefore = .uptimeNanoseconds(0)
             checksWhileFull = 0
@@ -182,7 +182,7 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
 
     /// Whether a new login cannot get in the way of the leader's. A leader that fails makes its own attempts, and needs no second
     /// connection. A follower, whose own upstream is `stopped`, connects then, so that it can become the leader instead.
-    private var mayConnect: Bool { leader == .pulls || leader == .fails && upstream.status.state == .stopped }
+    private var mayConnect: Bool { leader == .replicates || leader == .fails && upstream.status.state == .stopped }
 
     private func connect(to candidate: Int, at target: Upstream.Target) {
         let upstream = upstream
@@ -202,7 +202,7 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
             // Compare the histories now. When the dump begins, the server may accept no login for a comparison.
             upstream.compare(handler.preparation.comparable, handler.facts, at: target) { [weak self] comparison in
                 guard let self, comparison.failure == nil, attempt === handler, handler.isReady else {
-                    handler.leave(context)
+                    handler.closeQuietly(context)
                     self?.recordFailure(id, comparison.failure)
                     return
                 }
@@ -211,7 +211,7 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
                 handler.onEnd = { [weak self] _ in
                     guard self?.ready?.handler === handler else { return }
                     self?.ready = nil
-                    upstream.reportCut()
+                    upstream.reportBrokenConnection()
                 }
                 madeAt = .now()
                 publish()
@@ -247,7 +247,7 @@ extension Standby.Situation.Leader {
         let failures = state == .running ? [] : alerts().filter { $0.hasPrefix(UpstreamFailure.alertPrefix) }
         self =
             switch state {
-            case .running: .pulls
+            case .running: .replicates
             case _ where failures.contains(AlertCode.upstreamTooManyConnections.rawValue): .findsServerFull
             case .connecting where failures.isEmpty: .connects
             default: .fails

@@ -71,7 +71,7 @@ extension Upstream {
 
     /// - Parameter place: where the server probably has the transaction. Without it, the server scans the transaction's file.
     private func compare(
-        _ logged: HeldTransaction, at place: UpstreamPosition?, of executed: GTIDSet, at target: Target,
+        _ logged: LoggedTransaction, at place: UpstreamPosition?, of executed: GTIDSet, at target: Target,
         completion: @escaping (Comparison) -> Void
     ) {
         let handler = makeHandler(target, ours(committed.snapshot.state), for: .compare(logged.gtid, executed: executed, place: place)) {
@@ -91,14 +91,14 @@ extension Upstream {
             // The transaction is not at the expected position, so let the server search by GTID.
             if found == nil, place != nil { return compare(logged, at: nil, of: executed, at: target, completion: completion) }
             let isReplaced = found.map { logged.times.isReplaced(by: $0, isFromServer: logged.isFromServer) } ?? false
-            completion(isReplaced ? .failed(.other(logged.gtid)) : .noDifference)
+            completion(isReplaced ? .failed(.differentTransaction(logged.gtid)) : .noDifference)
         }
         open(handler, to: target) { if case .failure(let failure) = $0 { end(failure) } }
     }
 
     /// Finds the transaction of the log to compare: `gtid`, or an earlier one that the server can send; nil if there is none.
     private func findLogged(
-        upTo gtid: GTID, of sendable: GTIDSet, from serverUUID: String, completion: @escaping (HeldTransaction?) -> Void
+        upTo gtid: GTID, of sendable: GTIDSet, from serverUUID: String, completion: @escaping (LoggedTransaction?) -> Void
     ) {
         if let lastTransaction, lastTransaction.logged.gtid == gtid, lastTransaction.serverUUID == serverUUID {
             return completion(lastTransaction.logged)

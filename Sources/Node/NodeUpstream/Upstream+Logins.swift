@@ -18,7 +18,7 @@ extension Upstream {
     private static let keepaliveSeconds = 5
 
     /// Reports to ``stalledLogins`` when the login of a connection stalls or ends.
-    func watchLogin(of handler: UpstreamConnection) {  // RENAME watchLogin=monitorLogin
+    func monitorLogin(of handler: UpstreamConnection) {
         loop.preconditionInEventLoop()
         let server = handler.endpoint
         let began = NIODeadline.now()
@@ -28,12 +28,12 @@ extension Upstream {
                 // An error is harmless: without the option, a dead connection is only detected later.
                 try? context.channel.syncOptions?.setOption(.tcpOption(.init(rawValue: option)), value: Self.keepaliveSeconds)
             }
-            let oldest = stalledLogins[server, default: .init()].stalled(OpenLogin(handler: handler, context: context), failure, at: .now())
-            if let oldest { oldest.handler.leave(oldest.context) }
+            let oldest = stalledLogins[server, default: .init()].recordStall(OpenLogin(handler: handler, context: context), failure, at: .now())
+            if let oldest { oldest.handler.closeQuietly(oldest.context) }
         }
         handler.onLoginEnd = { [self, unowned handler] failure, context in
             loop.preconditionInEventLoop()
-            stalledLogins[server]?.ended(OpenLogin(handler: handler, context: context), failure, after: .now() - began, at: .now())
+            stalledLogins[server]?.recordEnd(OpenLogin(handler: handler, context: context), failure, after: .now() - began, at: .now())
         }
     }
 
@@ -47,6 +47,6 @@ extension Upstream {
         loop.preconditionInEventLoop()
         let logins = stalledLogins.values.flatMap(\.open)
         stalledLogins = [:]
-        for login in logins { login.handler.leave(login.context) }
+        for login in logins { login.handler.closeQuietly(login.context) }
     }
 }

@@ -27,23 +27,23 @@ extension Upstream {
             return disconnect(
                 because: .retry(.upstreamDumpEnded, "the upstream is not sending its new transactions; its binlog may have been reset"))
         }
-        if connection.hasServed { choice.served(connection.candidate, at: .now()) }
-        rememberFacts()
-        rememberBlocks()
+        if connection.hasServed { choice.recordServing(connection.candidate, at: .now()) }
+        storeFacts()
+        storeBlocks()
         publishStatus()
         guard !connection.isProbing else { return }
         let current = connection.candidate
         let now = NIODeadline.now()
         // While an alert reports wrong settings of the server in use, probe that server each time. An operator who corrects the settings
         // expects the alert to end within seconds.
-        if connection.semiSync?.corrections.isEmpty == false || connection.nextFailure?.kind == .blocked { watch.hasten(current, at: now) }
-        let earlier = choice.toProbe(before: current, at: now)
+        if connection.semiSync?.corrections.isEmpty == false || connection.nextFailure?.kind == .blocked { probeSchedule.makeDue(current, at: now) }
+        let earlier = choice.candidateToProbe(before: current, at: now)
         // Alternate between the probes for a return and the regular probes. An unreachable earlier candidate is due each time, and would
         // leave no time for the others.
         if let earlier, !connection.hasProbedEarlier {
             self.connection?.hasProbedEarlier = true
             tryFailBack(to: earlier, from: connection)
-        } else if let candidate = watch.next(of: settings.urls.count, every: options.watchInterval, at: now) {
+        } else if let candidate = probeSchedule.next(of: settings.urls.count, every: options.monitorInterval, at: now) {
             self.connection?.hasProbedEarlier = false
             if candidate == current { check(connection) } else { findStranded(at: candidate, beside: connection) }
         } else if let earlier {
@@ -55,7 +55,7 @@ extension Upstream {
 
     /// Records whether a candidate still accepts the login of the upstream's user. A temporary failure proves neither.
     private func recordLogin(at candidate: Int, _ failure: UpstreamFailure?) {
-        if failure?.kind == .refused { watch.refused(candidate, at: .now()) } else if failure?.kind != .retry { watch.accepted(candidate) }
+        if failure?.kind == .refused { probeSchedule.recordRefusal(candidate, at: .now()) } else if failure?.kind != .retry { probeSchedule.recordLogin(candidate) }
     }
 
     // MARK: - The server in use
@@ -67,7 +67,7 @@ extension Upstream {
     package func checkServerInUse() { loop.execute { [self] in if let connection { checkWhenIdle(connection) } } }
 
     private func checkWhenIdle(_ wanted: DumpConnection) {
-        guard isInUse(wanted), let connection, watch.mayAsk(connection.candidate, at: .now()) else { return }
+        guard isInUse(wanted), let connection, probeSchedule.mayProbe(connection.candidate, at: .now()) else { return }
         // A running probe is not enough: it may have read the settings before the change.
         guard connection.hasBegun, !connection.isProbing else {
             loop.assumeIsolated().scheduleTask(in: Self.checkDelay) { [self] in checkWhenIdle(wanted) }
@@ -121,7 +121,7 @@ extension Upstream {
             //   itself.
             let needsACKs = facts.semiSync?.isEnabled == true && facts.sources?[connection.handler.facts.serverUUID] == nil
             let unique = executed.subtracting(committed.snapshot.state.executed)
-            guard watch.note(unique, at: connection.candidate) != nil || needsACKs else { return }
+            guard probeSchedule.recordUnique(unique, at: connection.candidate) != nil || needsACKs else { return }
             standby?.end()
             disconnect(because: .retry(.upstreamMoved, "the upstream \(connection.handler.endpoint) is now a different server"))
         }
@@ -157,18 +157,18 @@ extension Upstream {
             if let failure {
                 self.connection?.isProbing = false
                 if failure.kind == .barred { bar(facts.serverUUID, failure) }
-                failed(earlier, failure)
-                if failure.needsPerson, !failure.isCatchingUp { choice.passedOver(earlier, isSound: false, at: .now()) }
+                recordFailure(earlier, failure)
+                if failure.needsOperator, !failure.isCatchingUp { choice.recordPassedOver(earlier, isUsable: false, at: .now()) }
                 return publishStatus()
             }
             findUnique(facts, beside: connection) { [self] unique, current in
                 // The server in use may not have reported its GTIDs. Then assume that only the earlier candidate has the transactions that
                 // are not in the log.
                 let unique = unique ?? facts.executed?.subtracting(committed.snapshot.state.executed)
-                if let unique, facts.canReplace(current, alone: unique) {
+                if let unique, facts.canReplace(current, unique: unique) {
                     failBack(to: earlier)
                 } else {
-                    choice.passedOver(earlier, isSound: true, at: .now())
+                    choice.recordPassedOver(earlier, isUsable: true, at: .now())
                     publishStatus()
                 }
             }
@@ -176,7 +176,7 @@ extension Upstream {
     }
 
     private func failBack(to earlier: Int) {
-        choice.takeBack(earlier, at: .now())
+        choice.failBack(earlier, at: .now())
         logger.notice("a preferred upstream is usable again", metadata: ["upstream": "\(settings.urls[earlier])"])
         disconnect(because: .ended(Self.returnCode, "a preferred upstream is usable again"))
     }
@@ -205,8 +205,8 @@ extension Upstream {
 
     /// Records the transactions that only a candidate has, and logs a warning when they first count as stranded.
     private func recordUnique(_ unique: GTIDSet, at candidate: Int) {
-        guard let stranded = watch.note(unique, at: candidate) else { return }
-        let failure = isAhead(candidate, stranded)
+        guard let stranded = probeSchedule.recordUnique(unique, at: candidate) else { return }
+        let failure = strandedWarning(candidate, stranded)
         logger.warning("\(failure.message)", metadata: ["code": "\(failure.code)", "hint": "\(failure.hint)"])
     }
 
@@ -223,7 +223,7 @@ extension Upstream {
         // The sources that the server had when the dump began may be out of date: it may have been promoted since then.
         var known = connection.handler.facts
         known.sources = nil
-        guard watch.mayAsk(connection.candidate, at: .now()) else {
+        guard probeSchedule.mayProbe(connection.candidate, at: .now()) else {
             self.connection?.isProbing = false
             return completion(nil, known)
         }
@@ -239,7 +239,7 @@ extension Upstream {
     }
 
     /// The warning to show if a candidate has transactions that do not reach the log.
-    func isAhead(_ candidate: Int, _ gtids: GTIDSet) -> UpstreamFailure {  // RENAME isAhead=strandedWarning
+    func strandedWarning(_ candidate: Int, _ gtids: GTIDSet) -> UpstreamFailure {
         loop.preconditionInEventLoop()
         let url = settings.urls[candidate]
         return .blocked(
@@ -255,14 +255,14 @@ extension Upstream {
     private func recordWaitingCommits(at candidate: Int, _ failure: UpstreamFailure?, _ facts: UpstreamPreparation.Facts) {
         // Keep the last result if the server has no free connection for the probe. The waiting commits may be what occupies its
         // connections.
-        guard failure?.alert != .upstreamTooManyConnections, watch.note(awaitsACK: facts.stuckCommits > 0, at: candidate) else { return }
-        let failure = awaitsACK(candidate)
+        guard failure?.alert != .upstreamTooManyConnections, probeSchedule.record(awaitsACK: facts.stuckCommits > 0, at: candidate) else { return }
+        let failure = waitingCommitsWarning(candidate)
         logger.warning("\(failure.message)", metadata: ["code": "\(failure.code)", "hint": "\(failure.hint)"])
     }
 
     /// The warning to show if commits at another candidate wait for an ACK. The leader does not switch to that candidate by itself, because
     /// it may be a former primary.
-    func awaitsACK(_ candidate: Int) -> UpstreamFailure {  // RENAME awaitsACK=waitingCommitsWarning
+    func waitingCommitsWarning(_ candidate: Int) -> UpstreamFailure {
         loop.preconditionInEventLoop()
         let url = settings.urls[candidate]
         return .blocked(

@@ -52,7 +52,7 @@ extension Upstream {
         loop.assertInEventLoop()
         guard let handler = connection?.handler, let context = connection?.context else { return }
         connection?.pacerTimer.take()?.cancel()
-        if let end = connection?.pacer.takeDue(at: .now()) { handler.acknowledge(end, context) }
+        if let end = connection?.pacer.removeDue(at: .now()) { handler.acknowledge(end, context) }
         guard let due = connection?.pacer.nextDue else { return }
         let timer = loop.assumeIsolated().scheduleTask(deadline: due) { [self] in
             connection?.pacerTimer = nil

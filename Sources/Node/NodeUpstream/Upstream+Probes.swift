@@ -79,7 +79,7 @@ extension Upstream {
                 completion(.failure(failure))
             }
         }
-        watchLogin(of: handler)
+        monitorLogin(of: handler)
         let bound = NIOLoopBound(handler, eventLoop: loop)
         var connector = Connector(timeout: connectTimeout, lookupTimeout: target.lookupWait ?? connectTimeout) {
             $0.channelOption(.socketOption(.so_keepalive), value: 1)
@@ -130,8 +130,7 @@ extension Upstream {
     ///   - completion: called once, on `loop`, with the reason if Kingbus cannot replicate from the server, and with what the server has
     ///     reported.
     func probe(
-        // RENAME isPardoned:=ignoringBlocks:
-        at target: Target, isPardoned ignoringBlocks: Bool = false, completion: @escaping (UpstreamFailure?, UpstreamPreparation) -> Void
+        at target: Target, ignoringBlocks: Bool = false, completion: @escaping (UpstreamFailure?, UpstreamPreparation) -> Void
     ) {
         loop.preconditionInEventLoop()
         var ours = ours(committed.snapshot.state)
@@ -146,7 +145,7 @@ extension Upstream {
             }
             var compressing = target
             compressing.url.compression = .zstd
-            probe(at: compressing, isPardoned: ignoringBlocks, completion: completion)
+            probe(at: compressing, ignoringBlocks: ignoringBlocks, completion: completion)
         }
         handler.onProbe = { [unowned handler] in completion(nil, handler.preparation) }
         open(handler, to: target) { if case .failure(let failure) = $0 { completion(failure, handler.preparation) } }

@@ -18,7 +18,7 @@ extension Upstream {
         // This file reads single fields of `connection`, because a copy of the whole struct would cost more than the rest of this function.
         guard let term, connection?.isTrusted == true, let handler = connection?.handler, let context = connection?.context else { return }
         while !isPausedForSpace, let proposed = connection?.acknowledgement.proposedBytes, proposed < Self.maxProposedBytes {
-            guard let batch = handler.takeBatch(eager: proposed == 0) else { break }
+            guard let batch = handler.nextBatch(eager: proposed == 0) else { break }
             propose(batch, term)
         }
         recordProgress(handler)
@@ -27,10 +27,10 @@ extension Upstream {
     }
 
     /// Proposes everything that is complete when the connection ends, even if much is in flight.
-    func takeComplete(_ term: UInt64) {  // RENAME takeComplete=proposeRemainingBatches
+    func proposeRemainingBatches(_ term: UInt64) {
         loop.preconditionInEventLoop()
         guard let connection, connection.isTrusted, !isPausedForSpace else { return }
-        while let batch = connection.handler.takeBatch(eager: true) { propose(batch, term) }
+        while let batch = connection.handler.nextBatch(eager: true) { propose(batch, term) }
     }
 
     private func propose(_ batch: Batch, _ term: UInt64) {
@@ -58,7 +58,7 @@ extension Upstream {
             let isFirst = source?.epoch != contact.epoch
             source = (current.facts.serverUUID, contact.epoch)
             if isFirst {
-                rememberFacts()
+                storeFacts()
                 publishStatus()
             }
             pump()
@@ -92,12 +92,12 @@ extension Upstream {
         connection?.hasServed = progress.hasServed
         guard begins || serves, let connection else { return }
         if serves {
-            choice.served(connection.candidate, at: .now())
+            choice.recordServing(connection.candidate, at: .now())
             mayResume = true
         }
         if begins {
             handleDumpStart(connection)
-            rememberFacts()
+            storeFacts()
         }
         publishStatus()
     }
@@ -112,7 +112,7 @@ extension Upstream {
     }
 
     /// The warning to show if the source's semi-sync settings let it confirm commits that can still be lost; nil if they do not.
-    func brokenPromise(_ settings: SemiSyncSettings) -> UpstreamFailure? {  // RENAME brokenPromise=semiSyncWarning
+    func semiSyncWarning(_ settings: SemiSyncSettings) -> UpstreamFailure? {
         guard !settings.corrections.isEmpty else { return nil }
         return .blocked(
             .upstreamSemiSync, "the upstream has semi-sync settings that let it confirm commits before Kingbus has stored them",
@@ -120,12 +120,12 @@ extension Upstream {
     }
 
     private func handleDumpStart(_ connection: DumpConnection) {
-        watch.accepted(connection.candidate)
+        probeSchedule.recordLogin(connection.candidate)
         let facts = connection.handler.facts
         shared.withLock {
             $0.version = facts.version
             $0.connections += 1
-            $0.isCut = false
+            $0.isDumpBroken = false
             $0.serverExecuted = facts.executed ?? GTIDSet()
         }
         logger.info(

@@ -19,7 +19,7 @@ import NodeConsensus
 extension Upstream {
     /// The log's last transaction, at which a dump can begin, and the server to whose binlog its position refers.
     struct Resumption: Sendable {
-        var transaction: HeldTransaction
+        var transaction: LoggedTransaction
         var serverUUID: String
     }
 

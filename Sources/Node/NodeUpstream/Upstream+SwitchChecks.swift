@@ -13,7 +13,7 @@ import NodeConsensus
 /// because the operator is waiting.
 extension Upstream {
     /// What a server has reported about itself, and the reason if Kingbus cannot replicate from it.
-    package struct Answer {  // RENAME Answer=ProbeResult
+    package struct ProbeResult {
         var url: String
         package var failure: UpstreamFailure?
         package var facts: UpstreamPreparation.Facts
@@ -36,11 +36,11 @@ extension Upstream {
     ///   - completion: called once, on `loop`, with a result for each URL.
     private func probeAll(
         _ urls: [String], by start: (Int, @escaping (UpstreamFailure?, UpstreamPreparation.Facts) -> Void) -> Void,
-        completion: @escaping ([Answer]) -> Void
+        completion: @escaping ([ProbeResult]) -> Void
     ) {
         loop.preconditionInEventLoop()
         var results = urls.map { url in
-            Answer(url: url, failure: .retry(.upstreamSilent, "the upstream \(url) did not respond in time"), facts: .init())
+            ProbeResult(url: url, failure: .retry(.upstreamSilent, "the upstream \(url) did not respond in time"), facts: .init())
         }
         var waiting = Set(results.indices)
         guard !waiting.isEmpty else { return completion([]) }
@@ -85,7 +85,7 @@ extension Upstream {
     private func probeAndCompare(_ target: Target, completion: @escaping (UpstreamFailure?, UpstreamPreparation.Facts) -> Void) {
         var target = target
         target.lookupWait = Self.lookupWait
-        probe(at: target, isPardoned: true) { [self] failure, preparation in
+        probe(at: target, ignoringBlocks: true) { [self] failure, preparation in
             if let failure { return completion(failure, preparation.facts) }
             var isWaiting = true
             // Accept the server if the comparison takes too long. The dump compares the histories again before anything is stored.
@@ -106,11 +106,11 @@ extension Upstream {
     // MARK: - A switch to one server
 
     /// Checks whether Kingbus can replicate from a server. A barred server is checked like any other, because an operator has named it.
-    package func ask(_ url: MySQLURL, password: SecretBytes) async -> Answer {  // RENAME ask=probeServer
+    package func probeServer(_ url: MySQLURL, password: SecretBytes) async -> ProbeResult {
         await withCheckedContinuation { continuation in
             loop.execute { [self] in
                 let target = makeTarget(url, password)
-                probeAll([url.withoutPassword], by: { _, report in probe(at: target, isPardoned: true) { report($0, $1.facts) } }) {
+                probeAll([url.withoutPassword], by: { _, report in probe(at: target, ignoringBlocks: true) { report($0, $1.facts) } }) {
                     continuation.resume(returning: $0[0])
                 }
             }
@@ -146,8 +146,7 @@ extension Upstream {
     /// Compares the last transactions that a server and the log have in common.
     ///
     /// - Returns: a failure if the server has another transaction under one of these GTIDs.
-    // RENAME findOtherTransaction=findDifferentTransaction
-    package func findOtherTransaction(at url: MySQLURL, password: SecretBytes, _ facts: UpstreamPreparation.Facts) async -> UpstreamFailure?
+    package func findDifferentTransaction(at url: MySQLURL, password: SecretBytes, _ facts: UpstreamPreparation.Facts) async -> UpstreamFailure?
     {
         await withCheckedContinuation { continuation in
             loop.execute { [self] in
@@ -190,7 +189,7 @@ extension Upstream {
         await withCheckedContinuation { continuation in
             loop.execute { [self] in
                 probeAll(settings.urls, by: { probe(at: $0, completion: $1) }) { results in
-                    continuation.resume(returning: Self.reasonNotToSkip(gtids, isForced: isForced, answers: results))
+                    continuation.resume(returning: Self.reasonNotToSkip(gtids, isForced: isForced, results: results))
                 }
             }
         }
@@ -198,8 +197,7 @@ extension Upstream {
 
     /// Refuses GTIDs that a candidate has yet to assign, because its future transactions would be skipped. Unless the skip is forced, one
     /// of the candidates must also have purged all of `gtids`.
-    // RENAME answers:=results:
-    static func reasonNotToSkip(_ gtids: GTIDSet, isForced: Bool, answers results: [Answer]) -> UpstreamFailure? {
+    static func reasonNotToSkip(_ gtids: GTIDSet, isForced: Bool, results: [ProbeResult]) -> UpstreamFailure? {
         let executed = results.reduce(into: GTIDSet()) { $0.formUnion($1.facts.executed?.union($1.facts.owned) ?? GTIDSet()) }
         let unknown = gtids.subtracting(executed)
         for result in results where result.facts.executed != nil {

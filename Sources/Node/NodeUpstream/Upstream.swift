@@ -38,7 +38,7 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
         /// When the newest event arrived.
         package var lastArrival: NIODeadline = .uptimeNanoseconds(0)
         /// Whether the server or the network has ended this leader's last dump, and no other dump has begun.
-        package var isCut: Bool = false  // RENAME isCut=isDumpBroken
+        package var isDumpBroken: Bool = false
         /// Whether this leader has handled all that the server has sent: the dump is idle, or the server has ended it without an error.
         package var isDrained: Bool = false
         /// Whether an ``ACKWaker`` is running for a leadership transfer.
@@ -89,14 +89,14 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
         /// The time between probes of earlier candidates while the leader replicates from a later one.
         var probeInterval: TimeAmount
         /// The time between probes of each candidate, including the one in use, for problems that a dump does not show.
-        var watchInterval: TimeAmount  // RENAME watchInterval=monitorInterval
+        var monitorInterval: TimeAmount
         /// The time between checks of the ``Standby``.
         var standbyInterval: TimeAmount
 
         package init(
             spoolDirectory: String, heartbeat: TimeAmount = .seconds(5), startSet: GTIDSet? = nil, address: HostPort? = nil,
             probeInterval: TimeAmount = .seconds(5),
-            watchInterval monitorInterval: TimeAmount = .seconds(60),  // RENAME watchInterval:=monitorInterval:
+            monitorInterval: TimeAmount = .seconds(60),
             standbyInterval: TimeAmount = .seconds(1)
         ) {
             self.spoolDirectory = spoolDirectory
@@ -104,7 +104,7 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
             self.startSet = startSet
             self.address = address
             self.probeInterval = probeInterval
-            self.watchInterval = monitorInterval
+            self.monitorInterval = monitorInterval
             self.standbyInterval = standbyInterval
         }
     }
@@ -136,7 +136,7 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
     /// connection that has ended.
     private var lastTerm: UInt64?
     var choice = CandidateChoice(count: 0)
-    var watch = ProbeSchedule()  // RENAME watch=probeSchedule
+    var probeSchedule = ProbeSchedule()
     var connection: DumpConnection?
     /// Keeps a connection ready for the next dump.
     var standby: Standby?
@@ -154,14 +154,14 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
     /// The logins that got no response in time, by `host:port`.
     var stalledLogins: [String: StalledLogins<OpenLogin>] = [:]
     /// The newest transaction of the last dump, and the server that sent it. With it, the next history comparison need not read the log.
-    private(set) var lastTransaction: (logged: HeldTransaction, serverUUID: String)?
+    private(set) var lastTransaction: (logged: LoggedTransaction, serverUUID: String)?
     /// Whether the next dump may use a ``Resumption``. False after a failure that ``UpstreamFailure/prohibitsResuming``, until a dump
     /// delivers events or heartbeats again.
     var mayResume = true
     /// Until this time, flow control delays no ACK.
     var unpacedUntil = NIODeadline.distantPast
     /// See ``onConnectionBroken(_:)``.
-    private(set) var reportCut: @Sendable () -> Void = {}  // RENAME reportCut=reportBrokenConnection
+    private(set) var reportBrokenConnection: @Sendable () -> Void = {}
     /// The `server_uuid` of each replica that is connected to a node of the cluster.
     private var followers: @Sendable () -> Set<String> = { [] }
 
@@ -193,8 +193,7 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
     package func setFollowers(_ followers: @escaping @Sendable () -> Set<String>) { loop.execute { self.followers = followers } }
 
     /// - Parameter action: called on `loop` if the dump or the standby connection breaks.
-    // RENAME onConnectionCut=onConnectionBroken
-    package func onConnectionCut(_ action: @escaping @Sendable () -> Void) { loop.execute { self.reportCut = action } }
+    package func onConnectionBroken(_ action: @escaping @Sendable () -> Void) { loop.execute { self.reportBrokenConnection = action } }
 
     /// Sets the term in which consensus allows this node to replicate; nil if the node must stop.
     package func ingestTermChanged(_ term: UInt64?) {
@@ -311,9 +310,9 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
         blocks = []
         connection?.nextFailure = nil
         choice = CandidateChoice(count: settings.urls.count, last: settings.candidate)
-        watch = ProbeSchedule()
+        probeSchedule = ProbeSchedule()
         shared.withLock {
-            $0.isCut = false
+            $0.isDumpBroken = false
             $0.isDrained = $0.isDrained && connection != nil
         }
     }
@@ -358,7 +357,7 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
         guard !settings.urls.isEmpty, case .connect(let candidate) = choice.next(at: .now()) else { return connectIfDue() }
         let target: Target
         do { target = try makeTarget(candidate) } catch {
-            failed(
+            recordFailure(
                 candidate,
                 .blocked(
                     .upstreamSettings, "the upstream's settings cannot be used: \(error)", hint: "Set them with kingbus-ctl upstream set."))
@@ -370,7 +369,7 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
             let isNew = beginsEpoch(preparation.facts, after: state)
             contact.value = UpstreamContact(epoch: isNew ? state.nextEpoch : state.epoch, start: preparation.dumpSet)
             return DumpAssembler.Start(
-                held: preparation.dumpSet,
+                requestSet: preparation.dumpSet,
                 stored: isNew ? nil : UpstreamPosition(file: state.file, offset: state.position),
                 format: isNew ? nil : try? FormatDescriptionEvent(decoding: state.formatDescription.span.bytes),
                 checksum: preparation.facts.checksum, spoolDirectory: options.spoolDirectory,
@@ -378,7 +377,7 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
         }
         var ours = ours(state)
         ours.resumption = resumption
-        if let ready = standby?.take(for: candidate) {
+        if let ready = standby?.acquire(for: candidate) {
             adopt(ready.handler, ready.context, candidate, target, contact, term, hasSameHistory: true)
             return ready.handler.begin(ours, ready.context, makeStart: makeStart)
         }
@@ -395,7 +394,7 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
             isConnecting = false
             switch result {
             case .failure(let failure):
-                failed(candidate, failure)
+                recordFailure(candidate, failure)
                 connectIfDue()
             case .success(let channel):
                 guard self.term == term, settings.isStarted, let context = try? channel.pipeline.syncOperations.context(handler: handler)
@@ -462,7 +461,7 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
     /// Handles the end of the dump's connection: proposes its remaining batches, records the reason, and prepares the next attempt.
     private func handleEnd(_ failure: UpstreamFailure, _ term: UInt64) {
         loop.preconditionInEventLoop()
-        takeComplete(term)
+        proposeRemainingBatches(term)
         guard let connection else { return }
         self.connection = nil
         connection.probe?.cancel()
@@ -474,14 +473,14 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
         let isBroken = connection.hasBegun && failure.isBrokenConnection
         shared.withLock {
             $0.neededBytes = 0
-            $0.isCut = $0.isCut || isBroken
+            $0.isDumpBroken = $0.isDumpBroken || isBroken
         }
         if connection.hasBegun {
             // Batches in flight do not count as missing: they precede each later entry of this leader in the log.
             let isComplete = connection.isTrusted && !connection.handler.isIncomplete && connection.handler.assembledBytes == 0
             shared.withLock { $0.isDrained = failure.isOrderlyEnd && isComplete }
         }
-        if isBroken { reportCut() }
+        if isBroken { reportBrokenConnection() }
         if failure.prohibitsResuming { mayResume = false }
         if failure.code == UpstreamFailure.misplacedCode { logger.notice("\(failure.message); restarting the binlog dump") }
         endIngest(term)
@@ -489,10 +488,10 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
         let reached: CandidateChoice.Progress =
             connection.isTrusted && progress.hasServed ? .served : progress.hasBegun ? .begun : .none
         if Self.ownReasons.contains(failure.code) {
-            choice.left(at: .now())
+            choice.recordOwnDisconnect(at: .now())
         } else {
             if failure.kind == .barred { bar(connection.handler.facts.serverUUID, failure) }
-            failed(connection.candidate, failure, after: reached)
+            recordFailure(connection.candidate, failure, after: reached)
         }
         connectIfDue()
     }
@@ -514,10 +513,9 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
     }
 
     /// Records why a candidate cannot be used, and logs the reason if it differs from the candidate's last one.
-    // RENAME failed=recordFailure
-    func failed(_ candidate: Int, _ failure: UpstreamFailure, after progress: CandidateChoice.Progress = .none) {
+    func recordFailure(_ candidate: Int, _ failure: UpstreamFailure, after progress: CandidateChoice.Progress = .none) {
         loop.preconditionInEventLoop()
-        guard choice.ended(candidate, failure, after: progress, at: .now()) else { return }
+        guard choice.recordFailure(candidate, failure, after: progress, at: .now()) else { return }
         let metadata: Logger.Metadata = ["code": "\(failure.code)", "hint": "\(failure.hint)"]
         let report: @Sendable (Bool) -> Void = { [logger, isBlocked = choice.isBlocked] isLeader in
             guard isLeader else { return }
@@ -544,18 +542,18 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
                 UpstreamBlock(
                     serverUUID: serverUUID, code: failure.code, message: failure.message, hint: failure.hint, gtids: failure.errant))
         }
-        rememberBlocks()
+        storeBlocks()
     }
 
     /// Stores in the log which servers are barred. Callers repeat this until the log has the blocks: consensus may reject a proposal.
-    func rememberBlocks() {  // RENAME rememberBlocks=storeBlocks
+    func storeBlocks() {
         loop.preconditionInEventLoop()
         guard !blocks.isEmpty else { return }
         storeInLog { [blocks] upstream in upstream.blocks += blocks.filter { !upstream.bars($0.serverUUID) } }
     }
 
     /// Stores in the log which server the last events come from, its variables, and which candidate it is, if any of this has changed.
-    func rememberFacts() {  // RENAME rememberFacts=storeFacts
+    func storeFacts() {
         loop.preconditionInEventLoop()
         guard let connection, connection.hasBegun else { return }
         let facts = connection.variables ?? connection.handler.facts.variables
@@ -603,9 +601,9 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
                 status.failures = []
                 status.isSemiSync = connection.semiSync?.keepsPromise ?? false
                 status.warnings =
-                    choice.warnings(whileServing: connection.candidate) + watch.stranded(besides: connection.candidate).map(isAhead)
-                    + watch.awaiting(besides: connection.candidate).map(awaitsACK)
-                    + [connection.semiSync.flatMap(brokenPromise), connection.nextFailure].compactMap(\.self)
+                    choice.warnings(whileServing: connection.candidate) + probeSchedule.stranded(besides: connection.candidate).map(strandedWarning)
+                    + probeSchedule.awaiting(besides: connection.candidate).map(waitingCommitsWarning)
+                    + [connection.semiSync.flatMap(semiSyncWarning), connection.nextFailure].compactMap(\.self)
                 return
             }
             status.isSemiSync = false
@@ -629,7 +627,7 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
             executed: state.executed, isFirstContact: state.epoch == 0, startSet: options.startSet, serverID: state.serverID,
             serverUUID: state.serverUUID, heartbeatNanoseconds: UInt64(options.heartbeat.nanoseconds), address: options.address,
             followers: followers(), blocks: self.settings.blocks + blocks,
-            undone: settings.failover.undone, acceptedLoss: self.settings.acceptedLoss, isArchivePaused: settings.archive?.pause != nil,
+            rolledBack: settings.failover.undone, acceptedLoss: self.settings.acceptedLoss, isArchivePaused: settings.archive?.pause != nil,
             acknowledging: stored == .undecided && !mayDecide ? .on : stored, primaryUUID: settings.failover.openPrimary?.serverUUID ?? "",
             ownSources: Set(
                 state.executed.subtracting(state.lost).entries.map { "\($0.source)" } + settings.failover.servers.map(\.serverUUID))

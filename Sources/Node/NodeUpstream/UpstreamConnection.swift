@@ -107,16 +107,16 @@ final class UpstreamConnection: ChannelDuplexHandler {
     // MARK: - Batches
 
     /// The next batch that may be proposed; see ``BatchBuilder/next(eager:)``.
-    func takeBatch(eager: Bool) -> Batch? {  // RENAME takeBatch=nextBatch
+    func nextBatch(eager: Bool) -> Batch? {
         loop?.assertInEventLoop()
-        return assembler?.takeBatch(eager: eager)
+        return assembler?.nextBatch(eager: eager)
     }
 
     var assembledBytes: Int { assembler?.builder.byteCount ?? 0 }
     var isIncomplete: Bool { assembler?.isIncomplete ?? false }
     var progress: DumpAssembler.Progress { assembler?.progress ?? .init() }
     /// The newest transaction of the dump.
-    var lastTransaction: HeldTransaction? { assembler?.lastTransaction }
+    var lastTransaction: LoggedTransaction? { assembler?.lastTransaction }
     /// What the server has reported about itself so far.
     var facts: UpstreamPreparation.Facts { preparation.facts }
 
@@ -306,7 +306,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
             phase = .preparing
             onLoginEnd?(nil, context)
             if let compression = handshake.compression { startCompression(compression, context) }
-            if isStalled { return leave(context) }
+            if isStalled { return closeQuietly(context) }
             if phase == .preparing { sendRequest(context) }
         case .fail(let failure):
             if failure.code == .compressionRequired { onCompressionRequired?() }
@@ -407,7 +407,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
     }
 
     /// Closes a connection that is not needed, without a report.
-    func leave(_ context: ChannelHandlerContext) {  // RENAME leave=closeQuietly
+    func closeQuietly(_ context: ChannelHandlerContext) {
         loop?.preconditionInEventLoop()
         if phase != .ended { finish(context) {} }
     }

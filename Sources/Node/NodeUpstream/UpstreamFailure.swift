@@ -189,7 +189,7 @@ extension UpstreamFailure {
     }
 
     /// Whether an operator must act before replication from the server can continue.
-    package var needsPerson: Bool { kind == .blocked || kind == .barred }  // RENAME needsPerson=needsOperator
+    package var needsOperator: Bool { kind == .blocked || kind == .barred }
 
     /// This failure with a message that names the server, because the upstream may list several.
     package func naming(_ server: String) -> UpstreamFailure {

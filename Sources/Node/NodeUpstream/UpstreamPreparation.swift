@@ -33,7 +33,7 @@ package struct UpstreamPreparation {
         /// The barred servers, from which Kingbus does not replicate until an operator allows it.
         var blocks: [UpstreamBlock] = []
         /// Transactions that the log has as empty ones, because they were rolled back at the server that committed them.
-        var undone = GTIDSet()  // RENAME undone=rolledBack
+        var rolledBack = GTIDSet()
         /// Transactions of the log that the server is allowed to lack.
         var acceptedLoss = GTIDSet()
         /// Whether another cluster has written the archive, which may therefore reach further than the log.
@@ -59,7 +59,7 @@ package struct UpstreamPreparation {
         /// that position.
         case compare(GTID, executed: GTIDSet, place: UpstreamPosition? = nil)
         /// For an ``ACKWaker``. The dump begins at a recent transaction if there is one, so that the server scans nothing.
-        case wake(from: HeldTransaction?)
+        case wake(from: LoggedTransaction?)
     }
 
     /// What the server has reported about itself.
@@ -161,8 +161,8 @@ package struct UpstreamPreparation {
         case .semiSync: .sql("SET @rpl_semi_sync_replica = 1, @rpl_semi_sync_slave = 1")
         case .register: .registerReplica(registration)
         case .grants: .sql("SHOW GRANTS")
-        case .ownGrants: grants.map { .sql(AccountRoles.question(about: $0)) }
-        case .roles: .sql(AccountRoles.giveUp)
+        case .ownGrants: grants.map { .sql(AccountRoles.ownGrantsQuery(about: $0)) }
+        case .roles: .sql(AccountRoles.disableStatement)
         case .done: nil
         }
     }
@@ -202,7 +202,7 @@ package struct UpstreamPreparation {
 
     /// The transaction with which the dump must begin; nil if the dump is requested with GTIDs alone. GTIDs are enough if no commit can
     /// wait for an ACK while the server scans its file.
-    var resumption: HeldTransaction? {
+    var resumption: LoggedTransaction? {
         guard let resumption = ours.resumption, resumption.serverUUID == facts.serverUUID, facts.semiSync != nil,
             !facts.version.contains("kingbus"), !facts.purged.contains(resumption.transaction.gtid)
         else { return nil }
@@ -213,7 +213,7 @@ package struct UpstreamPreparation {
     /// the server has a different one under the same GTID, it was restored or reset, and has written new transactions since then.
     var comparable: GTID? {
         guard !ours.isFirstContact, let source = try? SourceID(parsing: facts.serverUUID),
-            let number = ours.executed.subtracting(ours.undone).lastNumber(source: source), let gtid = GTID(source: source, number: number),
+            let number = ours.executed.subtracting(ours.rolledBack).lastNumber(source: source), let gtid = GTID(source: source, number: number),
             facts.executed?.contains(gtid) == true, !facts.purged.contains(gtid)
         else { return nil }
         return gtid
@@ -300,7 +300,7 @@ package struct UpstreamPreparation {
             facts.executed = executed
             try check(executed)
         case .grants: grants = result.map { Grants($0) }
-        case .ownGrants: if let grants, let result { roles = AccountRoles(in: grants, answer: result) }
+        case .ownGrants: if let grants, let result { roles = AccountRoles(in: grants, response: result) }
         case .rowLimit, .room, .heartbeat, .checksum, .uuid, .semiSync, .register, .roles, .done: break
         }
         advance()
@@ -458,7 +458,7 @@ extension UpstreamPreparation.Facts {
     /// restarted.
     ///
     /// - Parameter unique: the transactions that only this server has.
-    func canReplace(_ current: Self, alone unique: GTIDSet) -> Bool {  // RENAME alone:=unique:
+    func canReplace(_ current: Self, unique: GTIDSet) -> Bool {
         if serverUUID == current.serverUUID || current.sources?[serverUUID] != nil { return true }
         // Transactions that only this server has never reach `current`, which does not replicate from it.
         guard unique.isEmpty, let sources else { return false }
@@ -478,7 +478,7 @@ extension UpstreamFailure {
     var endsDump: Bool { !isCatchingUp && (alert == .upstreamErrant || alert == .upstreamFollows) }
 
     /// The failure for an upstream that has a different transaction than the log under the same GTID.
-    static func other(_ gtid: GTID) -> UpstreamFailure {  // RENAME other=differentTransaction
+    static func differentTransaction(_ gtid: GTID) -> UpstreamFailure {
         var failure = UpstreamFailure.barred(
             .upstreamOtherTransactions, "the upstream and Kingbus have different transactions under the same GTIDs, most recently \(gtid)",
             hint: restoredHint)

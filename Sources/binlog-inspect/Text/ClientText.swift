@@ -65,7 +65,7 @@ struct ClientText: ~Copyable {
             head.append(contentsOf: hidden)
         }
         if showsWhole { return bytes.append(whole: head.bytes) }
-        bytes.append(excerpt: head.bytes, isCut: count < text.byteCount)
+        bytes.append(excerpt: head.bytes, isTruncated: count < text.byteCount)
     }
 }
 

@@ -99,7 +99,7 @@ extension ByteSink {
     /// rest.
     ///
     /// - Parameter isCut: whether there is more text, which is not passed.
-    mutating func append(excerpt text: RawSpan, limit: Int = 80, isCut isTruncated: Bool = false) {  // RENAME isCut:=isTruncated:
+    mutating func append(excerpt text: RawSpan, limit: Int = 80, isTruncated: Bool = false) {
         var written = 0
         var index = 0
         var space = false

@@ -9,8 +9,7 @@ extension TypedTime {
     ///
     /// - Parameter timeZone: the value of `--time-zone`; nil if it was not given.
     /// - Throws: if the time or the zone is not understood, or if the zone is a short name that misleads, such as BST.
-    // RENAME cut:=recoveryPoint:
-    init(cut text: String, option: String, timeZone: String?) throws(ValidationError) {
+    init(recoveryPoint text: String, option: String, timeZone: String?) throws(ValidationError) {
         do { try self.init(text, option: option, timeZone: timeZone) } catch { throw ValidationError("\(error)") }
     }
 

@@ -67,7 +67,7 @@ struct LocateCommand: LogCommand {
         guard time != nil || (after == nil && timeZone == nil) else { throw ValidationError("--after and --time-zone need --time") }
         switch (time, gtid) {
         case (let text?, nil):
-            let time = try TypedTime(cut: text, option: "--time", timeZone: timeZone)
+            let time = try TypedTime(recoveryPoint: text, option: "--time", timeZone: timeZone)
             return (.time(time.microseconds), listing, time)
         case (nil, let gtid?): return (.gtid(gtid), listing, nil)
         case (nil, nil) where listing != nil: return (.end, listing, nil)

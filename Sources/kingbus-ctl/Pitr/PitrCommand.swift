@@ -143,6 +143,6 @@ struct PitrCommand: LogCommand {
     /// The value of `--until`; nil if the cut is not a time.
     func time() throws(ValidationError) -> TypedTime? {
         guard let until else { return nil }
-        return try TypedTime(cut: until, option: "--until", timeZone: timeZone)
+        return try TypedTime(recoveryPoint: until, option: "--until", timeZone: timeZone)
     }
 }

@@ -92,7 +92,7 @@ struct RestoreCommand: LogCommand {
     @OptionGroup var connection: ConnectionOptions
 
     /// The value of `--until`, after ``validate()``.
-    var time: TypedTime? { until.flatMap { try? TypedTime(cut: $0, option: "--until", timeZone: timeZone) } }
+    var time: TypedTime? { until.flatMap { try? TypedTime(recoveryPoint: $0, option: "--until", timeZone: timeZone) } }
     var searchesAccident: Bool { before == nil && until == nil }
     /// The zone of the output.
     var zone: Zone { time?.zone ?? timeZone.flatMap { Zone(named: $0) } ?? .machine }
@@ -114,7 +114,7 @@ struct RestoreCommand: LogCommand {
 
     func validate() throws {
         func require(_ condition: Bool, _ message: String) throws { guard condition else { throw ValidationError(message) } }
-        _ = try TypedTime(cut: until ?? "-1s", option: "--until", timeZone: timeZone)
+        _ = try TypedTime(recoveryPoint: until ?? "-1s", option: "--until", timeZone: timeZone)
         let isContradicted = exclude.contains { left in tables.contains { $0 == left || left.table.isEmpty && $0.database == left.database }
         }
         try require(!isContradicted, "--exclude must not match a table to be restored, or its database")

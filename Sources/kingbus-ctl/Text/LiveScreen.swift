@@ -115,8 +115,8 @@ enum LiveScreen {
     /// After a full line, the cursor stays on its last letter, and an erase would remove that letter.
     static func frame(_ lines: [String], in size: Size) -> String {
         var rows = lines.prefix(size.rows).map { line in
-            let shown = cut(line, to: size.columns)
-            return shown == cut(line, to: size.columns - 1) ? shown + "\u{1b}[K" : shown
+            let shown = truncated(line, to: size.columns)
+            return shown == truncated(line, to: size.columns - 1) ? shown + "\u{1b}[K" : shown
         }
         if rows.count < size.rows { rows.append("\u{1b}[J") }
         return "\u{1b}[H" + rows.joined(separator: "\r\n")
@@ -131,7 +131,7 @@ enum LiveScreen {
     }
 
     /// The beginning of a line that fits. Colours take no room.
-    static func cut(_ line: String, to columns: Int) -> String {  // RENAME cut=truncated
+    static func truncated(_ line: String, to columns: Int) -> String {
         var result = ""
         var count = 0
         var isColour = false

@@ -71,7 +71,7 @@ struct BinlogTrim {
         if let reason = try binlog.reasonToKeep(errant, answeredAt: answer.answeredAt) {
             return Result(reason: reason, needsAttention: true)
         }
-        return Result(gtidSet: "\(errant)", keptIn: try binlog.cut(errant, keepingIn: stopped.directory))
+        return Result(gtidSet: "\(errant)", keptIn: try binlog.trim(errant, keepingIn: stopped.directory))
     }
 
     /// The servers, as soon as a node answers and no automatic failover away from this server is due.

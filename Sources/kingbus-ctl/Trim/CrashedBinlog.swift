@@ -40,7 +40,7 @@ struct CrashedBinlog {
     ///   - errant: must be the last ones in the file.
     ///   - folder: gets the other file.
     /// - Returns: the path of that file.
-    func cut(_ errant: GTIDSet, keepingIn folder: String) throws(ToolError) -> String {  // RENAME cut=trim
+    func trim(_ errant: GTIDSet, keepingIn folder: String) throws(ToolError) -> String {
         let first = try beginning(of: errant)
         // A GTID is never used twice, so this cannot replace what an earlier cut has kept.
         let copy = "\(folder)/kingbus-cut-\(first.gtid.description.replacing(":", with: "-")).binlog"

@@ -61,16 +61,16 @@ final class LeadershipPolicy: Sendable {
 
     /// Transfers leadership if this node cannot pull from a semi-synchronous primary, because of the network or a full disk, and another one can. The
     /// same holds if only another node reaches a server that could become the next primary.
-    func leaveIfCutOff() {  // RENAME leaveIfCutOff=leaveIfIsolated
+    func leaveIfIsolated() {
         let (isLeader, status) = (consensus.currentRole.isLeader, upstream.status)
-        let (silentPrimary, missed) = (failover.silentPrimary, failover.missedCandidates)
+        let (silentPrimary, missed) = (failover.unreachablePrimary, failover.unreachableCandidates)
         let executed = consensus.committed.snapshot.state.executed
         let successors = stalledLeaderTimer.withLock {
             $0.successors(
-                isLeader: isLeader, isSilent: silentPrimary != nil, lacksCandidate: !missed.isEmpty, status, executed: executed, at: .now()
+                isLeader: isLeader, isUnreachable: silentPrimary != nil, lacksCandidate: !missed.isEmpty, status, executed: executed, at: .now()
             ) {
                 let view = observer.clusterView()
-                return missed.isEmpty ? silentPrimary.map(view.voters) ?? view.pullers : missed.flatMap(view.voters)
+                return missed.isEmpty ? silentPrimary.map(view.voters) ?? view.votersWithStandby : missed.flatMap(view.voters)
             }
         }
         guard !successors.isEmpty else { return }

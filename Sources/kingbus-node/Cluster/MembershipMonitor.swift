@@ -87,7 +87,7 @@ final class MembershipMonitor: Sendable {
     /// Disconnects replicas that have everything if there has been no leader for some time. This node may be cut off from a majority that has
     /// new transactions. The replicas reconnect at once, and are refused until they try the next of their sources. A removed node does not wait
     /// for a leader.
-    func disconnectReplicasIfCutOff() {  // RENAME disconnectReplicasIfCutOff=disconnectReplicasIfIsolated
+    func disconnectReplicasIfIsolated() {
         let now = NIODeadline.now()
         let (hasLeader, isRemoved) = (consensus.hasLeader, isRemoved)
         let silence = leaderSeen.withLock { seen in
@@ -96,7 +96,7 @@ final class MembershipMonitor: Sendable {
         }
         let maxSilence = max(Self.leaderlessTimeout, electionTimeout * 3)
         let isIsolated = silence >= maxSilence || isRemoved
-        mysql.setCutOff(isIsolated)
+        mysql.setIsolated(isIsolated)
         if isIsolated { mysql.registry.closeWaitingDumps(after: isRemoved ? .zero : maxSilence) }
     }
 

@@ -48,7 +48,7 @@ extension NodeConfiguration {
         let authorities = peerTLS.flatMap { try? TextFile.read($0.authority) }.map { Set(NodeBundle.certificates(in: $0)).sorted() }
         let contents: [SharedFile: [UInt8]?] = [
             .token: adminToken?.withBytes { Array($0) }, .readToken: adminReadToken?.withBytes { Array($0) },
-            .authority: authorities.map { Array($0.joined().utf8) },
+            .caFile: authorities.map { Array($0.joined().utf8) },
         ]
         return contents.compactMapValues { $0 }.mapValues { bytes in sha256(bytes.span.bytes) }
     }

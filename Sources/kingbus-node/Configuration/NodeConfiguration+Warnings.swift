@@ -99,7 +99,7 @@ extension NodeConfiguration {
     }
 
     private func certificateWarnings(at now: Int64) -> [String] {
-        var warnings = ((try? certificates()) ?? []).compactMap { $0.earliness(at: now) }
+        var warnings = ((try? certificates()) ?? []).compactMap { $0.notYetValidMessage(at: now) }
         if let peerDistrust { warnings.append(peerDistrust) }
         guard let adminTLS, let chain = CertificateChain(file: adminTLS.certificate) else { return warnings }
         let hosts = adminAdvertise.isLoopback ? [adminAdvertise.host, "localhost", "127.0.0.1"] : [adminAdvertise.host]

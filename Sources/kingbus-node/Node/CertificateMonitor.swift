@@ -63,7 +63,7 @@ final class CertificateMonitor: Sendable {
 
     private func servers(_ settings: ClusterSettings) -> [TLSLinks.Server] {
         guard settings.failover.servers.isEmpty else {
-            let answers = failover.watch.lastAnswers
+            let answers = failover.monitor.lastResponses
             return settings.failover.servers.compactMap { server in
                 LinkTLS(ofURL: server.url).map {
                     TLSLinks.Server(name: server.name, link: $0, certificate: answers[server.name]?.facts.certificate, isRegistered: true)

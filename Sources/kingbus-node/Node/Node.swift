@@ -121,7 +121,7 @@ final class Node: Sendable {
         }
         failover = Failover(
             consensus: consensus, upstream: upstream, sealer: sealer, times: times, address: configuration.mysqlAdvertise,
-            authority: configuration.publicAuthority, hook: configuration.failoverHook, logger: logger)
+            caFile: configuration.publicAuthority, hook: configuration.failoverHook, logger: logger)
         let upstream = upstream
         let reporter = Reloadable<Reporter?>(nil)
         self.reporter = reporter
@@ -236,7 +236,7 @@ final class Node: Sendable {
                     .init(service: ports.admin),
                     .init(service: MySQLOpening { [self] in try openToClients() }, failureTerminationBehavior: .gracefullyShutdownGroup),
                     .init(service: RepeatingService { [self] in await purger.keepRetention() }),
-                    .init(service: RepeatingService { [self] in sampler.rememberSecond() }),
+                    .init(service: RepeatingService { [self] in sampler.recordSample() }),
                     .init(service: HangupService { [self] in reloader.reloadOptions() }),
                     .init(service: RepeatingService { [self] in await reloader.reloadChangedFiles() }),
                     .init(service: RepeatingService { [self] in await certificateMonitor.check() }),
@@ -278,13 +278,13 @@ final class Node: Sendable {
                 ? await membership.answerMembership(of: member) : await AdminRouter.answer(request, by: routes)
         }
         handlers.report = { member, bytes in
-            guard let report = reports.take(bytes, from: member, applied: consensus.committed.snapshot.state.index) else { return }
+            guard let report = reports.record(bytes, from: member, applied: consensus.committed.snapshot.state.index) else { return }
             peers.remember(member, ballot: report.ballot, keptIndex: report.keptIndex)
             consensus.setHasReaders(!report.replicas.isEmpty, at: member)
             // This report may complete the majority that a failover waits for.
             if !report.failover.silent.isEmpty || !report.failover.refusing.isEmpty { failover.wake() }
-            if member == consensus.leader { failover.watch.take(leaderDigests: report.failover.digests) }
-            proxies.take(report.proxies)
+            if member == consensus.leader { failover.monitor.record(leaderDigests: report.failover.digests) }
+            proxies.recordReported(report.proxies)
         }
         handlers.segment = { [repair] in repair.offer($0) }
         handlers.purgeFloor = { [committed, log] in log.catalog.purgeFloor(committed.snapshot.state) }
@@ -295,7 +295,7 @@ final class Node: Sendable {
         self.reporter.set(reporter)
         // A node that was down for a long time needs time to read what it lacks. If there is no leader, clients are not kept waiting for so long.
         mysql.setCatchUp { completion in
-            consensus.loop.execute { consensus.catchUp(timeout: 30, answerTimeout: 3, completion: completion) }
+            consensus.loop.execute { consensus.catchUp(timeout: 30, responseTimeout: 3, completion: completion) }
         }
         mysql.setArchive(archiveOpener)
         mysql.setSource { [self] in
@@ -310,7 +310,7 @@ final class Node: Sendable {
         mysql.setClusterReplicas({ [self] in observer.clusterView().registeredReplicas }, onArrival: { reporter.reportSoon() })
         mysql.definitions.setSource { [self] () throws(DefinitionSource.Absence) in
             try DefinitionSource(
-                committed.snapshot.state.settings, isRead: observer.clusterView().upstream.state == .running, isCutOff: mysql.isCutOff,
+                committed.snapshot.state.settings, isRead: observer.clusterView().upstream.state == .running, isIsolated: mysql.isIsolated,
                 sealer)
         }
         let firstSettings = committed.snapshot.state.settings
@@ -346,7 +346,7 @@ final class Node: Sendable {
                 let status = view.upstream
                 // The leader may lose the connection to a primary before it has reported that clients of the primary wait for ACKs.
                 return Standby.Situation(
-                    isAwaited: failover.isAwaited ? true : status.state == .running ? status.semiSync : nil,
+                    isAwaited: failover.areACKsExpected ? true : status.state == .running ? status.semiSync : nil,
                     leader: .init(status.state, alerts: view.alerts.map(\.code)),
                     isUnlisted: upstream.status.state == .running && failover.isUnlisted)
             }
@@ -358,7 +358,7 @@ final class Node: Sendable {
         archiver.start()
         reporter.start()
         failover.start(
-            cluster: { [self] in observer.clusterView() }, onAnswer: { [changes = observer.serverChanges] in changes.announce() },
+            cluster: { [self] in observer.clusterView() }, onResponse: { [changes = observer.serverChanges] in changes.announce() },
             onChange: { [changes = observer.serverChanges] in
                 changes.announce()
                 reporter.reportNow()
@@ -376,17 +376,17 @@ final class Node: Sendable {
             consensus.recordMembers()
         }
         membership.checkMembership()
-        membership.disconnectReplicasIfCutOff()
+        membership.disconnectReplicasIfIsolated()
         let view = observer.clusterView()
         secretRotation.keepSecret(view)
         mysql.endRevokedConnections(requiringTLS: committed.snapshot.state.settings.tls.isRequired)
         let isAlone = committed.snapshot.state.membership.members.count < 2
         upstream.setLacksSpace(!isAlone && view.isFullElsewhere, on: .others)
         guard !isAlone else { return }
-        failover.noteSent(view.own.failover)
+        failover.markSent(view.own.failover)
         peers.broadcast(report: view.own.encoded())
         leadership.preferLeader(view)
-        leadership.leaveIfCutOff()
+        leadership.leaveIfIsolated()
         membership.noteMovedMembers()
     }
 

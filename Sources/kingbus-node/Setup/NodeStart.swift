@@ -43,7 +43,7 @@ struct NodeStart {
             log = again
         }
         let recovered = log.recovered
-        if let reason = recovered.cutOff { logger.notice("crash recovery truncated the incomplete end of the cluster log: \(reason)") }
+        if let reason = recovered.truncation { logger.notice("crash recovery truncated the incomplete end of the cluster log: \(reason)") }
         let isAlone = configuration.isAlone
         let sealer = try Sealer(
             file: configuration.secretFile, makesKey: recovered.state.map(\.settings.keyCheck.isEmpty) ?? isAlone,

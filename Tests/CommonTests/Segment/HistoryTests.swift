@@ -27,7 +27,7 @@ struct HistoryTests {
         change(&settings, at: 1200) { _ = $0.closePrimary(of: 1, because: .request, at: 1) }
         // This leader's clock is behind.
         change(&settings, at: 900) {
-            $0.note(HistoryEvent(.chosen, "db2 is chosen", cause: .request))
+            $0.addEvent(HistoryEvent(.chosen, "db2 is chosen", cause: .request))
             _ = $0.choosePrimary("db2", of: 2, at: 1)
         }
         change(&settings, at: 1250) { _ = $0.openPrimary("db2", of: 2, at: 1) }
@@ -70,7 +70,7 @@ struct HistoryTests {
             { $0.failover.scheduledEvents = ScheduledEvents([.init(database: "shop", name: "purge")], epoch: 1) },
             { _ = $0.closePrimary(of: 1, because: .stuck, at: 1) },
             { _ = $0.adoptPrimary("db2", of: 1, at: 1) },
-            { $0.note(HistoryEvent(.init(rawValue: "of a later release"), "m")) },
+            { $0.addEvent(HistoryEvent(.init(rawValue: "of a later release"), "m")) },
         ]
         for add in additions {
             var settings = Self.settings()
@@ -83,7 +83,7 @@ struct HistoryTests {
     func `the history is bounded in events and in bytes`(length: Int) {
         var settings = Self.settings()
         let text = String(repeating: "ü", count: length)
-        for _ in 1...210 { Self.change(&settings, by: text) { $0.note(HistoryEvent(.covered, text)) } }
+        for _ in 1...210 { Self.change(&settings, by: text) { $0.addEvent(HistoryEvent(.covered, text)) } }
         let events = settings.history.events
         #expect(events.last?.number == 210 && settings.history.encoded().count <= History.maxBytes)
         #expect(length == 1 ? events.count == 200 : events.count > 50 && events[0].message.hasSuffix("ü…"))

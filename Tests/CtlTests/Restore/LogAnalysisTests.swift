@@ -88,7 +88,7 @@ import Testing
         let (bytes, gtid, moment, _) = events[place]
         var action = ConnectionAction(
             around: ScannedStatement(try QueryEvent(decoding: bytes.span.bytes, checksum: .none), of: gtid, at: moment), selection(names),
-            beforeCut: try GTIDSet(parsing: "\(SampleStatus.source):1-\(place + 1)"), ignoresLetterCase: false)
+            beforePoint: try GTIDSet(parsing: "\(SampleStatus.source):1-\(place + 1)"), ignoresLetterCase: false)
         for (bytes, gtid, time, rows) in events {
             action.take(try QueryEvent(decoding: bytes.span.bytes, checksum: .none), of: gtid, at: time)
             if let rows { action.take(rowsOf: rows, of: gtid, at: time) }

@@ -100,7 +100,7 @@ extension IntegrationTests {
             let reserve = ConnectionReserve()
             reserve.renew(with: connection, try ObservedServer(of: connection), .empty)
             async let statement = server.query("CREATE USER late")
-            try await eventually("the statement to wait") { reserve.ask()?.facts.owned.isEmpty == false }
+            try await eventually("the statement to wait") { reserve.poll()?.facts.owned.isEmpty == false }
             let outcome = try await Self.fence(port: server.port, reserve: reserve)
             let answer = try? await statement
             #expect(outcome.failure == nil && outcome.expendable.count == 1 && answer == nil)

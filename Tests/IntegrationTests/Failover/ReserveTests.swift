@@ -41,7 +41,7 @@ extension IntegrationTests.Fencing {
         for _ in 0..<4 { try Self.renew(reserve, port: server.port) }
         let script = Self.createUsers(at: server)
         defer { script.cancel() }
-        try await eventually("the statement to wait") { reserve.ask()?.facts.owned.isEmpty == false }
+        try await eventually("the statement to wait") { reserve.poll()?.facts.owned.isEmpty == false }
         let link = try Link(to: server.port)
         let outcome = try await Self.fence(port: link.port, reserve: reserve)
         #expect(outcome.failure == nil, "\(outcome)")
@@ -86,7 +86,7 @@ extension IntegrationTests.Fencing {
         try holder.query("LOCK TABLES safe.t WRITE")
         let script = Self.createUsers(at: server, count: 1)
         defer { script.cancel() }
-        try await eventually("the statement to wait") { reserve.ask()?.facts.owned.isEmpty == false }
+        try await eventually("the statement to wait") { reserve.poll()?.facts.owned.isEmpty == false }
         async let fenced = Self.fence(port: server.port, reserve: reserve)
         try await waitForQueue(of: 1)
         second.begin("CREATE USER second")
@@ -119,7 +119,7 @@ extension IntegrationTests.Fencing {
         let link = try Link(to: server.port)
         for port in [link.port, server.port] { try Self.renew(reserve, port: port) }
         link.setDelay(.milliseconds(400))
-        let connection = try #require(reserve.take(withinMilliseconds: 30_000))
+        let connection = try #require(reserve.acquire(withinMilliseconds: 30_000))
         #expect(try connection.query("SELECT CURRENT_ROLE()").text(row: 0, column: 0) != "NONE")
         link.stop()
     }
@@ -129,14 +129,14 @@ extension IntegrationTests.Fencing {
         let (server, reserve) = (try await Self.formerPrimary().primary, ConnectionReserve())
         for _ in 0..<7 {
             try Self.renew(reserve, port: server.port)
-            try await eventually("an answer") { reserve.ask() != nil }
+            try await eventually("an answer") { reserve.poll() != nil }
         }
         var roles: [String?] = []
         try await eventually("four connections") {
-            if let connection = reserve.take() { roles.append(try connection.query("SELECT CURRENT_ROLE()").text(row: 0, column: 0)) }
+            if let connection = reserve.acquire() { roles.append(try connection.query("SELECT CURRENT_ROLE()").text(row: 0, column: 0)) }
             return roles.count == 4
         }
-        #expect(roles.count { $0 == "NONE" } == 2 && reserve.take() == nil)
+        #expect(roles.count { $0 == "NONE" } == 2 && reserve.acquire() == nil)
     }
 
     @Test("the late answer to a ping does not count, and the connection stays in reserve")
@@ -147,11 +147,11 @@ extension IntegrationTests.Fencing {
         link.setDelay(.seconds(2))
         // Each attempt waits for half a second, so the first answer arrives during one of them.
         for _ in 0..<12 {
-            #expect(reserve.take() == nil)
+            #expect(reserve.acquire() == nil)
             await Task.yield()
         }
         link.setDelay(.zero)
-        try await eventually("an answer in time") { reserve.take() != nil }
+        try await eventually("an answer in time") { reserve.acquire() != nil }
         link.stop()
     }
 }

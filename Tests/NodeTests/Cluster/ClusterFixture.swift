@@ -41,9 +41,9 @@ enum ClusterFixture {
         refusals: [(name: String, code: String, message: String)] = [], membership: Membership = membership,
         featureLevel: FeatureLevel = .one
     ) -> ClusterView {
-        var reports: [MemberID: ClusterReports.Heard] = [:]
+        var reports: [MemberID: ClusterReports.Received] = [:]
         for (report, ago) in heard {
-            reports[MemberID(name: report.name, incarnation: report.incarnation)] = ClusterReports.Heard(report: report, at: now - ago)
+            reports[MemberID(name: report.name, incarnation: report.incarnation)] = ClusterReports.Received(report: report, at: now - ago)
         }
         return ClusterView(
             own: own, membership: membership, featureLevel: featureLevel, leader: leader, heard: reports, refusals: refusals, now: now)

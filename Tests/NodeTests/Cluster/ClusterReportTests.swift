@@ -33,13 +33,13 @@ import Testing
     @Test func `other bytes and reports of other members are ignored`() {
         let reports = ClusterReports()
         let report = ClusterFixture.report("n2")
-        reports.take(report.encoded(), from: id("n2"), at: ClusterFixture.now)
+        reports.record(report.encoded(), from: id("n2"), at: ClusterFixture.now)
         let bytes = report.encoded()
         for wrong in [[], [0x7b], Array("{}".utf8), Array(bytes.dropLast()), [UInt8](repeating: 0x5b, count: 200_000)] {
-            reports.take(wrong, from: id("n2"), at: ClusterFixture.now)
+            reports.record(wrong, from: id("n2"), at: ClusterFixture.now)
         }
-        reports.take(bytes, from: id("n3"), at: ClusterFixture.now)
-        reports.take(bytes + [UInt8](repeating: 0x20, count: ClusterReport.maxBytes), from: id("n2"), at: ClusterFixture.now + .seconds(1))
+        reports.record(bytes, from: id("n3"), at: ClusterFixture.now)
+        reports.record(bytes + [UInt8](repeating: 0x20, count: ClusterReport.maxBytes), from: id("n2"), at: ClusterFixture.now + .seconds(1))
         #expect(reports.all.mapValues(\.report) == [id("n2"): report])
         #expect(reports.all[id("n2")]?.at == ClusterFixture.now)
     }
@@ -59,11 +59,11 @@ import Testing
         func highest(term: UInt64 = 4, after seconds: Int64 = 0) -> FeatureLevel {
             reports.levelSupport(term: term, leader: id("n1"), at: now + .seconds(seconds)).highest(for: ClusterFixture.membership)
         }
-        reports.take(ClusterFixture.report("n2", featureLevel: 9).encoded(), from: id("n2"), at: now)
+        reports.record(ClusterFixture.report("n2", featureLevel: 9).encoded(), from: id("n2"), at: now)
         #expect(highest() == .eight)
-        reports.take(ClusterFixture.report("n3", version: "0.8.0", featureLevel: 8).encoded(), from: id("n3"), at: now)
+        reports.record(ClusterFixture.report("n3", version: "0.8.0", featureLevel: 8).encoded(), from: id("n3"), at: now)
         #expect(highest() == .eight)
-        reports.take(ClusterFixture.report("n3", featureLevel: 9).encoded(), from: id("n3"), at: now)
+        reports.record(ClusterFixture.report("n3", featureLevel: 9).encoded(), from: id("n3"), at: now)
         #expect(highest() == .nine)
         // Reports from another term, or old ones, do not count.
         #expect(highest(term: 5) == .eight)
@@ -71,7 +71,7 @@ import Testing
         // A member that reconnects may run another release.
         reports.connectionClosed(with: id("n3"))
         #expect(highest() == .eight)
-        reports.take(ClusterFixture.report("n3", featureLevel: 9).encoded(), from: id("n3"), at: now)
+        reports.record(ClusterFixture.report("n3", featureLevel: 9).encoded(), from: id("n3"), at: now)
         #expect(highest() == .nine)
         // A member with a new data directory has not reported yet.
         let anew = Membership(members: [ClusterFixture.member("n1"), ClusterFixture.member("n2", incarnation: 99, role: .learner)])
@@ -81,11 +81,11 @@ import Testing
     @Test func `a newer report replaces an older one, and old reports are deleted`() {
         let reports = ClusterReports()
         var report = ClusterFixture.report("n2")
-        reports.take(report.encoded(), from: id("n2"), at: ClusterFixture.now)
+        reports.record(report.encoded(), from: id("n2"), at: ClusterFixture.now)
         report.appliedIndex = 99
-        reports.take(report.encoded(), from: id("n2"), at: ClusterFixture.now + .seconds(1))
+        reports.record(report.encoded(), from: id("n2"), at: ClusterFixture.now + .seconds(1))
         #expect(reports.all[id("n2")]?.report.appliedIndex == 99)
-        reports.take(ClusterFixture.report("n3").encoded(), from: id("n3"), at: ClusterFixture.now + .hours(2))
+        reports.record(ClusterFixture.report("n3").encoded(), from: id("n3"), at: ClusterFixture.now + .hours(2))
         #expect(Array(reports.all.keys) == [id("n3")])
     }
 }

@@ -186,7 +186,7 @@ import Testing
             return ClusterFixture.view(
                 own: ClusterFixture.report("n1", role: .leader), leader: "n1", heard: [(other, ago)],
                 membership: Membership(members: [ClusterFixture.member("n1"), ClusterFixture.member("n2", role: role)])
-            ).pullers.map(\.name)
+            ).votersWithStandby.map(\.name)
         }
         #expect(pullers() == ["n2"])
         #expect(pullers(canPull: false).isEmpty)

@@ -160,7 +160,7 @@ import Testing
                 try hear(.heartbeat(commitIndex: 0, readRound: 0))
                 reads.value = []
                 let outcome = NIOLoopBoundBox<Bool?>(nil, eventLoop: leader.loop)
-                consensus.catchUp(timeout: 8, answerTimeout: 2) { outcome.value = $0 }
+                consensus.catchUp(timeout: 8, responseTimeout: 2) { outcome.value = $0 }
                 let read = try #require(reads.value.first)
                 if isAnswered { try hear(.readIndexResponse(read, index: consensus.raft.log.lastIndex + 1)) }
                 var ticks = 0

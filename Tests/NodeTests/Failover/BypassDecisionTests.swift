@@ -20,7 +20,7 @@ struct BypassDecisionTests {
             view["db2"].facts?.waitsForACK = wasOpened
             for name in view.allFacts.keys { view[name].facts?.bypass = BypassMark(bypass) }
             view.settings.bypasses = [bypass]
-            view.take(marks: [])
+            view.setBypasses(marks: [])
         }
     }
 
@@ -28,7 +28,7 @@ struct BypassDecisionTests {
     private func action(_ overview: ServerOverview) -> FailoverDecision.Action {
         var (view, progress) = (overview.view, BypassProgress())
         for now in (1...4).map(NIODeadline.uptimeNanoseconds) {
-            progress.take(view, view.allFacts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: now) }, at: now)
+            progress.update(view, view.allFacts.mapValues { ServerMonitor.Response(facts: $0, askedAt: now) }, at: now)
         }
         view.bypassProgress = progress
         return FailoverDecision(view).next
@@ -47,7 +47,7 @@ struct BypassDecisionTests {
         if bypassed == "db2" {
             #expect(next == .change(.bypasses([bypass.at(.ended)])))
         } else {
-            #expect(wasOpened ? next.waitsFor.hasPrefix("the server that is in bypass mode") : next == .change(.keep))
+            #expect(wasOpened ? next.waitsFor.hasPrefix("the server that is in bypass mode") : next == .change(.abortSwitchover))
         }
     }
 
@@ -66,8 +66,8 @@ struct BypassDecisionTests {
             view["db1"].facts?.isReadOnly = isReadOnly
             for name in view.allFacts.keys { view[name].facts?.bypass = BypassMark(bypass) }
             view.settings.bypasses = [bypass]
-            view.take(marks: [])
+            view.setBypasses(marks: [])
         }
-        #expect(FailoverDecision(overview.view).next == (isReadOnly ? .perform(.open, on: "db1") : .change(.open("db1"))))
+        #expect(FailoverDecision(overview.view).next == (isReadOnly ? .perform(.makeWritable, on: "db1") : .change(.promote("db1"))))
     }
 }

@@ -57,7 +57,7 @@ import Testing
     @Test(arguments: [true, false]) func `the hint for a held server names only commands that can work`(hasPrimary: Bool) {
         let overview = ServerSamples.overview { settings in
             settings.featureLevel = .supported
-            _ = settings.hold("db3", because: .ownTransactions, surplus: GTIDSet(), reason: "a client wrote")
+            _ = settings.hold("db3", because: .ownTransactions, errant: GTIDSet(), reason: "a client wrote")
             if !hasPrimary { _ = settings.closePrimary(of: 1, because: .silence, at: 1) }
         }
         let hint = overview.alerts.first { $0.code == "server_held" }?.hint ?? ""

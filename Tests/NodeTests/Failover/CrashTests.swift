@@ -13,16 +13,16 @@ import Testing
         -> FailoverDecision.Action
     {
         let overview = ServerSamples.overview({ ($0.failover.isAutomatic, $0.failover.policy.refusalTime) = (true, time) }) {
-            ($0["db1"].facts, $0.isPrimaryRefusing, $0.isDumpCut, $0.drainSeconds) = (nil, true, true, 0.3)
+            ($0["db1"].facts, $0.isPrimaryRefusing, $0.isDumpBroken, $0.drainSeconds) = (nil, true, true, 0.3)
             seen(&$0)
         }
         return overview.decision.next
     }
 
     @Test func `a crash needs refusals, the end of the dump, a candidate with everything, and no risk of a loss`() {
-        #expect(Self.next() == .change(.close(.silence, hasCrashed: true)))
+        #expect(Self.next() == .change(.stopAcknowledging(.silence, hasCrashed: true)))
         let waits = [
-            Self.next(.never), Self.next(.unset), Self.next { $0.isDumpCut = false }, Self.next { $0.isPrimaryRefusing = false },
+            Self.next(.never), Self.next(.unset), Self.next { $0.isDumpBroken = false }, Self.next { $0.isPrimaryRefusing = false },
             Self.next { $0.required = ServerSamples.set("db1:1-11") }, Self.next { $0.lossRisk = "it was off" },
             Self.next { $0.settings.isAutomatic = false },
         ]
@@ -31,20 +31,20 @@ import Testing
 
     @Test(arguments: [(2.9, false), (3.0, true)])
     func `a primary that shuts down keeps its ACKs while its dump brings transactions`(idle: Double, isReplaced: Bool) {
-        let action = Self.next { ($0.isDumpCut, $0.isPrimarySilent, $0.drainSeconds) = (false, true, idle) }
-        #expect((action == .change(.close(.silence))) == isReplaced)
+        let action = Self.next { ($0.isDumpBroken, $0.isPrimaryUnreachable, $0.drainSeconds) = (false, true, idle) }
+        #expect((action == .change(.stopAcknowledging(.silence))) == isReplaced)
     }
 
     @Test func `only the time between refusals in a row counts`() {
         func time(_ milliseconds: UInt64) -> NIODeadline { .uptimeNanoseconds(milliseconds * 1_000_000) }
         var port = ClosedPort()
         port.crashTime = .milliseconds(300)
-        port.refused(at: time(1000))
-        port.end()
-        port.refused(at: time(2000))
-        port.refused(at: time(2200))
+        port.recordRefusal(at: time(1000))
+        port.reset()
+        port.recordRefusal(at: time(2000))
+        port.recordRefusal(at: time(2200))
         #expect(port.isClosed && !port.isLasting && port.missingMilliseconds == 101)
-        port.refused(at: time(2300))
+        port.recordRefusal(at: time(2300))
         #expect(port.isLasting && port.missingMilliseconds == nil)
         port.crashTime = nil
         #expect(!port.isLasting)
@@ -76,7 +76,7 @@ import Testing
     @Test(arguments: [.usual, .never, .after(milliseconds: 50)] as [FailoverPolicy.RefusalTime])
     func `the time and a crash are stored`(time: FailoverPolicy.RefusalTime) throws {
         var settings = ServerSamples.settings { $0.failover.policy.refusalTime = time }
-        let isApplied = FailoverDecision.Change.close(.silence, hasCrashed: true).apply(to: &settings, epoch: 1, at: 1)
+        let isApplied = FailoverDecision.Change.stopAcknowledging(.silence, hasCrashed: true).apply(to: &settings, epoch: 1, at: 1)
         #expect(isApplied && settings.failover.primary?.hasCrashed == true)
         let bytes = settings.encoded()
         #expect(try ClusterSettings(decoding: bytes.span.bytes) == settings)

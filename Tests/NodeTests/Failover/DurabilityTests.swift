@@ -56,10 +56,10 @@ import Testing
         func covers(after seconds: UInt64, _ executed: String) -> Bool {
             var (progress, facts) = (SyncProgress(), ServerSamples.facts("db1"))
             facts.owned = ServerSamples.set("db1:11")
-            progress.take(facts, at: .uptimeNanoseconds(0))
+            progress.record(facts, at: .uptimeNanoseconds(0))
             facts.executed = ServerSamples.set(executed)
-            progress.take(facts, at: .uptimeNanoseconds(seconds * 1_000_000_000))
-            return progress.coverEarlierCommits
+            progress.record(facts, at: .uptimeNanoseconds(seconds * 1_000_000_000))
+            return progress.areEarlierCommitsOnDisk
         }
         #expect(!covers(after: 59, "db1:1-11") && covers(after: 60, "db1:1-11") && covers(after: 1, "db1:1-12"))
         #expect(Self.overview("db2", .unsynced(Self.run)).decision.next == .idle)
@@ -69,9 +69,9 @@ import Testing
         var overview = Self.overview("db2", .unsynced(Self.run), seen: { $0["db2"].facts!.startedAt = 200 })
         #expect(overview.decision.next == .perform(Self.check, on: "db2") && overview.decision.candidates(besides: ["db1"]) == ["db3"])
         #expect(overview.alerts.map(\.code) == ["server_suspect"])
-        let answer = ServerMonitor.Answer(facts: overview.view["db2"].facts!, askedAt: .now())
+        let answer = ServerMonitor.Response(facts: overview.view["db2"].facts!, askedAt: .now())
         #expect(
-            HealthCheck(settings: overview.settings, log: overview.view.log, answer: answer).reasonNotToRead(from: "db2", maxLag: nil)
+            HealthCheck(settings: overview.settings, log: overview.view.log, response: answer).reasonNotToRead(from: "db2", maxLag: nil)
                 != nil)
         overview.view["db2"].crashCheck = .init(task: Self.check, hasCrashed: hasCrashed)
         let wanted = FailoverDecision.Change.durability(of: "db2", from: .unsynced(Self.run), to: hasCrashed ? .suspect : .synced)
@@ -96,10 +96,10 @@ import Testing
     }
 
     @Test func `a suspect primary is replaced or waits, and is not opened`() {
-        #expect(Self.overview("db1", .synced, seen: Self.restart).decision.next == .perform(.open, on: "db1"))
+        #expect(Self.overview("db1", .synced, seen: Self.restart).decision.next == .perform(.makeWritable, on: "db1"))
         #expect(Self.overview("db1", .suspect, seen: Self.restart).decision.next.waitsFor.hasPrefix("an operator to replace or accept db1"))
         #expect(
-            Self.overview("db1", .suspect, { $0.failover.isAutomatic = true }, seen: Self.restart).decision.next == .change(.close(.loss)))
+            Self.overview("db1", .suspect, { $0.failover.isAutomatic = true }, seen: Self.restart).decision.next == .change(.stopAcknowledging(.loss)))
     }
 
     @Test func `a suspect primary raises the alert of an outage, and is closed again if somebody opens it`() {

@@ -32,7 +32,7 @@ import Testing
                 for second in 0...seconds {
                     var facts = ServerSamples.facts("db1")
                     answer(&facts, second)
-                    progress.take(facts, log: LogMoment(required: view.required), at: .uptimeNanoseconds(0) + .seconds(second))
+                    progress.record(facts, log: LogMoment(required: view.required), at: .uptimeNanoseconds(0) + .seconds(second))
                 }
                 view["db1"].progress = progress
             })
@@ -44,7 +44,7 @@ import Testing
             overview(seconds: 7).alerts.map { "\($0.code): \($0.hint)" } == ["primary_stuck: Kingbus fails over once this has lasted 8 s."]
         )
         #expect(overview(seconds: 7).decision.next == .idle)
-        #expect(overview(seconds: 8).decision.next == .change(.close(.stuck)))
+        #expect(overview(seconds: 8).decision.next == .change(.stopAcknowledging(.stuck)))
     }
 
     @Test func `it stays without that setting, without automatic failover, and if commits could be lost`() {
@@ -112,7 +112,7 @@ import Testing
         var settings = ServerSamples.settings(ServerSamples.replace)
         (settings.featureLevel, settings.failover.scheduledEvents) = (.supported, ScheduledEvents(Self.names("ab"), epoch: 1))
         let old = settings
-        _ = settings.remember(ScheduledEvents(Self.names("a"), epoch: 2))
+        _ = settings.recordScheduledEvents(ScheduledEvents(Self.names("a"), epoch: 2))
         settings.recordChanges(since: old, at: 1, by: "")
         #expect(settings.history.events.last?.message == "scheduled events are enabled on db2: d.a")
     }
@@ -139,7 +139,7 @@ import Testing
             seen: { $0["db1"].facts!.version = oldest })
         var facts = ServerSamples.facts("db2")
         facts.grants = Grants(["GRANT PROCESS ON *.* TO `k`@`%`"])
-        let hint = overview.eventPrivileges(overview.settings["db2"]!, facts)?.hint
+        let hint = overview.eventPrivilegesAlert(overview.settings["db2"]!, facts)?.hint
         #expect(hint?.firstMatch(of: /GRANT (.*) ON/).map { String($0.1) } == privileges)
     }
 
@@ -211,7 +211,7 @@ import Testing
         #expect(FailoverDecision(view).next == .wait(for: "db2, which was promoted manually, or for an operator to specify another server"))
         _ = settings.redirectPrimary(to: "db3", of: 2)
         view.settings = settings.failover
-        let expected: FailoverDecision.Action = chosen == "db3" ? .perform(.endReplication, on: "db3") : .change(.choose("db3"))
+        let expected: FailoverDecision.Action = chosen == "db3" ? .perform(.stopReplication, on: "db3") : .change(.choose("db3"))
         #expect(FailoverDecision(view).next == expected)
     }
 
@@ -236,22 +236,22 @@ import Testing
             }).view
             (view["db2"].facts!.isReadOnly, view["db2"].facts!.channels) = (false, [])
             view["db2"].facts!.executed = ServerSamples.set("db1:1-10,db2:1")
-            var answers = view.allFacts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: start + .seconds(second)) }
-            answers["db2"]!.askedAt = start + .seconds(asked)
-            memory.complete(&view, with: answers, at: start + .seconds(second))
+            var answers = view.allFacts.mapValues { ServerMonitor.Response(facts: $0, askedAt: start + .seconds(second)) }
+            answers["db2"]!.queriedAt = start + .seconds(asked)
+            memory.fillIn(&view, with: answers, at: start + .seconds(second))
             return FailoverDecision(view).next
         }
         _ = next(second: 0, askedAt: 0)
-        memory.began(.examine(ServerSamples.set("db2:1"), unprovedReason: "d"), for: "db2")
-        memory.ended(for: "db2", with: .init(failure: ServerTaskError(reason: "r", needsPerson: true)), at: start + .seconds(4))
+        memory.recordTaskStart(.examine(ServerSamples.set("db2:1"), unprovedReason: "d"), for: "db2")
+        memory.recordTaskEnd(for: "db2", with: .init(failure: ServerTaskError(reason: "r", needsPerson: true)), at: start + .seconds(4))
         let actions = [next(second: 5, askedAt: 3), next(second: 7, askedAt: 7)]
-        #expect(actions == [.wait(for: "db2"), .change(.open("db2"))])
+        #expect(actions == [.wait(for: "db2"), .change(.promote("db2"))])
     }
 
     @Test func `a missing privilege is reported beside the text`() {
         var status = FailoverStatus()
-        status.ended(at: "db1", failure: "any wording", isDenied: true, at: .now())
-        status.ended(at: "db2", failure: "denied", at: .now())
+        status.recordTaskEnd(at: "db1", failure: "any wording", isDenied: true, at: .now())
+        status.recordTaskEnd(at: "db2", failure: "denied", at: .now())
         let report = FailoverReport(problems: status.problems, denied: status.denied)
         #expect(report.isDenied(at: "db1") && !report.isDenied(at: "db2"))
     }
@@ -259,7 +259,7 @@ import Testing
     // MARK: - Covered GTIDs
 
     @Test func `covering lets a server go that was held for these transactions, and no other one`() {
-        let purged = SurplusExamination(ServerSamples.set("db2:1"), executed: GTIDSet()).reasonToKeep(unprovedReason: nil) ?? ""
+        let purged = ErrantExamination(ServerSamples.set("db2:1"), executed: GTIDSet()).reasonToKeep(unprovedReason: nil) ?? ""
         for (reason, standing) in [(purged, RegisteredServer.Standing.fenced), ("it has skipped transactions", .held)] {
             let overview = ServerSamples.overview({ _ = $0.setStanding(.held, of: "db2", reason: reason) })
             #expect(overview.alerts[0].hint.contains("servers errant db2") == (standing == .fenced))
@@ -289,6 +289,6 @@ import Testing
         #expect(refusal(ServerSamples.overview()) == nil)
         #expect(refusal(ServerSamples.overview(seen: { $0["db2"].facts!.isReadOnly = false })) == "server_writable")
         #expect(refusal(ServerSamples.overview({ _ = $0.setStanding(.undoing, of: "db2") })) == "change_in_progress")
-        #expect(refusal(ServerSamples.overview(seen: { $0.isPulling = false })) == "no_primary")
+        #expect(refusal(ServerSamples.overview(seen: { $0.isReadingBinlog = false })) == "no_primary")
     }
 }

@@ -40,7 +40,7 @@ import Testing
         settings.register(server, at: 1)
     }
 
-    private static func silent(_ view: inout FailoverDecision.View) { (view["db1"].facts, view.isPrimarySilent) = (nil, true) }
+    private static func silent(_ view: inout FailoverDecision.View) { (view["db1"].facts, view.isPrimaryUnreachable) = (nil, true) }
 
     private static func restarted(_ view: inout FailoverDecision.View) {
         (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
@@ -54,7 +54,7 @@ import Testing
             Self.silent(&$0)
             $0.primaryQuietSeconds = quiet
         }
-        #expect((overview.decision.next == .change(.close(.silence))) == isReplaced)
+        #expect((overview.decision.next == .change(.stopAcknowledging(.silence))) == isReplaced)
         #expect(overview.alerts.contains { $0.message.hasSuffix("after 10 s without a response") } == !isReplaced)
     }
 
@@ -90,7 +90,7 @@ import Testing
 
     @Test(arguments: ["", "db1"])
     func `in maintenance a primary is neither replaced nor opened`(server: String) {
-        #expect(Self.next(seen: Self.silent) == .change(.close(.silence)) && Self.next(seen: Self.restarted) == .perform(.open, on: "db1"))
+        #expect(Self.next(seen: Self.silent) == .change(.stopAcknowledging(.silence)) && Self.next(seen: Self.restarted) == .perform(.makeWritable, on: "db1"))
         #expect(Self.next(Self.maintain(server), seen: Self.silent) == .idle)
         #expect(
             Self.next(Self.maintain(server), seen: Self.restarted) == (server.isEmpty ? .wait(for: "maintenance to end") : .idle))
@@ -130,7 +130,7 @@ import Testing
     @Test func `a change during maintenance of the cluster is finished, and then nothing is opened again`() {
         let changed = Self.maintain("", then: ServerSamples.replace)
         func unopened(_ view: inout FailoverDecision.View) { view["db2"].facts!.channels = [ReplicationChannel()] }
-        #expect(Self.next(changed, seen: unopened) == .perform(.open, on: "db2"))
+        #expect(Self.next(changed, seen: unopened) == .perform(.makeWritable, on: "db2"))
         #expect(Self.next(changed, seen: ServerSamples.replaced) == .change(.resumeMaintenance))
         let resumed: Change = {
             changed(&$0)
@@ -201,7 +201,7 @@ import Testing
                 ($0.waitsForHook, $0.lossRisk) = (true, lossRisk)
             }
         }
-        #expect(action(lossRisk: nil) == .change(.close(.silence)) && action(lossRisk: "d") == .wait(for: "db1"))
+        #expect(action(lossRisk: nil) == .change(.stopAcknowledging(.silence)) && action(lossRisk: "d") == .wait(for: "db1"))
     }
 
     @Test func `a forced dry run warns if commits can be lost`() throws {

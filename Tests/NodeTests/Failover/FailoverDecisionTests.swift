@@ -71,8 +71,8 @@ struct FailoverDecisionTests {
         #expect(
             Self.next(view) {
                 $0["db1"].facts = nil
-                $0.isPrimarySilent = true
-            } == .change(.close(.silence)))
+                $0.isPrimaryUnreachable = true
+            } == .change(.stopAcknowledging(.silence)))
     }
 
     @Test(arguments: ["automatic is off", "three changes in an hour", "no other server answers", "the other one has an error"])
@@ -87,7 +87,7 @@ struct FailoverDecisionTests {
             }
         }
         view["db1"].facts = nil
-        view.isPrimarySilent = true
+        view.isPrimaryUnreachable = true
         if reason == "no other server answers" { view["db2"].facts = nil }
         if reason == "the other one has an error" {
             view["db2"].facts?.channels[0].isApplying = false
@@ -99,11 +99,11 @@ struct FailoverDecisionTests {
     @Test func `a primary that has restarted is opened again once the log has everything of it`() {
         var view = Self.view()
         (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
-        #expect(Self.next(view) == .perform(.open, on: "db1"))
-        #expect(Self.next(view) { $0["db1"].facts!.channels[0].isReceiving = true } == .perform(.endReplication, on: "db1"))
+        #expect(Self.next(view) == .perform(.makeWritable, on: "db1"))
+        #expect(Self.next(view) { $0["db1"].facts!.channels[0].isReceiving = true } == .perform(.stopReplication, on: "db1"))
         #expect(Self.next(view) { $0["db1"].facts!.executed = Self.set("db1:1-11") } == .wait(for: "the last transactions of db1"))
         // It would use the GTID of the lost transaction again.
-        #expect(Self.next(view) { $0["db1"].facts!.executed = Self.set("db1:1-9") } == .change(.close(.loss)))
+        #expect(Self.next(view) { $0["db1"].facts!.executed = Self.set("db1:1-9") } == .change(.stopAcknowledging(.loss)))
     }
 
     @Test func `a primary that has lost transactions gets them back in place if no other server may take over`() {
@@ -120,16 +120,16 @@ struct FailoverDecisionTests {
         // Now it replicates, and the cluster still refuses to pull from it.
         view["db1"].facts!.executed = Self.set("db1:1-10")
         view["db1"].facts!.channels[0].isReceiving = true
-        #expect(Self.next(view) == .perform(.endReplication, on: "db1"))
+        #expect(Self.next(view) == .perform(.stopReplication, on: "db1"))
         view["db1"].facts!.channels[0].isReceiving = false
         view.isBarred = true
-        #expect(Self.next(view) == .change(.trust(serverUUID: Self.uuids["db1"]!)))
+        #expect(Self.next(view) == .change(.unbar(serverUUID: Self.uuids["db1"]!)))
         view.isBarred = false
-        #expect(Self.next(view) == .perform(.open, on: "db1"))
+        #expect(Self.next(view) == .perform(.makeWritable, on: "db1"))
         // The entry that bars it may come late.
         view = Self.view()
         view.isBarred = true
-        #expect(Self.next(view) == .change(.trust(serverUUID: Self.uuids["db1"]!)))
+        #expect(Self.next(view) == .change(.unbar(serverUUID: Self.uuids["db1"]!)))
         // A person has let clients write there, so it has other transactions under the lost GTIDs.
         #expect(Self.next(view) { $0["db1"].facts!.waitsForACK = false } == .idle)
         // The same after Kingbus has given up a planned change there, which makes clients wait for ACKs.
@@ -145,29 +145,29 @@ struct FailoverDecisionTests {
             UpstreamBlock(serverUUID: $0, code: $1, message: "", hint: "", gtids: GTIDSet())
         }
         let version = settings.upstream.version
-        let change = FailoverDecision.Change.trust(serverUUID: "u1")
+        let change = FailoverDecision.Change.unbar(serverUUID: "u1")
         let isApplied = change.apply(to: &settings, epoch: 1, at: 2)
         #expect(isApplied && settings.upstream.blocks.map(\.serverUUID) == ["u2", "u3"] && settings.upstream.version == version + 1)
         let isAppliedAgain = change.apply(to: &settings, epoch: 1, at: 2)
         // Another history under the same GTIDs is not a loss.
-        let isOtherHistory = FailoverDecision.Change.trust(serverUUID: "u3").apply(to: &settings, epoch: 1, at: 2)
+        let isOtherHistory = FailoverDecision.Change.unbar(serverUUID: "u3").apply(to: &settings, epoch: 1, at: 2)
         #expect(!isAppliedAgain && !isOtherHistory)
     }
 
     @Test func `a primary whose commits may be missing in the cluster is only left by force`() {
         var view = Self.view()
         view["db1"].facts = nil
-        view.isPrimarySilent = true
+        view.isPrimaryUnreachable = true
         view.lossRisk = "another semi-synchronous replica is connected"
         #expect(Self.next(view) == .idle)
         var requested = Self.view { _ = $0.leavePrimary(to: "", at: 1) }
-        (requested["db1"].facts, requested.isPrimarySilent, requested.lossRisk) = (nil, true, view.lossRisk)
+        (requested["db1"].facts, requested.isPrimaryUnreachable, requested.lossRisk) = (nil, true, view.lossRisk)
         #expect(Self.next(requested) == .wait(for: "db1"))
     }
 
     @Test func `settings for the next start that somebody has changed are set again`() {
         var view = Self.view()
-        view.isPulling = true
+        view.isReadingBinlog = true
         #expect(Self.next(view) == .idle)
         let saved = ["super_read_only": "ON", "skip_replica_start": "ON", "rpl_semi_sync_source_enabled": "OFF"]
         #expect(Self.next(view) { $0["db1"].facts!.persisted = saved } == .idle)
@@ -175,7 +175,7 @@ struct FailoverDecisionTests {
             view["db1"].facts!.persisted = persisted
             #expect(Self.next(view) == .perform(.restorePrimary, on: "db1"))
         }
-        #expect(Self.next(view) { $0["db1"].wasRestored = true } == .idle)
+        #expect(Self.next(view) { $0["db1"].justRanOptionalTask = true } == .idle)
     }
 
     @Test func `a primary that a person has made read-only stays so`() {
@@ -188,7 +188,7 @@ struct FailoverDecisionTests {
                 $0["db1"].facts!.isReadOnly = true
                 ($0["db1"].facts!.waitsForACK, $0["db1"].facts!.hasSavedSwitch) = (startedWaiting, startedWaiting)
             }
-            #expect(action == .perform(.open, on: "db1"))
+            #expect(action == .perform(.makeWritable, on: "db1"))
         }
     }
 
@@ -198,8 +198,8 @@ struct FailoverDecisionTests {
         #expect(
             Self.next(view) {
                 $0["db1"].facts!.waitsForACK = false
-                $0.isPulling = true
-            } == .perform(.restoreWaiting, on: "db1"))
+                $0.isReadingBinlog = true
+            } == .perform(.restoreSemiSync, on: "db1"))
     }
 
     // MARK: - A planned change
@@ -209,7 +209,7 @@ struct FailoverDecisionTests {
         view.isOwnStep = true
         #expect(Self.next(view) == .perform(.makeReadOnly, on: "db1"))
         (view["db1"].facts!.isReadOnly, view["db1"].facts!.isSuperReadOnly) = (true, true)
-        #expect(Self.next(view) == .change(.close(.request)))
+        #expect(Self.next(view) == .change(.stopAcknowledging(.request)))
         #expect(Self.next(view) { $0["db2"].facts!.executed = Self.set("db1:1-9") } == .wait(for: "db2 to catch up"))
         #expect(Self.next(view) { $0["db1"].facts!.executed = Self.set("db1:1-11") } == .wait(for: "the last transactions of db1"))
     }
@@ -222,21 +222,21 @@ struct FailoverDecisionTests {
         if reason == "the primary cannot be made read-only" { view["db1"].isBackingOff = true }
         // The statement of a leader of release 0.5.0 may still wait at the server.
         view.stepAge = 13
-        #expect(Self.next(view) == .change(.keep))
-        #expect(Self.next(view) { $0["db1"].facts!.isReadOnly = true } == .perform(.open, on: "db1"))
+        #expect(Self.next(view) == .change(.abortSwitchover))
+        #expect(Self.next(view) { $0["db1"].facts!.isReadOnly = true } == .perform(.makeWritable, on: "db1"))
     }
 
     @Test func `writers wait for the server that the person has named, and not for another one`() {
         var view = Self.threeServers { _ = $0.leavePrimary(to: "db3", at: 1) }
         view.isOwnStep = true
         (view["db1"].facts!.isReadOnly, view["db1"].facts!.isSuperReadOnly) = (true, true)
-        #expect(Self.next(view) == .change(.close(.request)))
+        #expect(Self.next(view) == .change(.stopAcknowledging(.request)))
         view["db3"].facts!.executed = ServerSamples.set("db1:1-9")
         #expect(Self.next(view) == .wait(for: "db3 to catch up"))
         view["db3"].facts = nil
         #expect(Self.next(view) == .wait(for: "db3, which cannot be promoted now (it does not respond)"))
         view.stepAge = 6
-        #expect(Self.next(view) == .perform(.open, on: "db1"))
+        #expect(Self.next(view) == .perform(.makeWritable, on: "db1"))
     }
 
     // MARK: - The next primary
@@ -300,7 +300,7 @@ struct FailoverDecisionTests {
         _ = settings.openPrimary("db2", of: 2, at: 1)
         view.settings = settings.failover
         #expect(Self.next(view) == .idle)
-        #expect(Self.next(view) { $0.isPrimarySilent = true } == .change(.close(.silence)))
+        #expect(Self.next(view) { $0.isPrimaryUnreachable = true } == .change(.stopAcknowledging(.silence)))
     }
 
     // MARK: - A new leader
@@ -322,15 +322,15 @@ struct FailoverDecisionTests {
     @Test(arguments: [
         LastStep(
             name: "leaving", change: { _ = $0.leavePrimary(to: "db2", at: 1) }, seen: { $0["db1"].facts!.isReadOnly = true },
-            next: .perform(.open, on: "db1")),
+            next: .perform(.makeWritable, on: "db1")),
         LastStep(name: "closed", change: closed, seen: { $0["db1"].facts = nil }, next: .change(.choose("db2"))),
-        LastStep(name: "chosen", change: chosen, seen: { $0["db1"].facts = nil }, next: .perform(.endReplication, on: "db2")),
+        LastStep(name: "chosen", change: chosen, seen: { $0["db1"].facts = nil }, next: .perform(.stopReplication, on: "db2")),
         LastStep(
             name: "open", change: opened,
             seen: { view in
                 view["db1"].facts = nil
                 view["db2"].facts!.channels[0] = ReplicationChannel()
-            }, next: .perform(.open, on: "db2")),
+            }, next: .perform(.makeWritable, on: "db2")),
         LastStep(
             name: "fenced",
             change: { settings in
@@ -347,7 +347,7 @@ struct FailoverDecisionTests {
                 isFenced(&view)
                 view["db2"].facts = nil
                 (view["db1"].facts!.executed, view["db1"].facts!.isOffline) = (set("db1:1-11"), true)
-            }, next: .perform(.undo(set("db1:11")), on: "db1")),
+            }, next: .perform(.rollBack(set("db1:11")), on: "db1")),
         LastStep(
             name: "undone",
             change: { settings in
@@ -359,7 +359,7 @@ struct FailoverDecisionTests {
                 (view["db1"].facts!.executed, view["db1"].facts!.isOffline) = (set("db1:1-11"), true)
                 (view["db2"].facts!.isReadOnly, view["db2"].facts!.waitsForACK) = (false, true)
                 view["db2"].facts!.channels[0] = ReplicationChannel()
-                view.isPulling = true
+                view.isReadingBinlog = true
             }, next: .perform(.cover(set("db1:11"), of: "db1"), on: "db2")),
     ])
     func `a new leader continues after each step that it finds in the log`(last: LastStep) {
@@ -369,16 +369,16 @@ struct FailoverDecisionTests {
     @Test func `what people see follows each decision`() {
         #expect(FailoverDecision.Action.wait(for: "db2").waitsFor == "db2")
         #expect(FailoverDecision.Action.change(.choose("db2")).waitsFor == "")
-        let undo = FailoverDecision.Action.perform(.undo(Self.set("db1:11-13")), on: "db1")
+        let undo = FailoverDecision.Action.perform(.rollBack(Self.set("db1:11-13")), on: "db1")
         #expect(undo.waitsFor == "db1 to roll back 3 errant transactions")
     }
 
     @Test func `the next primary is opened only with everything, and after it has stopped to replicate`() {
         var view = Self.view(Self.chosen)
         view["db1"].facts = nil
-        #expect(Self.next(view) == .perform(.endReplication, on: "db2"))
+        #expect(Self.next(view) == .perform(.stopReplication, on: "db2"))
         view["db2"].facts!.channels[0] = ReplicationChannel()
-        #expect(Self.next(view) == .change(.open("db2")))
+        #expect(Self.next(view) == .change(.promote("db2")))
         view["db2"].facts!.executed = Self.set("db1:1-9")
         #expect(Self.next(view) == .wait(for: "db2 to catch up"))
         #expect(Self.next(view) { $0["db2"].facts!.waitsForACK = true } == .perform(.fence, on: "db2"))
@@ -421,7 +421,7 @@ struct FailoverDecisionTests {
             view["db2"].facts!.channels[0] = ReplicationChannel()
             view["db1"].facts!.executed = Self.set("db1:1-11")
             change(&view["db1"].facts!)
-            view.isPulling = true
+            view.isReadingBinlog = true
             view["db1"].evidence = .init(expendable: Self.set("db1:11"))
             return view
         }
@@ -431,7 +431,7 @@ struct FailoverDecisionTests {
         let fence: (inout ObservedServer) -> Void = { ($0.isReadOnly, $0.waitsForACK, $0.isOffline) = (true, false, true) }
         #expect(Self.next(view(fence)) == .change(.standing(.undoing, of: "db1", reason: "\(Self.set("db1:11"))")))
         _ = settings.setStanding(.undoing, of: "db1")
-        #expect(Self.next(view(fence)) == .perform(.undo(Self.set("db1:11")), on: "db1"))
+        #expect(Self.next(view(fence)) == .perform(.rollBack(Self.set("db1:11")), on: "db1"))
         _ = settings.setStanding(.undone, of: "db1", surplus: Self.set("db1:11"))
         #expect(Self.next(view(fence)) == .perform(.cover(Self.set("db1:11"), of: "db1"), on: "db2"))
         var last = view(fence)

@@ -15,8 +15,8 @@ import Testing
         var memory = FailoverMemory()
         func goal(_ required: String) -> GTIDSet { memory.goal(of: "db1", required: ServerSamples.set(required)) }
         func replicate(failure: ServerTaskError?) {
-            memory.began(.replicate(recovering: GTIDSet()), for: "db1")
-            memory.ended(for: "db1", with: .init(failure: failure), at: Self.start)
+            memory.recordTaskStart(.replicate(recovering: GTIDSet()), for: "db1")
+            memory.recordTaskEnd(for: "db1", with: .init(failure: failure), at: Self.start)
         }
         #expect(goal("db2:1-10") == ServerSamples.set("db2:1-10"))
         replicate(failure: ServerTaskError(reason: "it is behind"))
@@ -31,8 +31,8 @@ import Testing
         var memory = FailoverMemory()
         func answering(_ overview: ServerOverview, second: Int64) -> [String] {
             var view = overview.view
-            let answers = view.allFacts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: Self.start + .seconds(1)) }
-            memory.complete(&view, with: answers, at: Self.start + .seconds(second))
+            let answers = view.allFacts.mapValues { ServerMonitor.Response(facts: $0, askedAt: Self.start + .seconds(1)) }
+            memory.fillIn(&view, with: answers, at: Self.start + .seconds(second))
             return view.allFacts.keys.sorted()
         }
         _ = answering(ServerSamples.overview(), second: 0)
@@ -47,10 +47,10 @@ import Testing
             view["db2"].facts!.channels[0].isReceiving = false
             view["db3"].facts!.channels[0].isReceiving = !hasTask
             let answers = view.allFacts.mapValues {
-                ServerMonitor.Answer(facts: $0, askedAt: Self.start + .seconds(second), hasTask: hasTask)
+                ServerMonitor.Response(facts: $0, askedAt: Self.start + .seconds(second), hasTask: hasTask)
             }
-            memory.complete(&view, with: answers, at: Self.start + .seconds(second))
-            return view.names(where: \.isUnmoved)
+            memory.fillIn(&view, with: answers, at: Self.start + .seconds(second))
+            return view.names(where: \.isMoveIncomplete)
         }
         #expect([0, 1].map { unmoved(second: $0, hasTask: false) } == [[], []])
         #expect(unmoved(second: 2, hasTask: true) == ["db3"])
@@ -59,10 +59,10 @@ import Testing
     @Test func `after another change of the primary a former one must have more`() {
         var memory = FailoverMemory()
         var view = FailoverDecision.View(settings: ServerSamples.settings().failover, log: GTIDSet(), required: GTIDSet())
-        memory.complete(&view, with: [:], at: Self.start)
+        memory.fillIn(&view, with: [:], at: Self.start)
         #expect(memory.goal(of: "db2", required: ServerSamples.set("db1:1-10")) == ServerSamples.set("db1:1-10"))
         view.settings = ServerSamples.settings { _ = $0.closePrimary(of: 1, because: .request, at: 1) }.failover
-        memory.complete(&view, with: [:], at: Self.start)
+        memory.fillIn(&view, with: [:], at: Self.start)
         #expect(memory.goal(of: "db2", required: ServerSamples.set("db1:1-20")) == ServerSamples.set("db1:1-20"))
     }
 }

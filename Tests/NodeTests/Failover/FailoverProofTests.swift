@@ -52,13 +52,13 @@ import Testing
         #expect(next(.left) == .perform(.examine(Self.set("db1:11-12"), unprovedReason: nil), on: "db1"))
         #expect(next(.left, reason: "it was off") == .perform(.examine(Self.set("db1:11-12"), unprovedReason: "it was off"), on: "db1"))
         var settings = ServerSamples.settings()
-        let isApplied = FailoverDecision.Change.close(.request, lossRisk: "it was off").apply(to: &settings, epoch: 1, at: 1)
+        let isApplied = FailoverDecision.Change.stopAcknowledging(.request, lossRisk: "it was off").apply(to: &settings, epoch: 1, at: 1)
         #expect(isApplied && settings.failover["db1"]?.reason == "it was off")
     }
 
     @Test func `what is written during the undoing is neither undone nor counted as undone`() {
         let approved = Self.set("db1:11")
-        #expect(next(.undoing, reason: "\(approved)") == .perform(.undo(approved), on: "db1"))
+        #expect(next(.undoing, reason: "\(approved)") == .perform(.rollBack(approved), on: "db1"))
         #expect(
             next(.undoing, reason: "\(approved)") { $0["db1"].evidence = .init(undone: approved) }
                 == .change(.standing(.undone, of: "db1", surplus: approved)))
@@ -71,10 +71,10 @@ import Testing
             _ = settings.setStanding(.undoing, of: "db1")
         } seen: { view in
             ServerSamples.replaced(&view)
-            view["db1"].task = .undo(Self.set("db1:11"))
-            (view["db2"].facts, view.isPrimarySilent) = (nil, true)
+            view["db1"].task = .rollBack(Self.set("db1:11"))
+            (view["db2"].facts, view.isPrimaryUnreachable) = (nil, true)
         }
-        #expect(action == .change(.close(.silence)))
+        #expect(action == .change(.stopAcknowledging(.silence)))
     }
 
     // MARK: - The binary log
@@ -122,7 +122,7 @@ import Testing
             ([.file(after: 11), .statement(12, thread: 2, insert), .file(after: 12)], "no longer has"),
         ] as [([Event], String?)])
     func `the binary log shows whether commits waited until a crash`(events: [Event], reason: String?) throws {
-        var examination = SurplusExamination(Self.set("db1:11-12"), executed: Self.set("db1:1-12"))
+        var examination = ErrantExamination(Self.set("db1:11-12"), executed: Self.set("db1:1-12"))
         func encoded(_ type: EventType, _ body: [UInt8]) -> [UInt8] {
             var bytes: [UInt8] = []
             EventHeader(
@@ -133,7 +133,7 @@ import Testing
         }
         func take(_ type: EventType, _ body: [UInt8]) throws {
             let event = encoded(type, body)
-            try examination.take(event.span.bytes)
+            try examination.add(event.span.bytes)
         }
         func bytes(_ number: some FixedWidthInteger) -> [UInt8] { withUnsafeBytes(of: number.littleEndian, Array.init) }
         for event in events {
@@ -172,7 +172,7 @@ import Testing
         var progress = ServerProgress()
         (facts.executed, facts.owned) = (Self.set("db1:1"), Self.set("db1:2"))
         for (log, forgotten) in [("db1:1-10", GTIDSet()), ("db1:1-11", Self.set("db1:3-10"))] {
-            progress.take(facts, log: LogMoment(required: Self.set(log)), at: .now())
+            progress.record(facts, log: LogMoment(required: Self.set(log)), at: .now())
             #expect(progress.forgotten == forgotten)
         }
     }
@@ -185,7 +185,7 @@ import Testing
             // It lacks the transaction 10, and applies the next one.
             for (second, executed, log) in [(0, "db1:1-9", "db1:1-10"), (5, "db1:1-9:11", "db1:1-11")] {
                 (view["db2"].facts!.executed, view.log) = (Self.set(executed), Self.set(log))
-                view["db2"].progress.take(
+                view["db2"].progress.record(
                     view["db2"].facts!, log: LogMoment(required: view.log), at: .uptimeNanoseconds(0) + .seconds(Int64(second)))
             }
         }

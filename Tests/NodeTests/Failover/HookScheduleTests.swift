@@ -35,7 +35,7 @@ import Testing
             var view = ServerSamples.overview().view
             (view.settings, view.isOwnStep, view.stepAge) = (settings.failover, true, stepAge)
             view["db2"].facts!.channels = []
-            schedule.complete(&view, settings, at: now)
+            schedule.update(&view, settings, at: now)
             return view
         }
 
@@ -44,7 +44,7 @@ import Testing
         var wanted: [String] { schedule.wanted.map(\.name) }
 
         mutating func end(_ name: String, failure: String? = nil) throws {
-            schedule.ended(try #require(schedule.wanted.first { $0.name == name }), failure: failure, at: now)
+            schedule.recordEnd(try #require(schedule.wanted.first { $0.name == name }), failure: failure, at: now)
             record()
         }
 
@@ -79,7 +79,7 @@ import Testing
         try leader.end("before-change")
         #expect(leader.next(stepAge: 9) == .perform(.makeReadOnly, on: "db1"))
         leader.now = leader.now + .seconds(5)
-        #expect(leader.next(stepAge: 14) == .change(.keep))
+        #expect(leader.next(stepAge: 14) == .change(.abortSwitchover))
     }
 
     @Test func `a failure of that hook gives the change up, and the next change asks again`() throws {
@@ -106,7 +106,7 @@ import Testing
                     + #""server":"db1","server_address":"db1:3306","to":null,"to_address":null}"# + "\n"
             ])
         try leader.end("closed", failure: "timed out after 10 seconds")
-        #expect(leader.next() == .change(.open("db2")) && leader.alerts == [])
+        #expect(leader.next() == .change(.promote("db2")) && leader.alerts == [])
         leader.commit { $0.openPrimary("db2", of: 2, at: 1) }
         #expect(leader.wanted == ["promoted"])
         try leader.end("promoted")
@@ -126,7 +126,7 @@ import Testing
         leader.change()
         #expect(leader.next() == .wait(for: "the hook 'closed'"))
         try leader.end("closed")
-        #expect(leader.next() == .change(.open("db2")))
+        #expect(leader.next() == .change(.promote("db2")))
     }
 
     @Test func `a required hook stops no change that a person has asked for or has forced`() throws {
@@ -135,16 +135,16 @@ import Testing
         requested.commit { $0.closePrimary(of: 1, because: .request, at: 1) }
         requested.commit { $0.choosePrimary("db2", of: 2, at: 1) }
         try requested.end("closed", failure: "exited with code 1")
-        #expect(requested.next() == .change(.open("db2")))
+        #expect(requested.next() == .change(.promote("db2")))
 
         leader.choose()
         try leader.end("closed", failure: "exited with code 1")
         leader.schedule.waivedEpoch = 2
-        #expect(leader.next() == .change(.open("db2")))
+        #expect(leader.next() == .change(.promote("db2")))
         leader.record()
         #expect(leader.settings.history.events.contains { $0.hook == .failed("exited with code 1") })
         leader.change()
-        #expect(leader.next() == .change(.open("db2")))
+        #expect(leader.next() == .change(.promote("db2")))
     }
 
     @Test func `the next leader repeats only the calls that have not ended`() throws {
@@ -152,7 +152,7 @@ import Testing
         leader.choose()
         try leader.end("closed")
         leader.change()
-        #expect(leader.next() == .change(.open("db2")))
+        #expect(leader.next() == .change(.promote("db2")))
         leader.commit { $0.openPrimary("db2", of: 2, at: 1) }
         leader.commit { $0.setStanding(.held, of: "db1", reason: "r") }
         leader.change()
@@ -185,7 +185,7 @@ import Testing
     @Test func `without a hook nothing waits, and a later leader runs nothing for these events`() {
         var leader = Leader(hasHook: false)
         leader.choose()
-        #expect(leader.next() == .change(.open("db2")))
+        #expect(leader.next() == .change(.promote("db2")))
         leader.commit { $0.openPrimary("db2", of: 2, at: 1) }
         var late = leader
         leader.record()

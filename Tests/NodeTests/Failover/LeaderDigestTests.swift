@@ -12,22 +12,22 @@ import Testing
 
     @Test func `brief questions are enough only while the leader reports the same digest`() {
         var digest = LeaderDigest()
-        _ = digest.take(nil, at: time(0))
+        _ = digest.record(nil, at: time(0))
         #expect(!digest.isConfirmed(at: time(0)))
         digest.own = 7
         #expect(!digest.isConfirmed(at: time(0)))
-        let isNews = digest.take(7, at: time(0))
+        let isNews = digest.record(7, at: time(0))
         #expect(!isNews && digest.isConfirmed(at: time(1400)) && !digest.isConfirmed(at: time(1500)))
-        _ = digest.take(nil, at: time(1000))
+        _ = digest.record(nil, at: time(1000))
         #expect(!digest.isConfirmed(at: time(1000)))
     }
 
     @Test func `a change at the leader causes one question, and one login if that does not show it`() {
         var digest = LeaderDigest()
         digest.own = 7
-        #expect([8, 8].map { digest.take($0, at: time(0)) } == [true, false])
+        #expect([8, 8].map { digest.record($0, at: time(0)) } == [true, false])
         #expect([1, 2].map { _ in digest.needsLogin() } == [true, false])
-        let isNews = digest.take(9, at: time(0))
+        let isNews = digest.record(9, at: time(0))
         digest.own = 9
         let needsLogin = digest.needsLogin()
         #expect(isNews && !needsLogin && digest.isConfirmed(at: time(0)))
@@ -36,12 +36,12 @@ import Testing
     @Test func `a leader reports no digest of old facts, and a node that can no longer rely on one logs in`() {
         var digest = LeaderDigest()
         digest.own = 7
-        digest.loggedIn(.all, at: time(0))
-        #expect(digest.toReport(answeredAt: time(5000), at: time(5900)) == 7)
-        #expect(digest.toReport(answeredAt: time(4000), at: time(5900)) == nil)
-        #expect(digest.toReport(answeredAt: time(6000), at: time(6000)) == nil)
-        digest.loggedIn(.brief, at: time(7000))
-        #expect(digest.toReport(answeredAt: time(7000), at: time(7000)) == nil)
+        digest.recordLogin(.all, at: time(0))
+        #expect(digest.toReport(respondedAt: time(5000), at: time(5900)) == 7)
+        #expect(digest.toReport(respondedAt: time(4000), at: time(5900)) == nil)
+        #expect(digest.toReport(respondedAt: time(6000), at: time(6000)) == nil)
+        digest.recordLogin(.brief, at: time(7000))
+        #expect(digest.toReport(respondedAt: time(7000), at: time(7000)) == nil)
         #expect([1, 2].map { _ in digest.needsLogin() } == [true, false])
     }
 

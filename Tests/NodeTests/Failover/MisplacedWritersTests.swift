@@ -11,7 +11,7 @@ import Testing
     ) -> Bool {
         var facts = ServerSamples.facts(name)
         change(&facts)
-        return MisplacedWriters.areEnded(at: name, facts, settings: ServerSamples.settings(settings).failover, now: 100)
+        return MisplacedWriters.shouldBeKilled(at: name, facts, settings: ServerSamples.settings(settings).failover, now: 100)
     }
 
     @Test func `writers are disconnected at a read-only replica, and not at a read-only primary`() {

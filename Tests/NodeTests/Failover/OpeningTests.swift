@@ -71,9 +71,9 @@ struct OpeningTests {
             failed(&$0)
             $0["db3"].facts = nil
             let (facts, log) = ($0["db2"].facts!, LogMoment(required: $0.required))
-            for time: Int64 in [0, 3] { $0["db2"].progress.take(facts, log: log, at: .uptimeNanoseconds(0) + .seconds(time)) }
+            for time: Int64 in [0, 3] { $0["db2"].progress.record(facts, log: log, at: .uptimeNanoseconds(0) + .seconds(time)) }
         }
-        #expect(alone.decision.next == .perform(.endLocks, on: "db2"))
+        #expect(alone.decision.next == .perform(.killLockHolders, on: "db2"))
         #expect(alone.decision.reasonToPrefer("db2", besides: []).hasSuffix("kills the session that holds a backup lock on it"))
     }
 
@@ -86,7 +86,7 @@ struct OpeningTests {
                 _ = $0.setStanding(.member, of: "db1")
                 change(&$0)
             } seen: { view in
-                view.plannedAge = seconds
+                view.switchoverAge = seconds
                 (view["db1"].facts!.isReadOnly, view["db1"].facts!.waitsForACK) = (true, false)
                 Self.takeOut("db3", &view)
                 view["db3"].isBackingOff = true
@@ -95,9 +95,9 @@ struct OpeningTests {
         }
         let waiting = FailoverDecision.Action.wait(for: "db3 to become read-only")
         #expect([4, 5, 20].map { next(after: $0) } == [waiting, .change(.choose("db1")), waiting])
-        #expect(next(after: 6) { _ = $0.choosePrimary("db1", of: 2, at: 1) } == .change(.open("db1")))
+        #expect(next(after: 6) { _ = $0.choosePrimary("db1", of: 2, at: 1) } == .change(.promote("db1")))
         #expect(next(after: 6, hasClients: true) != .change(.choose("db1")))
-        #expect(next(after: 6, hasClients: true) { _ = $0.choosePrimary("db1", of: 2, at: 1) } != .change(.open("db1")))
+        #expect(next(after: 6, hasClients: true) { _ = $0.choosePrimary("db1", of: 2, at: 1) } != .change(.promote("db1")))
     }
 
     @Test(arguments: ["db1", "db3"])
@@ -108,7 +108,7 @@ struct OpeningTests {
             _ = $0.choosePrimary(name, of: 2, at: 1)
             _ = $0.setStanding(.member, of: "db2")
         } seen: { view in
-            (view.plannedAge, view.stepAge, view[name].answer) = (name == "db1" ? 9 : nil, 4, .outdated)
+            (view.switchoverAge, view.stepAge, view[name].response) = (name == "db1" ? 9 : nil, 4, .outdated)
         }
         #expect(next == .wait(for: name))
     }
@@ -130,10 +130,10 @@ struct OpeningTests {
         }
         let before = ServerSamples.overview(zones)
         #expect(before.alerts.map(\.code) == ["no_candidate"] && before.alerts[0].message.contains("it is not in zone east"))
-        let after = ServerSamples.overview(zones) { ($0["db1"].facts, $0.isPrimarySilent) = (nil, true) }
+        let after = ServerSamples.overview(zones) { ($0["db1"].facts, $0.isPrimaryUnreachable) = (nil, true) }
         #expect(
             after.decision.next == .wait(for: "a server in zone east to replace the failed primary (other zones need a manual failover)"))
-        #expect(before.next == nil && before.successors == ["db2", "db3"])
+        #expect(before.nextPrimary == nil && before.successors == ["db2", "db3"])
         #expect(try after.plan(for: FailoverRequest()).next == "db2")
     }
 
@@ -141,7 +141,7 @@ struct OpeningTests {
         let end = NIODeadline.uptimeNanoseconds(10)
         var changes = RequestedChanges()
         func servers(askedAt time: NIODeadline) -> Set<String> {
-            changes.servers(in: ServerSamples.overview().view.allFacts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: time) })
+            changes.servers(in: ServerSamples.overview().view.allFacts.mapValues { ServerMonitor.Response(facts: $0, askedAt: time) })
         }
         changes.begin(at: "db2")
         #expect(servers(askedAt: end) == ["db2"] && changes.isRunning(at: "db2"))
@@ -154,8 +154,8 @@ struct OpeningTests {
         var memory = FailoverMemory()
         func counts(_ standing: RegisteredServer.Standing, askedAt: UInt64, at now: UInt64) -> Bool {
             var view = ServerSamples.overview { _ = $0.setStanding(standing, of: "db2") }.view
-            let answers = view.allFacts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: .uptimeNanoseconds(askedAt)) }
-            memory.complete(&view, with: answers, at: .uptimeNanoseconds(now))
+            let answers = view.allFacts.mapValues { ServerMonitor.Response(facts: $0, askedAt: .uptimeNanoseconds(askedAt)) }
+            memory.fillIn(&view, with: answers, at: .uptimeNanoseconds(now))
             return view["db2"].facts != nil
         }
         _ = counts(.held, askedAt: 1, at: 1)
@@ -169,15 +169,15 @@ struct OpeningTests {
         func decide(at second: Int64, hasTask: Bool) -> (FailoverDecision.Action, Bool) {
             var view = ServerSamples.overview().view
             let now = NIODeadline.uptimeNanoseconds(0) + .seconds(second)
-            var answers = view.allFacts.mapValues { ServerMonitor.Answer(facts: $0, askedAt: now) }
+            var answers = view.allFacts.mapValues { ServerMonitor.Response(facts: $0, askedAt: now) }
             answers["db2"]?.hasTask = hasTask
-            memory.complete(&view, with: answers, at: now)
+            memory.fillIn(&view, with: answers, at: now)
             return (FailoverDecision(view).next, view["db2"].facts != nil)
         }
         _ = decide(at: 1, hasTask: true)
-        #expect(decide(at: 2, hasTask: true) == (.perform(.endEarlierTask, on: "db2"), false))
+        #expect(decide(at: 2, hasTask: true) == (.perform(.killEarlierTask, on: "db2"), false))
         #expect(decide(at: 3, hasTask: false) == (.idle, true))
-        memory.began(.restoreReplica, for: "db2")
+        memory.recordTaskStart(.restoreReplica, for: "db2")
         #expect(decide(at: 4, hasTask: true).1)
     }
 
@@ -189,8 +189,8 @@ struct OpeningTests {
             }).decision.next
         }
         #expect(next(executed: "db1:1-500") == .idle)
-        #expect(next(executed: "db1:1-10") == .perform(.restoreWaiting, on: "db1"))
-        #expect(next(executed: "db1:1-10,db3:1-50", purged: "db3:1-50") == .perform(.restoreWaiting, on: "db1"))
+        #expect(next(executed: "db1:1-10") == .perform(.restoreSemiSync, on: "db1"))
+        #expect(next(executed: "db1:1-10,db3:1-50", purged: "db3:1-50") == .perform(.restoreSemiSync, on: "db1"))
     }
 
     @Test func `a writable replica with the priority 0 keeps no primary closed, unless it has stopped replicating`() {
@@ -207,7 +207,7 @@ struct OpeningTests {
                 view["db3"].isBackingOff = true
             }
         }
-        #expect(next(priority: 0, isReplicating: true) == .perform(.open, on: "db1"))
+        #expect(next(priority: 0, isReplicating: true) == .perform(.makeWritable, on: "db1"))
         #expect(next(priority: 0, isReplicating: false) == .wait(for: "db3 to become read-only"))
         #expect(next(priority: 50, isReplicating: true) == .wait(for: "db3 to become read-only"))
     }
@@ -220,13 +220,13 @@ struct OpeningTests {
                 view["db2"].facts!.executed = ServerSamples.set("db1:1-9")
                 var progress = ServerProgress()
                 for time in [0, seconds] {
-                    progress.take(view["db2"].facts!, log: LogMoment(required: view.required), at: .uptimeNanoseconds(0) + .seconds(time))
+                    progress.record(view["db2"].facts!, log: LogMoment(required: view.required), at: .uptimeNanoseconds(0) + .seconds(time))
                 }
                 view["db2"].progress = progress
             }
         }
         #expect(next(stalledFor: 2) == .wait(for: "db2 to catch up"))
-        #expect(next(stalledFor: 3) == .perform(.endLocks, on: "db2"))
+        #expect(next(stalledFor: 3) == .perform(.killLockHolders, on: "db2"))
         #expect(next(stalledFor: 3, hasOther: true) == .wait(for: "db2 to catch up"))
     }
 
@@ -234,7 +234,7 @@ struct OpeningTests {
         let own = ServerSamples.set("db2:1")
         func next(_ change: (inout ClusterSettings) -> Void, _ evidence: ServerRecord.Evidence?) -> FailoverDecision.Action {
             Self.next(change) { view in
-                (view["db1"].facts, view["db3"].facts, view.isPrimarySilent, view["db2"].evidence) = (nil, nil, true, evidence ?? .init())
+                (view["db1"].facts, view["db3"].facts, view.isPrimaryUnreachable, view["db2"].evidence) = (nil, nil, true, evidence ?? .init())
                 view["db2"].facts!.executed.formUnion(own)
             }
         }
@@ -242,9 +242,9 @@ struct OpeningTests {
         func closed(_ settings: inout ClusterSettings) { _ = settings.closePrimary(of: 1, because: .silence, at: 1) }
         let examine = FailoverDecision.Action.perform(.examine(own, unprovedReason: "a client wrote directly to this replica"), on: "db2")
         for step in [automatic, closed, Self.chosen(.silence)] { #expect(next(step, nil) == examine) }
-        #expect(next(automatic, .init(expendable: own)) == .change(.close(.silence)))
+        #expect(next(automatic, .init(expendable: own)) == .change(.stopAcknowledging(.silence)))
         #expect(next(closed, .init(expendable: own)) == .change(.choose("db2")))
-        #expect(next(Self.chosen(.silence), .init(expendable: own)) == .perform(.endReplication, on: "db2"))
+        #expect(next(Self.chosen(.silence), .init(expendable: own)) == .perform(.stopReplication, on: "db2"))
         #expect(next(closed, .init(reasonToHold: "it has changed rows")) == .wait(for: FailoverDecision.anyCandidate))
     }
 }

@@ -12,7 +12,7 @@ struct ProxyDrainTests {
     private let leaving = ServerSamples.overview { _ = $0.leavePrimary(to: "db2", at: 1) }.view
 
     private func begin(with proxies: String...) throws -> UInt64 {
-        for name in proxies { _ = drain.note(name, drained: 0, at: start) }
+        for name in proxies { _ = drain.recordPoll(name, drained: 0, at: start) }
         #expect(drain.isAwaited(at: start) && !drain.update(after: .wait(for: "the hook"), in: leaving, at: start))
         #expect(drain.update(after: SwitchoverRules.waitForProxies, in: leaving, at: start))
         return try #require(drain.request?.number)
@@ -20,8 +20,8 @@ struct ProxyDrainTests {
 
     @Test func `a switchover waits until each proxy has drained, and the next one asks again`() throws {
         let number = try begin(with: "app1", "app2")
-        #expect(drain.note("app1", drained: number, at: start) && drain.isAwaited(at: start))
-        #expect(drain.note("app2", drained: number, at: start) && !drain.isAwaited(at: start))
+        #expect(drain.recordPoll("app1", drained: number, at: start) && drain.isAwaited(at: start))
+        #expect(drain.recordPoll("app2", drained: number, at: start) && !drain.isAwaited(at: start))
         #expect(drain.update(after: .idle, in: ServerSamples.overview().view, at: start) && drain.request == nil)
         #expect(drain.isAwaited(at: start))
     }
@@ -34,8 +34,8 @@ struct ProxyDrainTests {
     }
 
     @Test func `an old proxy causes no wait, and a silent one at most a second`() throws {
-        _ = drain.note("old", drained: nil, at: start)
-        _ = drain.note("gone", drained: 0, at: start - .seconds(4))
+        _ = drain.recordPoll("old", drained: nil, at: start)
+        _ = drain.recordPoll("gone", drained: 0, at: start - .seconds(4))
         #expect(!drain.isAwaited(at: start))
         _ = try begin(with: "silent")
         #expect(drain.isAwaited(at: start + .milliseconds(999)) && !drain.isAwaited(at: start + .seconds(1)))
@@ -49,6 +49,6 @@ struct ProxyDrainTests {
         view["db1"].facts?.isSuperReadOnly = isReadOnly
         #expect(!drain.update(after: .idle, in: view, at: start + .milliseconds(499)))
         _ = drain.update(after: .idle, in: view, at: start + .milliseconds(500))
-        #expect(drain.request?.cutsWaiting == !isReadOnly)
+        #expect(drain.request?.closesPaused == !isReadOnly)
     }
 }

@@ -93,7 +93,7 @@ private struct Scenario {
             var stalled = facts
             for second in 0...(Int64(predicate.filter(\.isNumber)) ?? 0) {
                 stalled.channels[0].lagSeconds = predicate.hasSuffix("without events") ? 0 : UInt64(second) + 1
-                view[name].progress.take(stalled, log: LogMoment(required: view.required), at: .uptimeNanoseconds(0) + .seconds(second))
+                view[name].progress.record(stalled, log: LogMoment(required: view.required), at: .uptimeNanoseconds(0) + .seconds(second))
             }
         case "is read-only": (facts.isReadOnly, facts.isSuperReadOnly) = (true, true)
         case "is writable": (facts.isReadOnly, facts.isSuperReadOnly) = (false, false)
@@ -108,7 +108,7 @@ private struct Scenario {
         case "has \(last)": facts.executed = ServerSamples.set(last)
         case "has never confirmed \(last)": view[name].evidence.expendable = ServerSamples.set(last)
         case "may have confirmed commits": view[name].evidence.reasonToHold = "they may be reported"
-        case "has rolled back \(last)": view[name].evidence.undone = ServerSamples.set(last)
+        case "has rolled back \(last)": view[name].evidence.rolledBack = ServerSamples.set(last)
         case "has the bypass mark of \(last)": facts.bypass = BypassMark(BypassRecord(id: 1, primaryUUID: ServerSamples.uuid(last)))
         default: return false
         }
@@ -120,9 +120,9 @@ private struct Scenario {
     mutating func decide() -> String {
         let step = settings.failover.primary
         view.settings = settings.failover
-        view.isPrimarySilent = view[step?.server ?? ""].facts == nil
-        (view.isPulling, view.isOwnStep) = (settings.failover.openPrimary != nil && !view.isPrimarySilent, true)
-        view.take(marks: view.allFacts.values.compactMap(\.bypass))
+        view.isPrimaryUnreachable = view[step?.server ?? ""].facts == nil
+        (view.isReadingBinlog, view.isOwnStep) = (settings.failover.openPrimary != nil && !view.isPrimaryUnreachable, true)
+        view.setBypasses(marks: view.allFacts.values.compactMap(\.bypass))
         let trace = RuleTrace()
         let action = FailoverDecision(view, trace: trace).next
         let text: String
@@ -140,7 +140,7 @@ private struct Scenario {
         switch change {
         case .standing(let standing, let name, _, _, _): "log: \(name) is \(standing)"
         case .checked(_, let name): "log: \(name) is checked"
-        case .close, .choose, .open, .keep: settings.failover.primary.map { "log: \($0.server) is \($0.step)" } ?? ""
+        case .stopAcknowledging, .choose, .promote, .abortSwitchover: settings.failover.primary.map { "log: \($0.server) is \($0.step)" } ?? ""
         default: "log: \("\(change)".prefix { $0 != "(" })"
         }
     }

@@ -23,7 +23,7 @@ import Testing
         var testDescription: String { title }
     }
 
-    private static let lost: @Sendable (inout FailoverDecision.View) -> Void = { ($0["db1"].facts, $0.isPrimarySilent) = (nil, true) }
+    private static let lost: @Sendable (inout FailoverDecision.View) -> Void = { ($0["db1"].facts, $0.isPrimaryUnreachable) = (nil, true) }
     private static let automatic: @Sendable (inout ClusterSettings) -> Void = { $0.failover.isAutomatic = true }
     private static let chosen: @Sendable (inout ClusterSettings) -> Void = {
         _ = $0.closePrimary(of: 1, because: .request, at: 1)
@@ -36,7 +36,7 @@ import Testing
     ) {
         change(&view[name].facts!)
         for second in [0, seconds] {
-            view[name].progress.take(
+            view[name].progress.record(
                 view[name].facts!, log: LogMoment(required: view.required), at: .uptimeNanoseconds(0) + .seconds(second))
         }
     }
@@ -60,7 +60,7 @@ import Testing
             text: "failover is in progress"),
         Case(
             title: "all are gone", change: automatic,
-            seen: { ($0["db1"].facts, $0["db2"].facts, $0["db3"].facts, $0.isPrimarySilent) = (nil, nil, nil, true) },
+            seen: { ($0["db1"].facts, $0["db2"].facts, $0["db3"].facts, $0.isPrimaryUnreachable) = (nil, nil, nil, true) },
             silent: ServerSamples.names,
             alerts: ["primary_gone", "server_unsuitable", "server_unsuitable"], text: "no other server can be promoted"),
         Case(
@@ -222,7 +222,7 @@ import Testing
                 $0.featureLevel = .supported
                 _ =
                     hasOwn
-                    ? $0.hold("db2", because: .ownTransactions, surplus: GTIDSet(), reason: "somebody has written")
+                    ? $0.hold("db2", because: .ownTransactions, errant: GTIDSet(), reason: "somebody has written")
                     : $0.setStanding(.held, of: "db2", reason: "it has a filter. Run kingbus-ctl servers rejoin db2")
             }, seen: { $0["db2"].facts!.isReadOnly = isReadOnly })
         let hint = overview.alerts.first { $0.code == "server_held" }?.hint

@@ -52,19 +52,19 @@ import Testing
             try Self.target("answering", answering.url), try Self.target("refusing", refusing.url), try Self.target("gone", gone.url),
             try Self.target("stopped", "mysql://r@\(stopped.address)"),
         ])
-        #expect(watch.silent.isEmpty)
-        try await eventually { watch.silent == ["gone", "stopped"] && watch.answers.keys.sorted() == ["answering"] }
+        #expect(watch.unreachable.isEmpty)
+        try await eventually { watch.unreachable == ["gone", "stopped"] && watch.responses.keys.sorted() == ["answering"] }
         #expect(watch.loginFailures.mapValues(\.code) == ["refusing": .refused(.accessDenied)])
         #expect(changes.withLock { $0 } > 0)
         // Other nodes must not think that this one has reached these servers lately.
-        #expect(watch.quietSeconds.filter { $0.value > 3600 }.keys.sorted() == ["gone", "stopped"])
+        #expect(watch.secondsSinceContact.filter { $0.value > 3600 }.keys.sorted() == ["gone", "stopped"])
 
         let before = NIODeadline.now()
-        watch.ask("answering")
-        try await eventually { watch.answers["answering"].map { $0.askedAt > before } ?? false }
+        watch.pollNow("answering")
+        try await eventually { watch.responses["answering"].map { $0.queriedAt > before } ?? false }
         try await answering.close()
         watch.setServers([])
-        #expect(watch.silent.isEmpty && watch.answers.isEmpty)
+        #expect(watch.unreachable.isEmpty && watch.responses.isEmpty)
         await stopped.close()
     }
 
@@ -82,11 +82,11 @@ import Testing
         var (now, attempts) = (NIODeadline.uptimeNanoseconds(0), 0)
         while now < .uptimeNanoseconds(0) + .hours(24) {
             (now, attempts) = (now + rateLimiter.timeouts.greeting, attempts + 1)
-            rateLimiter.failed(ClientError(.silent, at: "db1", ""), wasGreeted: false, at: now)
+            rateLimiter.recordFailure(ClientError(.silent, at: "db1", ""), wasGreeted: false, at: now)
         }
         #expect(attempts < 50)
         // A server that is down refuses at once, and may be back at any moment.
-        rateLimiter.failed(ClientError(.unreachable, at: "db1", ""), wasGreeted: false, at: now)
+        rateLimiter.recordFailure(ClientError(.unreachable, at: "db1", ""), wasGreeted: false, at: now)
         #expect(rateLimiter.timeouts.greeting == .seconds(1) && rateLimiter.next <= now)
     }
 
@@ -95,7 +95,7 @@ import Testing
         var (now, attempts) = (NIODeadline.uptimeNanoseconds(0), 0)
         while now < .uptimeNanoseconds(0) + .hours(1) {
             (now, attempts) = (now + rateLimiter.timeouts.login, attempts + 1)
-            rateLimiter.failed(ClientError(.silent, at: "db1", ""), wasGreeted: true, at: now)
+            rateLimiter.recordFailure(ClientError(.silent, at: "db1", ""), wasGreeted: true, at: now)
         }
         #expect(attempts <= 6)
     }

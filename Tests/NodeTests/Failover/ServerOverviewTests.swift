@@ -50,7 +50,7 @@ import Testing
         var overview = ServerSamples.overview(seen: { $0["db2"].facts!.isLocked = true })
         #expect(overview.lockWarning(at: "db2", isForced: true)?.contains("global read lock: the session that holds it") == true)
         #expect(overview.lockWarning(at: "db2", isForced: false) == nil && overview.lockWarning(at: "db3", isForced: true) == nil)
-        overview.view.isPrimarySilent = true
+        overview.view.isPrimaryUnreachable = true
         #expect(overview.lockWarning(at: "db2", isForced: false) != nil)
     }
 
@@ -92,7 +92,7 @@ import Testing
     @Test func `a person who registers the primary need not switch semi-synchronous replication on`() {
         var overview = ServerSamples.overview(seen: { $0["db1"].facts!.waitsForACK = false })
         #expect(overview.answer.servers[0].problems.count == 1)
-        overview.added = "db1"
+        overview.justRegistered = "db1"
         #expect(overview.answer.servers[0].problems.isEmpty)
     }
 
@@ -124,7 +124,7 @@ import Testing
         }
         let heard = ["n2", "n3"].filter { !reach.unheard.contains($0) }.map { (report: report($0), ago: TimeAmount.seconds(1)) }
         let view = ClusterFixture.view(own: report("n1"), leader: "n1", heard: heard)
-        #expect(view.isSilent("db1") == reach.isGone)
+        #expect(view.isUnreachable("db1") == reach.isGone)
         #expect(
             Set(view.members(reaching: "db1")) == Set(["n1", "n2", "n3"]).subtracting(reach.silent.union(reach.unheard).union(reach.blind)))
     }
@@ -187,7 +187,7 @@ import Testing
             view["db2"].facts!.executed = ServerSamples.set("db1:1-8")
             view["db2"].facts!.channels[0].lagSeconds = reported
             let (facts, log) = (view["db2"].facts!, LogMoment(required: view.log, ageOfFirst: { _ in measured }))
-            view["db2"].progress.take(facts, log: log, at: .now())
+            view["db2"].progress.record(facts, log: log, at: .now())
         }
         let reason = "no_candidate: no server can take over from db1: db2: it is \(max(reported, measured)) s behind"
         #expect(refusal(FailoverRequest(to: "db2"), seen: behind) == (isRefused ? reason : nil))
@@ -232,7 +232,7 @@ import Testing
     private func probe(_ facts: ObservedServer?, after change: (inout ClusterSettings) -> Void = { _ in }) -> HealthCheck {
         HealthCheck(
             settings: ServerSamples.settings(change).failover, log: ServerSamples.set("db1:1-10"),
-            answer: facts.map { .init(facts: $0, askedAt: .now()) })
+            response: facts.map { .init(facts: $0, askedAt: .now()) })
     }
 
     @Test func `clients write to the open primary only, and the log decides which one that is`() {

@@ -59,7 +59,7 @@ enum ServerSamples {
     static func stall(_ view: inout FailoverDecision.View, _ change: (inout ObservedServer) -> Void) {
         change(&view["db1"].facts!)
         for second in Int64(0)...8 {
-            view["db1"].progress.take(
+            view["db1"].progress.record(
                 view["db1"].facts!, log: LogMoment(required: view.required, index: 1), at: .uptimeNanoseconds(0) + .seconds(second))
         }
     }
@@ -71,7 +71,7 @@ enum ServerSamples {
     ) -> ServerOverview {
         var view = FailoverDecision.View(settings: settings(change).failover, log: set("db1:1-10"), required: set("db1:1-10"))
         for name in names { view[name].facts = facts(name) }
-        (view.now, view.isPulling) = (10_000, true)
+        (view.now, view.isReadingBinlog) = (10_000, true)
         seen(&view)
         for name in view.allFacts.keys { view[name].facts?.checkRequirements() }
         var own = ClusterFixture.report("n1", role: .leader)

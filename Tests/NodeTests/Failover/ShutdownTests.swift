@@ -38,7 +38,7 @@ import Testing
         func isAcknowledged(lastEventAt seconds: Int64 = 0, isCut: Bool, isDrained: Bool, hasSlowCommits: Bool = false) -> Bool? {
             var dump = Upstream.Status()
             let start = NIODeadline.now()
-            (dump.lastArrival, dump.isCut, dump.isDrained) = (start + .seconds(seconds), isCut, isDrained)
+            (dump.lastArrival, dump.isDumpBroken, dump.isDrained) = (start + .seconds(seconds), isCut, isDrained)
             return FailoverReport.Shutdown(reportedAt: start, dump: dump, isPortClosed: true, hasSlowCommits: hasSlowCommits, now: start)?
                 .isAcknowledged
         }
@@ -56,7 +56,7 @@ import Testing
 
     @Test(arguments: [false, true]) func `the alert names the risk, and only force replaces the primary`(isAutomatic: Bool) throws {
         let overview = ServerSamples.overview(
-            { $0.failover.isAutomatic = isAutomatic }, seen: { ($0["db1"].facts, $0.isPrimarySilent, $0.lossRisk) = (nil, true, Self.risk) }
+            { $0.failover.isAutomatic = isAutomatic }, seen: { ($0["db1"].facts, $0.isPrimaryUnreachable, $0.lossRisk) = (nil, true, Self.risk) }
         )
         #expect(overview.decision.next == .idle)
         let alert = try #require(overview.alerts.first { $0.has(.primaryGone) })

@@ -31,12 +31,12 @@ struct SilentHostTests {
         var outages = LinkOutages()
         for start in [0, 2500, 5000] {
             #expect(outages.flappingSince == nil)
-            outages.reached(at: Self.time(start))
-            for later in [500, 1500] { outages.lost(at: Self.time(start + later)) }
+            outages.recordContact(at: Self.time(start))
+            for later in [500, 1500] { outages.recordOutage(at: Self.time(start + later)) }
         }
-        outages.reached(at: Self.time(7500))
+        outages.recordContact(at: Self.time(7500))
         #expect(outages.flappingSince == Self.time(500))
-        outages.reached(at: Self.time(12_500))
+        outages.recordContact(at: Self.time(12_500))
         #expect(outages.flappingSince == nil)
     }
 
@@ -46,7 +46,7 @@ struct SilentHostTests {
     ])
     func `a member flaps if its reports pause again before they are steady`(seconds: [Int], isFlapping: Bool) {
         let (reports, id) = (ClusterReports(), memberID(ClusterFixture.member("n2")))
-        for second in seconds { reports.take(ClusterFixture.report("n2").encoded(), from: id, at: Self.time(second * 1000)) }
+        for second in seconds { reports.record(ClusterFixture.report("n2").encoded(), from: id, at: Self.time(second * 1000)) }
         #expect(reports.all[id]?.isFlapping(Self.time(seconds[seconds.count - 1] * 1000)) == isFlapping)
     }
 
@@ -54,14 +54,14 @@ struct SilentHostTests {
         var cluster = Self.cluster(silent: ["n1": ["db1"], "n2": ["db1"]])
         var overview = ServerSamples.overview()
         overview.cluster = cluster
-        #expect(!cluster.isSilent("db1") && overview.alerts.map(\.code) == ["primary_isolated"])
+        #expect(!cluster.isUnreachable("db1") && overview.alerts.map(\.code) == ["primary_isolated"])
         var flapping = cluster
-        flapping.heard[memberID(ClusterFixture.member("n3"))]?.lateAt = cluster.now - .seconds(2)
-        #expect(!flapping.isSilent("db1") && flapping.quietSeconds(of: "db1") < 1 && flapping.voters(reaching: "db1").isEmpty)
-        flapping.heard[memberID(ClusterFixture.member("n3"))]?.wasLateBefore = true
-        #expect(flapping.isSilent("db1") && flapping.voters(reaching: "db1").isEmpty)
+        flapping.received[memberID(ClusterFixture.member("n3"))]?.lateAt = cluster.now - .seconds(2)
+        #expect(!flapping.isUnreachable("db1") && flapping.quietSeconds(of: "db1") < 1 && flapping.voters(reaching: "db1").isEmpty)
+        flapping.received[memberID(ClusterFixture.member("n3"))]?.wasLateBefore = true
+        #expect(flapping.isUnreachable("db1") && flapping.voters(reaching: "db1").isEmpty)
         cluster.unreached = [memberID(ClusterFixture.member("n3"))]
-        #expect(cluster.isSilent("db1") && cluster.quietSeconds(of: "db1") >= 10)
+        #expect(cluster.isUnreachable("db1") && cluster.quietSeconds(of: "db1") >= 10)
     }
 
     @Test func `the leader is a node that reaches most servers, then the one with the highest priority, then one in the primary's zone`() {
@@ -92,7 +92,7 @@ struct SilentHostTests {
                 view["db2"].facts!.channels[0].source = Self.node(source)
                 change(&view["db2"].facts!.channels[0])
                 for second in 0...starved {
-                    view["db2"].progress.take(
+                    view["db2"].progress.record(
                         view["db2"].facts!, log: .init(required: view.log), at: Self.time(second * 1000))
                 }
             }).decision.next
@@ -115,8 +115,8 @@ struct SilentHostTests {
         let (facts, log) = (ServerSamples.facts("db2"), ServerSamples.set("db1:1-11"))
         func lag(age: UInt64?, isCurrent: Bool = true) -> UInt64? {
             var progress = ServerProgress()
-            progress.take(facts, log: LogMoment(required: facts.executed), at: Self.time(0))
-            progress.take(facts, log: LogMoment(required: log, isCurrent: isCurrent) { _ in age }, at: Self.time(25_000))
+            progress.record(facts, log: LogMoment(required: facts.executed), at: Self.time(0))
+            progress.record(facts, log: LogMoment(required: log, isCurrent: isCurrent) { _ in age }, at: Self.time(25_000))
             return progress.lagSeconds(of: facts, behind: log)
         }
         #expect([lag(age: 24), lag(age: nil), lag(age: 0, isCurrent: false)] == [24, nil, nil])
@@ -127,7 +127,7 @@ struct SilentHostTests {
             var (facts, progress) = (ServerSamples.facts("db1"), ServerProgress())
             (facts.owned, facts.isAwaitingACK) = (ServerSamples.set("db3:1"), isAwaitingACK)
             for second in 0...6 {
-                progress.take(
+                progress.record(
                     facts, log: LogMoment(required: facts.executed, index: logGrows ? UInt64(second) : 0), at: Self.time(second * 1000))
             }
             return progress.reasonForWaiting
@@ -139,7 +139,7 @@ struct SilentHostTests {
     @Test func `a node with an old log sends clients to its primary only while it sees that there is no other one`() {
         func check(of name: String, age: Double, _ seen: (inout FailoverDecision.View) -> Void = { _ in }) -> HealthCheck {
             let view = ServerSamples.overview(seen: seen).view
-            var check = HealthCheck(settings: view.settings, log: view.log, answer: .init(facts: view[name].facts!, askedAt: .now()))
+            var check = HealthCheck(settings: view.settings, log: view.log, response: .init(facts: view[name].facts!, askedAt: .now()))
             (check.logAgeSeconds, check.allFacts) = (age, view.allFacts)
             return check
         }
@@ -163,7 +163,7 @@ struct SilentHostTests {
         for (second, index) in [(1, 40), (2, 50), (3, 60)] {
             var report = ClusterFixture.report("n2")
             report.appliedIndex = UInt64(index)
-            reports.take(report.encoded(), from: memberID(ClusterFixture.member("n2")), applied: 40, at: Self.time(second * 1000))
+            reports.record(report.encoded(), from: memberID(ClusterFixture.member("n2")), applied: 40, at: Self.time(second * 1000))
         }
         #expect(age(at: 10) == 9)
         applied = 50
@@ -172,7 +172,7 @@ struct SilentHostTests {
         #expect(age(at: 10) == 7)
         // After a pause of this node, the first reports are old ones from its socket.
         for (second, expected) in [(20, 17.0), (21, 0)] {
-            reports.take(ClusterFixture.report("n2").encoded(), from: memberID(ClusterFixture.member("n2")), at: Self.time(second * 1000))
+            reports.record(ClusterFixture.report("n2").encoded(), from: memberID(ClusterFixture.member("n2")), at: Self.time(second * 1000))
             applied = .max
             #expect(age(at: second) == expected)
         }

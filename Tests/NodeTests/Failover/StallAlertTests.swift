@@ -15,7 +15,7 @@ import Testing
         var overview = ServerSamples.overview(seen: { view in
             (view["db1"].facts!.isAwaitingACK, view["db1"].facts!.owned) = (true, ServerSamples.set("db1:11"))
             for second in 0...8 {
-                view["db1"].progress.take(
+                view["db1"].progress.record(
                     view["db1"].facts!, log: LogMoment(required: view.required, index: UInt64(second)),
                     at: .uptimeNanoseconds(0) + .seconds(Int64(second)))
             }
@@ -41,7 +41,7 @@ import Testing
         facts.isLocked = true
         for answer in Int64(0)...5 {
             #expect(progress.reasonForWaiting == nil)
-            progress.take(
+            progress.record(
                 facts, log: LogMoment(required: facts.executed, index: 1), at: .uptimeNanoseconds(0) + .milliseconds(999 * answer))
         }
         #expect(progress.reasonForWaiting == "a global read lock has been held for 5 s")
@@ -106,10 +106,10 @@ import Testing
         #expect(!replaced.hint.contains("bypass"))
         let bypassed = alerts { view in
             view.settings.bypasses = [BypassRecord(id: 1, primaryUUID: ServerSamples.uuid("db1"))]
-            view.take(marks: [])
+            view.setBypasses(marks: [])
         }[0]
         #expect(bypassed.message == "there is no leader" && !bypassed.hint.contains("bypass"))
-        let gone = alerts { ($0["db1"].facts, $0.isPrimarySilent) = (nil, true) }
+        let gone = alerts { ($0["db1"].facts, $0.isPrimaryUnreachable) = (nil, true) }
         #expect(!gone[0].hint.contains("bypass"))
         #expect(
             gone.first { $0.has(.primaryGone) }?.message.hasSuffix("failover cannot start until the cluster has a leader") == true)
@@ -136,17 +136,17 @@ import Testing
     }
 
     @Test func `a former primary on its way back would not be next`() {
-        #expect(ServerSamples.overview(ServerSamples.replace, seen: ServerSamples.replaced).next == "db3")
+        #expect(ServerSamples.overview(ServerSamples.replace, seen: ServerSamples.replaced).nextPrimary == "db3")
     }
 
     @Test func `the history says why a change was given up, and who has read what is undone`() {
         var view = ServerSamples.overview().view
-        (view.isOwnStep, view.leavingWait) = (true, "db2 to catch up")
+        (view.isOwnStep, view.switchoverWait) = (true, "db2 to catch up")
         view["db1"].formerReaders = [DirectReader(serverID: 7, serverUUID: ServerSamples.uuid("db7"))]
         let decision = FailoverDecision(view)
-        #expect(decision.event(for: .keep)?.message.hasSuffix("it timed out waiting for db2 to catch up") == true)
+        #expect(decision.event(for: .abortSwitchover)?.message.hasSuffix("it timed out waiting for db2 to catch up") == true)
         view["db1"].isBackingOff = true
-        #expect(FailoverDecision(view).event(for: .keep)?.message.hasSuffix("a statement that Kingbus ran on db1 failed") == true)
+        #expect(FailoverDecision(view).event(for: .abortSwitchover)?.message.hasSuffix("a statement that Kingbus ran on db1 failed") == true)
         #expect(
             decision.event(for: .standing(.undoing, of: "db1"))?.message.hasPrefix("the replica with server_id 7 replicated from db1")
                 == true)

@@ -152,7 +152,7 @@ struct BusySiteModel {
             commitsPerSecond.append(0)
             for _ in 0..<1000 {
                 write()
-                if let end = pacer.takeDue(at: clock) { acknowledge(end) }
+                if let end = pacer.removeDue(at: clock) { acknowledge(end) }
                 for name in ["db2", "db3"] { apply(at: name) }
                 pollPrimary()
                 now += 1
@@ -231,7 +231,7 @@ struct BusySiteModel {
         view.required = view.log
         view[name].facts?.executed = ServerSamples.set("db1:1-\(applied)")
         let (facts, moment, time) = (view[name].facts!, LogMoment(required: view.log, eventBytes: dump.bytes), clock)
-        view[name].progress.take(facts, log: moment, at: time)
+        view[name].progress.record(facts, log: moment, at: time)
         decide()
     }
 

@@ -69,7 +69,7 @@ struct FlowControlTests {
         case .maintenance:
             for name in ["db2", "db3"] { site.view.settings.begin(Maintenance(server: name, since: 0, until: .max, reason: "disk")) }
         case .bypass: site.view.bypasses = [BypassRecord(id: 1, primaryUUID: ServerSamples.uuid("db1"))]
-        case .closedPrimary: site.view.isPulling = false
+        case .closedPrimary: site.view.isReadingBinlog = false
         case .closedPort: site.view.drainSeconds = 0
         case .switchedOff: site.view.settings.policy.targetLagSeconds = nil
         }
@@ -130,7 +130,7 @@ struct FlowControlTests {
     @Test func `a switchover waits through a short stall and a new dump, but not for a stalled replica`() {
         var site = throttled()
         site.change { $0.isStalled = true }
-        site.view.isPulling = false
+        site.view.isReadingBinlog = false
         site.run(seconds: 3)
         #expect(FailoverDecision(site.view).mustCatchUp("db2"))
         site.run(seconds: 5)
@@ -148,12 +148,12 @@ struct FlowControlTests {
     @Test(arguments: [(3600, 0, 0), (3600, 90, 90), (0, 90, 90), (-3600, 0, 0)] as [(Int64, Int64, UInt64)])
     func `a wrong clock of the primary is not taken for lag`(offset: Int64, lag: Int64, expected: UInt64) throws {
         let (clock, age) = (PrimaryClock(), UInt64(max(0, offset + lag)))
-        clock.record(primaryTime: UInt64(Int64(UnixTime.now.seconds) - offset), askedAt: .now())
+        clock.record(primaryTime: UInt64(Int64(UnixTime.now.seconds) - offset), queriedAt: .now())
         var (facts, progress) = (ServerSamples.facts("db2"), ServerProgress())
         var log = LogMoment(required: ServerSamples.set("db1:1-11"), ageOfFirst: { _ in age })
         facts.channels[0].lagSeconds = age
         clock.correct(&facts, &log)
-        progress.take(facts, log: log, at: .now())
+        progress.record(facts, log: log, at: .now())
         // A second may begin between the two readings of the clock.
         #expect((expected - min(expected, 1)...expected + 1).contains(try #require(progress.lagSeconds(of: facts, behind: log.required))))
     }
@@ -163,15 +163,15 @@ struct FlowControlTests {
         for (tenths, applied) in [(0, 10), (10, 3000), (12, 6000), (14, 9900), (16, 9901)] {
             view["db2"].facts?.executed = ServerSamples.set("db1:1-\(applied)")
             let (facts, log) = (view["db2"].facts!, LogMoment(required: ServerSamples.set("db1:1-10000")))
-            view["db2"].progress.take(facts, log: log, at: .uptimeNanoseconds(UInt64(tenths) * 100_000_000))
+            view["db2"].progress.record(facts, log: log, at: .uptimeNanoseconds(UInt64(tenths) * 100_000_000))
         }
         #expect(view["db2"].progress.catchUp.seconds ?? 1 < 0.5 && FailoverDecision(view).mustCatchUp("db2"))
     }
 
     @Test func `a burst that one poll sees at a quiet replica counts as at most a second`() {
         var catchUp = CatchUp()
-        catchUp.take(missing: 0, of: 10, bytes: 0, at: .uptimeNanoseconds(0))
-        catchUp.take(missing: 600, of: 610, bytes: 50 << 20, at: .uptimeNanoseconds(1_000_000_000))
+        catchUp.record(missing: 0, of: 10, bytes: 0, at: .uptimeNanoseconds(0))
+        catchUp.record(missing: 600, of: 610, bytes: 50 << 20, at: .uptimeNanoseconds(1_000_000_000))
         #expect(catchUp.seconds == 1 && !catchUp.isAtLimit)
     }
 
@@ -181,13 +181,13 @@ struct FlowControlTests {
         var delays: [TimeAmount?] = []
         for gap: Int64 in [0, 0, 250, 250, 1000, 4000, 5000] {
             (dump.transactions, now) = (dump.transactions + 1, now + .milliseconds(gap))
-            _ = pacer.takeDue(at: now)
+            _ = pacer.removeDue(at: now)
             _ = pacer.hold(UpstreamPosition(file: [], offset: dump.transactions), after: dump, at: now)
             delays.append(pacer.nextDue.map { $0 - now })
         }
         #expect(delays == [nil] + [2, 4, 8, 100, 100, 2].map(TimeAmount.milliseconds))
         pacer.limit = nil
-        let released = pacer.takeDue(at: now)
+        let released = pacer.removeDue(at: now)
         #expect(released?.offset == 7 && pacer.nextDue == nil)
     }
 
@@ -300,7 +300,7 @@ struct FlowControlTests {
         var catchUp = CatchUp()
         var estimates: [Double?] = []
         for (second, applied) in [0, 20, 40, 60, 60, 60, 61, 81].enumerated() {
-            catchUp.take(missing: UInt64(200 - applied), of: 200, bytes: 0, at: .uptimeNanoseconds(UInt64(second) * 1_000_000_000))
+            catchUp.record(missing: UInt64(200 - applied), of: 200, bytes: 0, at: .uptimeNanoseconds(UInt64(second) * 1_000_000_000))
             estimates.append(catchUp.seconds)
         }
         #expect(estimates[5] == nil && estimates[6] == 6.95 && estimates[7] == 5.95)
@@ -310,7 +310,7 @@ struct FlowControlTests {
         var catchUp = CatchUp()
         let counts = (1...3).flatMap { [Int](repeating: $0, count: 15) } + [4, 104, 204, 304]
         for (second, applied) in counts.enumerated() {
-            catchUp.take(missing: UInt64(404 - applied), of: 404, bytes: 0, at: .uptimeNanoseconds(UInt64(second) * 1_000_000_000))
+            catchUp.record(missing: UInt64(404 - applied), of: 404, bytes: 0, at: .uptimeNanoseconds(UInt64(second) * 1_000_000_000))
         }
         #expect(catchUp.seconds == 1)
     }
@@ -354,7 +354,7 @@ struct FlowControlTests {
                 $0.throttling = .init(server: "db2", delayMilliseconds: 9, catchUpSeconds: 0.9, seconds: 5, secondsAboveTarget: 0)
             })
         let (facts, log) = (overview.view["db2"].facts!, LogMoment(required: overview.view.required))
-        overview.view["db2"].progress.take(facts, log: log, at: .uptimeNanoseconds(0))
+        overview.view["db2"].progress.record(facts, log: log, at: .uptimeNanoseconds(0))
         #expect(overview.answer.failoverSeconds == 1.2)
     }
 

@@ -16,7 +16,7 @@ import Testing
     /// Takes the batches that the assembler has, and makes entries from them as consensus would. Nothing is written.
     private func take(_ assembler: inout DumpAssembler, _ factory: inout EntryFactory) throws -> Int {
         var bytes = 0
-        while let batch = assembler.takeBatch(eager: true) {
+        while let batch = assembler.nextBatch(eager: true) {
             bytes += batch.byteCount
             if let format = batch.newFormat {
                 var next = factory.state

@@ -15,18 +15,18 @@ import Testing
         var recent = RecentReplicas()
         var named = replica(2, uuid: "u2")
         named.name = "reports"
-        recent.note([named, replica(3)], at: 60)
-        recent.note([replica(3)], at: 61)
-        recent.note([], at: 3659)
+        recent.record([named, replica(3)], at: 60)
+        recent.record([replica(3)], at: 61)
+        recent.record([], at: 3659)
         #expect(recent.gone(from: [], except: []).map(\.name) == ["repl@10.0.0.9", "reports"])
         #expect(recent.gone(from: [], except: []).map(\.lastSeen) == ["1970-01-01T00:01:01Z", "1970-01-01T00:01:00Z"])
-        recent.note([], at: 3660)
+        recent.record([], at: 3660)
         #expect(recent.gone(from: [], except: []).map(\.serverID) == [3])
     }
 
     @Test func `a replica at another node, a registered server and a tool without an identity have not gone`() {
         var recent = RecentReplicas()
-        recent.note([replica(2, uuid: "u2"), replica(3), replica(4, uuid: "u4"), replica(0)], at: 60)
+        recent.record([replica(2, uuid: "u2"), replica(3), replica(4, uuid: "u4"), replica(0)], at: 60)
         let moved = [replica(2, uuid: "u2", node: "n2", port: 5001), replica(3, node: "n3", port: 5002)]
         #expect(recent.gone(from: moved, except: []).map(\.serverID) == [4])
         #expect(recent.gone(from: moved, except: ["u4"]).isEmpty)
@@ -35,7 +35,7 @@ import Testing
     @Test(.enabled(if: runsAllTests))
     func `of many replicas that have gone, the latest are kept`() {
         var recent = RecentReplicas()
-        for number in UInt32(1)...230 { recent.note([replica(number)], at: UInt64(number)) }
+        for number in UInt32(1)...230 { recent.record([replica(number)], at: UInt64(number)) }
         let latest: [UInt32] = (31...230).reversed()
         #expect(recent.gone(from: [], except: []).map(\.serverID) == latest)
         // The others are forgotten, not only left out.

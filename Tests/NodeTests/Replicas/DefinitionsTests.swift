@@ -15,7 +15,7 @@ import Testing
     @Test func `a node that is cut off lets the client wait, and reports the failure`() async {
         definitions.setSource { () throws(DefinitionSource.Absence) in
             let sealer = Sealer(key: [UInt8](repeating: 7, count: Sealer.keyBytes))
-            return try DefinitionSource(ClusterSettings(segmentSize: 1 << 20), isRead: true, isCutOff: true, sealer)
+            return try DefinitionSource(ClusterSettings(segmentSize: 1 << 20), isRead: true, isIsolated: true, sealer)
         }
         #expect(definitions.recentFailure == nil)
         let (answers, continuation) = AsyncStream.makeStream(of: Definitions.Answer.self)

@@ -129,7 +129,7 @@ import Testing
         let port = try await MySQLPort.open(
             on: HostPort(host: "127.0.0.1", port: 0), group: MultiThreadedEventLoopGroup.singleton, phase: Reloadable(.opening))
         port.serve(service)
-        service.setCutOff(true)
+        service.setIsolated(true)
         let url = try MySQLURL(parsing: "mysql://\(PortClient.user)@127.0.0.1:\(try #require(port.number))")
         let dump = ClientCommand.binlogDumpGTID(
             BinlogDumpGTIDCommand(

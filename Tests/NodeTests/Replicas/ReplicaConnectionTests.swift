@@ -160,7 +160,7 @@ import Testing
         #expect(client.logIn())
         _ = client.ask(RecordedSessions.announcement)
         _ = client.ask(.query(Array("SET @replica_uuid = '3e11fa47-71ca-11e1-9e33-c80aa9429562'".utf8)))
-        service.setCutOff(true)
+        service.setIsolated(true)
         for _ in 0..<8 {
             let answer = try #require(client.ask(RecordedSessions.dump(fixture.state.executed))?.first?.bytes)
             #expect(try ErrorPacket(decoding: answer.span.bytes).code == .serverShutdown)
@@ -176,7 +176,7 @@ import Testing
         let command = RecordedSessions.dump(fixture.state.executed, flags: .throughGTID)
         let (running, refused) = (try PortClient(service), try PortClient(service))
         _ = try running.dump(command)
-        service.setCutOff(true)
+        service.setIsolated(true)
         let answer = try refused.dump(command, after: ["SET @slave_uuid = '3e11fa47-71ca-11e1-9e33-c80aa9429562'"])
         #expect(answer.error == nil && refused.isOpen)
         refused.channel.embeddedEventLoop.advanceTime(by: ReplicaConnection.closeDelay)

@@ -18,8 +18,8 @@ import Testing
         (65 as UInt64, 0), (64, 1), (55, 1), (54, 2), (35, 2), (34, 3), (5, 3), (4, 3), (0, 3), (.max, 0),
     ])
     func `segments go while the log is larger, and never the last`(limit: UInt64, count: Int) {
-        #expect(Self.parts.surplus(beyondBytes: limit) == count)
-        #expect([Self.parts[0]].surplus(beyondBytes: limit) == 0)
+        #expect(Self.parts.excess(beyondBytes: limit) == count)
+        #expect([Self.parts[0]].excess(beyondBytes: limit) == 0)
     }
 
     @Test(arguments: [

@@ -54,7 +54,7 @@ import Testing
         func alerts(_ prints: [String: String]..., silent: Set<String> = [], lastSecret: String = "A") -> [AlertAnswer] {
             var view = view(secret("A"), secret("A"), secret(lastSecret), silent: silent)
             view.own.fingerprints = prints[0]
-            for (id, heard) in view.heard { view.heard[id]?.report.fingerprints = prints[heard.report.name == "n2" ? 1 : 2] }
+            for (id, heard) in view.received { view.received[id]?.report.fingerprints = prints[heard.report.name == "n2" ? 1 : 2] }
             return view.secretAlerts
         }
         let (old, new) = (["token": "1", "read-token": "2", "ca": "3"], ["token": "4", "read-token": "2", "ca": "5"])

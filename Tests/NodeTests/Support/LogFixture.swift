@@ -43,8 +43,8 @@ final class LogFixture {
         committed.update { snapshot in
             snapshot.state = factory.state
             snapshot.visibleIndex = factory.state.visibleIndex
-            snapshot.note(entry.header)
-            snapshot.notePurged(after: entry.header, in: log.catalog)
+            snapshot.trackEvents(entry.header)
+            snapshot.updatePurged(after: entry.header, in: log.catalog)
         }
     }
 

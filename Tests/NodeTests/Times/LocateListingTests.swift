@@ -85,7 +85,7 @@ import Testing
             try fixture.roll()
         }
         let indexes = SegmentIndexCache(files: nil, catalog: fixture.log.catalog)
-        let search = CutSearch(fixture.log.catalog, fixture.committed.snapshot, indexes)
+        let search = RecoveryPointSearch(fixture.log.catalog, fixture.committed.snapshot, indexes)
         let listing = LocateListing.table(database: "shop", table: "coupons")
         disk.resetReadBytes()
         let first = try LocateAnswer(.end, after: nil, listing: listing, search)
@@ -111,7 +111,7 @@ import Testing
             try fixture.append([SourceEvent(bytes: envelope.gtid(UInt64(number + 1)) + events, file: Array("b.1".utf8), position: 4)])
         }
         let indexes = SegmentIndexCache(files: fixture.log.indexFiles, catalog: fixture.log.catalog)
-        let search = CutSearch(fixture.log.catalog, fixture.committed.snapshot, indexes)
+        let search = RecoveryPointSearch(fixture.log.catalog, fixture.committed.snapshot, indexes)
         let answer = try LocateAnswer(.end, after: nil, listing: .table(database: "shop", table: "coupons"), search)
         let expected = [
             "DROP DATABASE shop", "RENAME TABLE shop.fresh, shop.coupons", "DROP TABLE shop.coupons, …", "ALTER TABLE shop.coupons",

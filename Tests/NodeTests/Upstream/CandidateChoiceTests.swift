@@ -103,10 +103,10 @@ import Testing
         var choice = CandidateChoice(count: row.count)
         for (time, input) in row.inputs {
             switch input {
-            case .ended(let index, let failure, let progress): choice.ended(index, failure, after: progress, at: at(time))
-            case .served(let index): choice.served(index, at: at(time))
-            case .left: choice.left(at: at(time))
-            case .takenBack(let index): choice.takeBack(index, at: at(time))
+            case .ended(let index, let failure, let progress): choice.recordFailure(index, failure, after: progress, at: at(time))
+            case .served(let index): choice.recordServing(index, at: at(time))
+            case .left: choice.recordOwnDisconnect(at: at(time))
+            case .takenBack(let index): choice.failBack(index, at: at(time))
             }
         }
         switch choice.next(at: at(row.askedAt)) {
@@ -119,11 +119,11 @@ import Testing
 
     @Test func `it is blocked only if no candidate is left that could come by itself, and names them all`() {
         var choice = CandidateChoice(count: 2)
-        choice.ended(0, Self.blocked, after: .none, at: at(0))
+        choice.recordFailure(0, Self.blocked, after: .none, at: at(0))
         #expect(!choice.isBlocked)
-        choice.ended(1, Self.away, after: .none, at: at(0))
+        choice.recordFailure(1, Self.away, after: .none, at: at(0))
         #expect(!choice.isBlocked)
-        choice.ended(1, Self.barred, after: .none, at: at(0))
+        choice.recordFailure(1, Self.barred, after: .none, at: at(0))
         #expect(choice.isBlocked)
         #expect(choice.failures.map(\.code) == ["gtid_mode", "errant"])
         #expect(UpstreamFailure.joining(choice.failures)?.message == "b has no GTIDs; c was restored")
@@ -131,27 +131,27 @@ import Testing
 
     @Test func `a failure is news once`() {
         var choice = CandidateChoice(count: 1)
-        var news = [Self.away, Self.away, Self.refused].map { choice.ended(0, $0, after: .none, at: at(0)) }
-        choice.served(0, at: at(300))
-        news.append(choice.ended(0, Self.refused, after: .none, at: at(400)))
+        var news = [Self.away, Self.away, Self.refused].map { choice.recordFailure(0, $0, after: .none, at: at(0)) }
+        choice.recordServing(0, at: at(300))
+        news.append(choice.recordFailure(0, Self.refused, after: .none, at: at(400)))
         #expect(news == [true, false, true, true])
     }
 
     @Test func `while a later candidate serves, what is wrong with an earlier one is told, but not what is wrong with those behind it`() {
         var choice = CandidateChoice(count: 3)
-        choice.ended(0, Self.blocked, after: .none, at: at(0))
-        choice.ended(2, Self.blocked, after: .none, at: at(0))
-        choice.served(1, at: at(0))
+        choice.recordFailure(0, Self.blocked, after: .none, at: at(0))
+        choice.recordFailure(2, Self.blocked, after: .none, at: at(0))
+        choice.recordServing(1, at: at(0))
         #expect(choice.warnings(whileServing: 1) == [Self.blocked])
-        #expect(choice.toProbe(before: 1, at: at(99)) == nil)
-        #expect(choice.toProbe(before: 1, at: at(100)) == 0)
-        #expect(choice.toProbe(before: 0, at: at(100)) == nil)
+        #expect(choice.candidateToProbe(before: 1, at: at(99)) == nil)
+        #expect(choice.candidateToProbe(before: 1, at: at(100)) == 0)
+        #expect(choice.candidateToProbe(before: 0, at: at(100)) == nil)
     }
 
     @Test func `an earlier candidate that follows this cluster is as it should be while a later one serves`() {
         var choice = CandidateChoice(count: 2)
-        choice.ended(0, .blocked(.upstreamFollows, "a replicates from this cluster", hint: ""), after: .none, at: at(0))
-        choice.served(1, at: at(0))
+        choice.recordFailure(0, .blocked(.upstreamFollows, "a replicates from this cluster", hint: ""), after: .none, at: at(0))
+        choice.recordServing(1, at: at(0))
         #expect(choice.warnings(whileServing: 1).isEmpty)
         #expect(choice.failures.map(\.message) == ["a replicates from this cluster"])
     }
@@ -159,11 +159,11 @@ import Testing
     @Test func `an earlier candidate that is behind the server from which it replicates is as it should be, too`() {
         var behind = UpstreamFailure.blocked(.upstreamErrant, "a lacks transactions", hint: "")
         var choice = CandidateChoice(count: 2)
-        choice.ended(0, behind, after: .none, at: at(0))
-        choice.served(1, at: at(0))
+        choice.recordFailure(0, behind, after: .none, at: at(0))
+        choice.recordServing(1, at: at(0))
         #expect(choice.warnings(whileServing: 1) == [behind])
         behind.isCatchingUp = true
-        choice.ended(0, behind, after: .none, at: at(5000))
+        choice.recordFailure(0, behind, after: .none, at: at(5000))
         #expect(choice.warnings(whileServing: 1).isEmpty)
     }
 
@@ -175,33 +175,33 @@ import Testing
     /// - Parameter isSound: whether it could be used, and may be an old primary.
     @Test(arguments: [false, true]) func `an earlier candidate that a person must see to is looked at less and less often`(isSound: Bool) {
         var choice = CandidateChoice(count: 2)
-        choice.ended(0, Self.blocked, after: .none, at: at(0))
-        choice.served(1, at: at(0))
+        choice.recordFailure(0, Self.blocked, after: .none, at: at(0))
+        choice.recordServing(1, at: at(0))
         var probes: [Int64] = []
-        for second: Int64 in 1...200 where choice.toProbe(before: 1, at: at(second * 1000)) == 0 {
+        for second: Int64 in 1...200 where choice.candidateToProbe(before: 1, at: at(second * 1000)) == 0 {
             probes.append(second)
-            if !isSound { choice.ended(0, Self.blocked, after: .none, at: at(second * 1000)) }
-            choice.passedOver(0, isSound: isSound, at: at(second * 1000))
+            if !isSound { choice.recordFailure(0, Self.blocked, after: .none, at: at(second * 1000)) }
+            choice.recordPassedOver(0, isUsable: isSound, at: at(second * 1000))
         }
         #expect(probes == [1, 6, 16, 36, 76, 136, 196])
         #expect(choice.warnings(whileServing: 1).isEmpty == isSound)
         // Another result may mean that a person is working on the server, so the node looks at it again soon.
-        choice.ended(0, Self.away, after: .none, at: at(250_000))
-        choice.ended(0, Self.blocked, after: .none, at: at(255_000))
-        choice.passedOver(0, isSound: false, at: at(255_000))
-        #expect(choice.toProbe(before: 1, at: at(260_000)) == 0)
+        choice.recordFailure(0, Self.away, after: .none, at: at(250_000))
+        choice.recordFailure(0, Self.blocked, after: .none, at: at(255_000))
+        choice.recordPassedOver(0, isUsable: false, at: at(255_000))
+        #expect(choice.candidateToProbe(before: 1, at: at(260_000)) == 0)
     }
 
     @Test func `a refusal that comes again and again while the server serves stays on show until it has not come for a while`() {
         var choice = CandidateChoice(count: 1)
-        choice.served(0, at: at(0))
-        choice.ended(0, Self.refused, after: .served, at: at(0))
-        choice.served(0, at: at(100))
+        choice.recordServing(0, at: at(0))
+        choice.recordFailure(0, Self.refused, after: .served, at: at(0))
+        choice.recordServing(0, at: at(100))
         #expect(choice.warnings(whileServing: 0).isEmpty)
-        choice.ended(0, Self.refused, after: .served, at: at(200))
-        choice.served(0, at: at(400))
+        choice.recordFailure(0, Self.refused, after: .served, at: at(200))
+        choice.recordServing(0, at: at(400))
         #expect(choice.warnings(whileServing: 0) == [Self.refused])
-        choice.served(0, at: at(200) + CandidateChoice.refusalMemory)
+        choice.recordServing(0, at: at(200) + CandidateChoice.refusalMemory)
         #expect(choice.warnings(whileServing: 0).isEmpty)
     }
 }

@@ -98,7 +98,7 @@ import Testing
         }
         for piece in [packed.prefix(100), packed.dropFirst(100)] { try channel.writeInbound(ByteBuffer(bytes: piece)) }
         #expect(connection.progress.transactions == 1)
-        #expect(connection.takeBatch(eager: true) != nil)
+        #expect(connection.nextBatch(eager: true) != nil)
         channel.close(promise: nil)
         channel.embeddedEventLoop.run()
     }

@@ -24,7 +24,7 @@ import Testing
             let end = offset + min(step, bytes.count - offset)
             try assembler.receive(bytes.span.bytes.extracting(offset..<end))
             offset = end
-            while let batch = assembler.takeBatch(eager: true) {
+            while let batch = assembler.nextBatch(eager: true) {
                 try fixture.append(batch, startSet: startSet)
                 batches += 1
             }
@@ -100,7 +100,7 @@ import Testing
             try assembler.receive(SourceStream.packets([rotate.bytes], sequence: 4).span.bytes)
         }
         // The assembler has no batch, so nothing of the ROTATE event is stored.
-        #expect(assembler.takeBatch(eager: true)?.byteCount == nil)
+        #expect(assembler.nextBatch(eager: true)?.byteCount == nil)
     }
 
     @Test func `a real ROTATE is stored and leads to the next file`() throws {
@@ -276,7 +276,7 @@ import Testing
             Issue.record("the stream was accepted")
         } catch let failure as UpstreamFailure {
             #expect(failure.code == code)
-            #expect(failure.needsPerson == ["anonymous_transaction", "checksum"].contains(code))
+            #expect(failure.needsOperator == ["anonymous_transaction", "checksum"].contains(code))
         }
     }
 
@@ -319,7 +319,7 @@ import Testing
             try assembler.receive(bytes.span.bytes.extracting(offset..<end))
             offset = end
             needed.append(assembler.neededBytes)
-            while let batch = assembler.takeBatch(eager: true) {
+            while let batch = assembler.nextBatch(eager: true) {
                 if case .bytes(let held) = batch.payload { largest = max(largest, held.count) }
                 try fixture.append(batch)
             }

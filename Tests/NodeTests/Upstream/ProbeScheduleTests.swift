@@ -18,37 +18,37 @@ import Testing
         var watch = ProbeSchedule()
         var asked: [Int64] = []
         for minute: Int64 in 0...300 where watch.next(of: 1, every: .seconds(60), at: at(minute * 60)) != nil {
-            watch.refused(0, at: at(minute * 60))
+            watch.recordRefusal(0, at: at(minute * 60))
             asked.append(minute)
         }
         #expect(asked == [0, 60, 180])
-        #expect(!watch.mayAsk(0, at: at(300 * 60)))
-        watch.accepted(0)
-        #expect(watch.mayAsk(0, at: at(300 * 60)))
+        #expect(!watch.mayProbe(0, at: at(300 * 60)))
+        watch.recordLogin(0)
+        #expect(watch.mayProbe(0, at: at(300 * 60)))
         #expect([301, 302].map { watch.next(of: 1, every: .seconds(60), at: at($0 * 60)) } == [0, 0])
     }
 
     @Test func `a check can be hastened, but not that of a candidate which has refused the login`() {
         var watch = ProbeSchedule()
         #expect(watch.next(of: 1, every: .seconds(60), at: at(0)) == 0)
-        watch.hasten(0, at: at(5))
+        watch.makeDue(0, at: at(5))
         #expect(watch.next(of: 1, every: .seconds(60), at: at(5)) == 0)
-        watch.refused(0, at: at(5))
-        watch.hasten(0, at: at(10))
+        watch.recordRefusal(0, at: at(5))
+        watch.makeDue(0, at: at(10))
         #expect(watch.next(of: 1, every: .seconds(60), at: at(10)) == nil)
     }
 
     @Test func `transactions that only one candidate has are stranded if they are still there at the next look`() {
         var watch = ProbeSchedule()
-        #expect(watch.note(SourceFile.set("5-6"), at: 1) == nil)
+        #expect(watch.recordUnique(SourceFile.set("5-6"), at: 1) == nil)
         // Replication has moved the first ones, and is behind again.
-        #expect(watch.note(SourceFile.set("9"), at: 1) == nil)
+        #expect(watch.recordUnique(SourceFile.set("9"), at: 1) == nil)
         #expect(watch.stranded(besides: 0).isEmpty)
-        #expect(watch.note(SourceFile.set("9-12"), at: 1) == SourceFile.set("9"))
-        #expect(watch.note(SourceFile.set("9-14"), at: 1) == nil)
+        #expect(watch.recordUnique(SourceFile.set("9-12"), at: 1) == SourceFile.set("9"))
+        #expect(watch.recordUnique(SourceFile.set("9-14"), at: 1) == nil)
         #expect(watch.stranded(besides: 0).map(\.gtids) == [SourceFile.set("9-12")])
         #expect(watch.stranded(besides: 1).isEmpty)
-        #expect(watch.note(GTIDSet(), at: 1) == nil)
+        #expect(watch.recordUnique(GTIDSet(), at: 1) == nil)
         #expect(watch.stranded(besides: 0).isEmpty)
     }
 }

@@ -28,7 +28,7 @@ import Testing
         [file.gtid(number, at: time), file.query("BEGIN"), file.event(.writeRows, row), file.event(.xid, [UInt8](repeating: 9, count: 8))]
     }
 
-    private func last() throws -> HeldTransaction? { try fixture.log.catalog.lastTransaction(of: fixture.state) }
+    private func last() throws -> LoggedTransaction? { try fixture.log.catalog.lastTransaction(of: fixture.state) }
 
     // MARK: - Finding it
 
@@ -128,7 +128,7 @@ import Testing
         #expect(acknowledgement.next(after: assembler.progress) == UpstreamPosition(file: file.name, offset: file.position))
         let next = transaction(2)
         try assembler.receive(SourceStream.packets(next.map(\.bytes), sequence: 7).span.bytes)
-        while let batch = assembler.takeBatch(eager: true) { try fixture.append(batch) }
+        while let batch = assembler.nextBatch(eager: true) { try fixture.append(batch) }
         #expect(try fixture.storedEvents() == ([format] + held + next).map(\.bytes))
         #expect(fixture.state.epoch == 1 && fixture.state.position == file.position && assembler.transactions == 1)
     }
@@ -155,7 +155,7 @@ import Testing
         let bytes = SourceStream.packets(events) + writer.bytes
         #expect(throws: UpstreamFailure.misplaced) { try assembler.receive(bytes.span.bytes) }
         var acknowledgement = Acknowledgement()
-        #expect(acknowledgement.next(after: assembler.progress) == nil && assembler.takeBatch(eager: true) == nil)
+        #expect(acknowledgement.next(after: assembler.progress) == nil && assembler.nextBatch(eager: true) == nil)
         #expect(UpstreamFailure.misplaced.prohibitsResuming)
     }
 
@@ -166,7 +166,7 @@ import Testing
         let next = transaction(2)
         let events = [SourceStream.artificialRotate("b.000001")] + ([format] + held + next).map(\.bytes)
         try assembler.receive(SourceStream.packets(events).span.bytes)
-        while let batch = assembler.takeBatch(eager: true) { try fixture.append(batch) }
+        while let batch = assembler.nextBatch(eager: true) { try fixture.append(batch) }
         #expect(try fixture.storedEvents() == ([format] + held + next).map(\.bytes))
     }
 }

@@ -101,14 +101,14 @@ extension UpstreamTests {
         try await pass(20, while: .findsServerFull)
         try await wait { port.openCount == 0 }
         #expect(port.connectionCount == 1)
-        try await pass(0, while: .pulls)
+        try await pass(0, while: .replicates)
         try await wait { upstream.status.hasStandby }
         try await stop(upstream, port)
     }
 
     @Test(
         arguments: [
-            (.running, ["upstream_too_many_connections"], .pulls), (.connecting, ["disk_space"], .connects),
+            (.running, ["upstream_too_many_connections"], .replicates), (.connecting, ["disk_space"], .connects),
             (.connecting, ["upstream_too_many_connections"], .findsServerFull), (.connecting, ["upstream_unreachable"], .fails),
             (.stopped, ["no_leader"], .fails),
         ] as [(UpstreamState, [String], Standby.Situation.Leader)])
@@ -130,22 +130,22 @@ extension UpstreamTests {
         var (made, dropped) = (0, 0)
         for second in stride(from: Int64(0), to: 7 * 86_400, by: 15) where logins.obstacle(at: at(second)) == nil {
             made += 1
-            if logins.stalled(made, silent, at: at(second)) != nil { dropped += 1 }
+            if logins.recordStall(made, silent, at: at(second)) != nil { dropped += 1 }
         }
         #expect(made < 20 && dropped == made - 3)
     }
 
     @Test(arguments: [nil, UpstreamFailure.retry(.upstreamConnectionClosed, "it was restarted")])
     mutating func `the pause ends when the server answers or is gone`(failure: UpstreamFailure?) {
-        #expect(logins.stalled(1, silent, at: at(0)) == nil && logins.obstacle(at: at(1)) == silent)
-        logins.ended(1, failure, after: .seconds(16), at: at(1))
+        #expect(logins.recordStall(1, silent, at: at(0)) == nil && logins.obstacle(at: at(1)) == silent)
+        logins.recordEnd(1, failure, after: .seconds(16), at: at(1))
         #expect(logins.obstacle(at: at(1)) == nil && logins.open.isEmpty)
     }
 
     @Test mutating func `a refusal that the server has delayed is followed by a longer pause, unless a person ends it`() {
         let refused = UpstreamFailure.refused(.upstreamAccessDenied, "wrong password", hint: "")
-        _ = logins.stalled(1, silent, at: at(15))
-        logins.ended(1, refused, after: .seconds(20), at: at(20))
+        _ = logins.recordStall(1, silent, at: at(15))
+        logins.recordEnd(1, refused, after: .seconds(20), at: at(20))
         #expect(logins.obstacle(at: at(219)) == refused && logins.obstacle(at: at(220)) == nil)
         logins.endPause()
         #expect(logins.obstacle(at: at(21)) == nil)

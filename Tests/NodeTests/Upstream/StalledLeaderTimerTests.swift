@@ -61,7 +61,7 @@ import Testing
             if !given.failure.contains(second) { executed = ServerSamples.set("db1:1-\(second)") }
             if given.fullDisk.contains(second) { status.fullDisks = [.own] }
             let successors = watch.successors(
-                isLeader: !given.following.contains(second), isSilent: given.silence.contains(second), status, executed: executed,
+                isLeader: !given.following.contains(second), isUnreachable: given.silence.contains(second), status, executed: executed,
                 at: start + .seconds(second)
             ) {
                 second < given.othersFrom ? [] : [ClusterFixture.member("n2")]

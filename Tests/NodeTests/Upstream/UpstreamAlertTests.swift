@@ -104,7 +104,7 @@ extension UpstreamTests {
         var settings = UpstreamSettings()
         settings.urls = ["mysql://r@127.0.0.1:1"]
         upstream.settingsChanged(settings)
-        try await upstream.loop.submit { upstream.failed(0, .refused(.upstreamSameServerUUID, "another replica", hint: "")) }.get()
+        try await upstream.loop.submit { upstream.recordFailure(0, .refused(.upstreamSameServerUUID, "another replica", hint: "")) }.get()
         #expect(lines.withLock { $0.contains("another replica") } == leads)
         upstream.stop()
         try await upstream.loop.submit {}.get()
@@ -151,7 +151,7 @@ extension UpstreamTests {
         let upstream = try makeUpstream(try LogFixture(), MultiThreadedEventLoopGroup.singleton.next())
         func problem(timeout: String) throws -> UpstreamFailure? {
             let variables = [("rpl_semi_sync_source_enabled", "ON"), ("rpl_semi_sync_source_timeout", timeout)]
-            return upstream.brokenPromise(
+            return upstream.semiSyncWarning(
                 try #require(SemiSyncSettings(variables.map { UpstreamVariables.Variable(name: $0.0, value: $0.1) })))
         }
         #expect(try problem(timeout: "4294967295") == nil)
@@ -161,7 +161,7 @@ extension UpstreamTests {
 
     @Test func `advice for an upstream that is a registered server names only commands that are possible then`() throws {
         let gtid = try GTID(parsing: "00000000-0000-0000-0000-0000000000a1:7")
-        let lost = UpstreamFailure.other(gtid)
+        let lost = UpstreamFailure.differentTransaction(gtid)
         #expect(lost.hint.contains("upstream set") && lost.hint(forPrimary: "db1").hasSuffix("kingbus-ctl failover"))
         let refused = UpstreamFailure.refused(.upstreamAccessDenied, "", hint: "Set the right password with kingbus-ctl upstream set URL")
         #expect(refused.hint(forPrimary: "db1").contains("kingbus-ctl servers add db1 URL --password-file FILE"))

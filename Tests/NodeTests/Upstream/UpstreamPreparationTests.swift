@@ -258,12 +258,12 @@ import Testing
         var (earlier, current) = (UpstreamPreparation.Facts(), UpstreamPreparation.Facts())
         (earlier.serverUUID, earlier.sources) = ("a", sources)
         (current.serverUUID, current.sources) = ("b", currentSources)
-        #expect(earlier.canReplace(current, alone: SourceFile.set(alone)) == canReplace, "\(name)")
+        #expect(earlier.canReplace(current, unique: SourceFile.set(alone)) == canReplace, "\(name)")
         earlier.sources = nil
         current.sources = nil
-        #expect(!earlier.canReplace(current, alone: GTIDSet()))
+        #expect(!earlier.canReplace(current, unique: GTIDSet()))
         // One server under two names.
-        #expect(earlier.canReplace(earlier, alone: GTIDSet()))
+        #expect(earlier.canReplace(earlier, unique: GTIDSet()))
     }
 
     @Test func `a server that lacks another server's transactions may yet get them`() {

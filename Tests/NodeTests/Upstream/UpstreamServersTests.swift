@@ -407,16 +407,16 @@ extension UpstreamTests {
     }
 
     @Test func `transactions that a server has yet to write are never given up, others by force or once they are purged`() {
-        func answer(_ executed: String?, purged: String = "", uuid: String = Self.uuid) -> Upstream.Answer {
+        func answer(_ executed: String?, purged: String = "", uuid: String = Self.uuid) -> Upstream.ProbeResult {
             var facts = UpstreamPreparation.Facts()
             facts.version = "8.4.3"
             facts.serverUUID = uuid
             facts.executed = executed.map(SourceFile.set)
             facts.purged = SourceFile.set(purged)
-            return Upstream.Answer(url: "mysql://r@db1", facts: facts)
+            return Upstream.ProbeResult(url: "mysql://r@db1", facts: facts)
         }
-        func code(_ gtids: String, isForced: Bool, _ answers: Upstream.Answer...) -> String? {
-            Upstream.reasonNotToSkip(SourceFile.set(gtids), isForced: isForced, answers: answers)?.code
+        func code(_ gtids: String, isForced: Bool, _ answers: Upstream.ProbeResult...) -> String? {
+            Upstream.reasonNotToSkip(SourceFile.set(gtids), isForced: isForced, results: answers)?.code
         }
         #expect(code("1-1000", isForced: true, answer("1-500")) == "not_written")
         #expect(code("1-500", isForced: true, answer("1-500")) == nil)

@@ -65,7 +65,7 @@ import Testing
         // On a busy machine, a test may take longer than the usual time after which the node closes a silent connection.
         let options = Upstream.Options(
             spoolDirectory: fixture.log.spoolDirectory, heartbeat: heartbeat, probeInterval: probeInterval,
-            watchInterval: probeInterval * 5,
+            monitorInterval: probeInterval * 5,
             standbyInterval: .milliseconds(5))
         return Upstream(
             consensus: consensus, sealer: try Sealer(file: fixture.directory + "/secret"), options: options, confirm: confirm,

@@ -64,7 +64,7 @@ extension ArchiveSimulation {
         }
         guard let raft = cluster.leader?.consensus.raft else { return }
         var support = LevelSupport(term: raft.term, leader: raft.id)
-        for member in raft.configuration.members { support.note(.supported, of: member, in: raft.term) }
+        for member in raft.configuration.members { support.record(.supported, of: member, in: raft.term) }
         cluster.leader?.consensus.raiseFeatureLevel(support)
         try cluster.settle()
     }

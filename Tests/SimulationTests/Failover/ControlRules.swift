@@ -33,10 +33,10 @@ struct ControlRules {
             // It ends what a person has asked for.
             if case .resetBinlog = task { return nil }
             let standing = settings[task.owner(at: name)]?.standing
-            if settings[name]?.isLeaving == true, task != .endEarlierTask { return "\(name) is being given back: \(task.name)" }
-            if task == .fence && standing == .fenced || task == .endEarlierTask { return nil }
+            if settings[name]?.isLeaving == true, task != .killEarlierTask { return "\(name) is being given back: \(task.name)" }
+            if task == .fence && standing == .fenced || task == .killEarlierTask { return nil }
             // It comes before the fence.
-            if case .skip = task, view[name].facts?.isOpen == true { return nil }
+            if case .skip = task, view[name].facts?.actsAsPrimary == true { return nil }
             if isInMaintenance(name), primary.step != .leaving || primary.server != name {
                 return "\(name) is in maintenance: \(task.name)"
             }
@@ -44,7 +44,7 @@ struct ControlRules {
             let isRest: Bool = if case .enableEvents = task { now <= primary.since + 60 } else { isReturning }
             if isRest, settings.maintenance.contains(where: { $0.server.isEmpty && $0.since <= primary.since }) { return nil }
             return isInMaintenance("") && primary.step == .open && !isFinishing ? "the cluster is in maintenance: \(task.name)" : nil
-        case .change(.close(let cause, _, _, _, let hasCrashed)) where cause.isAutomatic:
+        case .change(.stopAcknowledging(let cause, _, _, _, let hasCrashed)) where cause.isAutomatic:
             if isInMaintenance("") || isInMaintenance(primary.server) { return "the primary is replaced in maintenance" }
             if cause == .silence, let drainSeconds, drainSeconds < Double(settings.policy.detectSeconds) {
                 return "the primary is replaced in its shutdown, \(drainSeconds) s after its last transaction"
@@ -67,10 +67,10 @@ struct ControlRules {
             {
                 return "\(name) is chosen automatically, and is not in the zone \(zone)"
             }
-            if name == primary.former, view.plannedAge != nil { return nil }
+            if name == primary.former, view.switchoverAge != nil { return nil }
             return isInMaintenance(name) ? "\(name) is chosen in maintenance" : primary.step == .closed ? zoneViolation(name, primary) : nil
         case .wait(for: "maintenance to end"):
-            let isClosed = !isOpened && view[primary.server].facts?.isYetToBeOpened == true
+            let isClosed = !isOpened && view[primary.server].facts?.isYetToBeMadeWritable == true
             return isFinishing && isClosed ? "a new primary stays closed because of maintenance" : nil
         default: return nil
         }

@@ -61,7 +61,7 @@ extension FailoverSimulation {
         if !ended.isEmpty { isBypassOverruled = true }
         note("a person names \(target)\(isForced ? " with --force" : "")")
         commit(by: "ann") { settings in
-            settings.note(bypasses: ended)
+            settings.record(bypasses: ended)
             return settings.redirectPrimary(to: target, of: primary.epoch)
         }
     }

@@ -179,9 +179,9 @@ extension FailoverSimulation {
         let ended = isForced ? makeView().bypasses.map { $0.at(.ended) } : []
         if !ended.isEmpty { isBypassOverruled = true }
         let isAccepted = commit(by: "ann") { settings in
-            settings.note(bypasses: ended)
+            settings.record(bypasses: ended)
             return isForced
-                ? FailoverDecision.Change.close(.request, target: target, lossRisk: lossRisk, answeredAt: answeredAt).apply(
+                ? FailoverDecision.Change.stopAcknowledging(.request, target: target, lossRisk: lossRisk, respondedAt: answeredAt).apply(
                     to: &settings, epoch: epoch, at: wallClock)
                 : settings.leavePrimary(to: target, at: wallClock)
         }

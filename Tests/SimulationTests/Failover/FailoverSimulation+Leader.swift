@@ -63,21 +63,21 @@ extension FailoverSimulation {
 
     /// Checks a step against what the servers have answered.
     func check(_ change: FailoverDecision.Change, _ view: FailoverDecision.View) {
-        if case .close(.silence, _, _, _, _) = change, let lossRisk { fail("the primary is replaced automatically, although \(lossRisk)") }
-        if case .close = change, let name = settings.failover.primary?.server, !seenShutdowns.contains(name) { givenUp.insert(name) }
+        if case .stopAcknowledging(.silence, _, _, _, _) = change, let lossRisk { fail("the primary is replaced automatically, although \(lossRisk)") }
+        if case .stopAcknowledging = change, let name = settings.failover.primary?.server, !seenShutdowns.contains(name) { givenUp.insert(name) }
         if case .choose(let name) = change, let server = server(name),
             log.contains(where: { $0.row != nil && $0.serverID == server.serverID && !server.executed.contains($0.gtid) })
         {
             fail("\(name) is chosen, and skips transactions that it needs")
         }
-        if case .close(.request, _, _, _, _) = change, view.bypasses.isEmpty, let primary = settings.failover.primary,
+        if case .stopAcknowledging(.request, _, _, _, _) = change, view.bypasses.isEmpty, let primary = settings.failover.primary,
             view[primary.server].facts != nil
         {
             let next = view.allFacts.keys.filter { $0 != primary.server && (primary.target.isEmpty || $0 == primary.target) }
             if next.allSatisfy({ answers[$0]?.facts.hasBackupLock == true }) { fail("a sound primary is closed while a backup runs") }
         }
         // A planned change may go back to what was there before.
-        guard case .open(let next) = change, next != settings.failover.primary?.former || view.plannedAge == nil else { return }
+        guard case .promote(let next) = change, next != settings.failover.primary?.former || view.switchoverAge == nil else { return }
         for name in view.allFacts.keys where isReplica(name) && answers[name]?.facts.isReadOnly == false {
             fail("a server is opened while \(name) accepts writes")
         }
@@ -92,7 +92,7 @@ extension FailoverSimulation {
         let trace = RuleTrace()
         let action = FailoverDecision(view, trace: trace).next
         totals.rules.formUnion(trace.rules(of: action) + trace.rules(of: .idle))
-        memory.decided(action)
+        memory.recordDecision(action)
         _ = proxyDrain.update(after: action, in: view, at: clock)
         defer { tendHooks() }
         waitsFor = if case .wait(let reason) = action { reason } else { "" }
@@ -137,15 +137,15 @@ extension FailoverSimulation {
             guard simulation.term == term, simulation.hasLeader else { return }
             simulation.isBusy = false
             let isCommitted = simulation.commit { settings in
-                if let event { settings.note(event) }
+                if let event { settings.addEvent(event) }
                 return change.apply(to: &settings, epoch: epoch, at: simulation.wallClock)
             }
             guard isCommitted else { return }
-            if case .close(let cause, _, _, _, _) = change, cause.isAutomatic { simulation.automaticChanges.append(simulation.wallClock) }
+            if case .stopAcknowledging(let cause, _, _, _, _) = change, cause.isAutomatic { simulation.automaticChanges.append(simulation.wallClock) }
             simulation.ownStep = simulation.settings.failover.primary
-            if case .close = change { simulation.leakToReplica() }
-            if case .close(_, _, _, _, true) = change { simulation.totals.crashes += 1 }
-            if case .open(let name) = change {
+            if case .stopAcknowledging = change { simulation.leakToReplica() }
+            if case .stopAcknowledging(_, _, _, _, true) = change { simulation.totals.crashes += 1 }
+            if case .promote(let name) = change {
                 simulation.totals.changes += 1
                 simulation.givenUp.remove(name)
                 simulation.loseSoon(name)
@@ -173,14 +173,14 @@ extension FailoverSimulation {
         }
         let (term, epoch, session) = (term, settings.failover.primary?.epoch, nextSession)
         nextSession += 1
-        memory.began(task, for: task.owner(at: name))
+        memory.recordTaskStart(task, for: task.owner(at: name))
         // The leader may stop before the login, or after it. The next one repeats most tasks, but gives up a planned change.
         let stopsAt = isHealed || !chance(task == .makeReadOnly ? 30 : 4) ? nil : draw(0...1)
         if stopsAt == 0 { changeLeader() }
         func end(_ outcome: ServerTask.Outcome) {
             if server.lockHolder == session { server.lockHolder = nil }
             note("\(name): \(task.name)\(outcome.failure.map { " failed: \($0.reason)" } ?? "")")
-            if self.term == term, hasLeader { memory.ended(for: task.owner(at: name), with: outcome, at: clock) }
+            if self.term == term, hasLeader { memory.recordTaskEnd(for: task.owner(at: name), with: outcome, at: clock) }
         }
         // The login, and then the statements.
         step(of: term) { [self] in
@@ -214,11 +214,11 @@ extension FailoverSimulation {
     func execute(_ task: ServerTask, at server: SimulatedServer, of term: Int) -> ServerTask.Outcome {
         let outcome = server.perform(task, log: log, answeredAt: settings.failover[server.name]?.answeredAt, sabotage)
         guard outcome.failure == nil else { return outcome }
-        if task.needsLock, task != .endEarlierTask, trustedIn[server.name] ?? 0 > term {
+        if task.needsLock, task != .killEarlierTask, trustedIn[server.name] ?? 0 > term {
             fail("a former leader changes \(server.name), on whose answer the next one has relied: \(task.name)")
         }
-        if task == .open, settings.failover.openPrimary?.name == server.name { openedEpoch = settings.failover.primary?.epoch ?? 0 }
-        if case .undo(let surplus) = task { undone(surplus, at: server) }
+        if task == .makeWritable, settings.failover.openPrimary?.name == server.name { openedEpoch = settings.failover.primary?.epoch ?? 0 }
+        if case .rollBack(let surplus) = task { undone(surplus, at: server) }
         return outcome
     }
 
@@ -248,15 +248,15 @@ private struct SimulatedWitnesses: PrimaryWitnesses {
     var answeredAt: UInt64?
     var sources: ReplicaSources
 
-    func isSilent(_ server: String) -> Bool { isSilent }
+    func isUnreachable(_ server: String) -> Bool { isSilent }
     func isRefusing(_ server: String) -> Bool { isRefusing }
     func quietSeconds(of server: String) -> Double { quietSeconds }
     func lossRisk(about primary: String, log: GTIDSet) -> String? { lossRisk }
-    func timeOfLastAnswer(of primary: String) -> UInt64? { answeredAt }
+    func timeOfLastResponse(of primary: String) -> UInt64? { answeredAt }
 }
 
 extension FailoverDecision.Change {
-    fileprivate var isOpening: Bool { if case .open = self { true } else { false } }
+    fileprivate var isOpening: Bool { if case .promote = self { true } else { false } }
 }
 
 extension ServerTask {

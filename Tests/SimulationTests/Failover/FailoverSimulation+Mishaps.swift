@@ -140,7 +140,7 @@ extension FailoverSimulation {
                 guard simulation.term == term else { return }
                 simulation.runningHooks.removeAll { $0 == call }
                 let hasFailed = !simulation.isHealed && simulation.chance(15)
-                simulation.hooks.ended(call, failure: hasFailed ? "ended with exit code 1" : nil, at: simulation.clock)
+                simulation.hooks.recordEnd(call, failure: hasFailed ? "ended with exit code 1" : nil, at: simulation.clock)
             }
         }
     }

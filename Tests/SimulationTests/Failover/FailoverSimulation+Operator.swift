@@ -52,7 +52,7 @@ extension FailoverSimulation {
         let ending = makeView().bypasses.map { $0.at(sabotage == .endsBypassAtOnce ? .ended : .ending) }
         note("a person wants the bypass to end")
         commit(by: "ann") { settings in
-            settings.note(bypasses: ending)
+            settings.record(bypasses: ending)
             return true
         }
     }
@@ -153,7 +153,7 @@ extension FailoverSimulation {
         if hasBypasses, now > Self.duration + 90_000_000, case let running = makeView().bypasses, !running.isEmpty {
             let isStuck = waitsFor.hasPrefix("the server that is in bypass mode")
             isBypassOverruled = isBypassOverruled || isStuck
-            settings.note(bypasses: running.map { $0.at(isStuck ? .ended : .ending) })
+            settings.record(bypasses: running.map { $0.at(isStuck ? .ended : .ending) })
         }
         // Only a person gives up an adoption.
         if let primary, primary.cause == .adoption, now > Self.duration + 20_000_000 {

@@ -25,7 +25,7 @@ extension FailoverSimulation {
             if settings.failover.interruptedPrimary != nil { answer.mayUseFormer = true }
             answer.drain = hasLeader && answer.primary.step == .leaving ? proxyDrain.request?.number ?? 0 : 0
             // Under some leaders, it never completes a drain.
-            _ = proxyDrain.note("app", drained: term.isMultiple(of: 3) ? 0 : answer.drain, at: clock)
+            _ = proxyDrain.recordPoll("app", drained: term.isMultiple(of: 3) ? 0 : answer.drain, at: clock)
             proxy.take(answer, to: RoutingQuery(), from: "n1", hasLeader: hasLeader, at: clock)
         } else {
             _ = proxy.noteFailure(of: "n1", reason: "it is down", at: clock)

@@ -61,7 +61,7 @@ final class FailoverSimulation {
     /// What the nodes know about the servers.
     var ports: [String: ClosedPort] = [:]
     var refusedSince: [String: UInt64] = [:]
-    var answers: [String: ServerMonitor.Answer] = [:]
+    var answers: [String: ServerMonitor.Response] = [:]
     var lostNodes: Set<HostPort> = []
     var lastSign: [String: UInt64] = [:]
     /// The servers that have reported a shutdown to a node, and have not answered since.
@@ -342,7 +342,7 @@ final class FailoverSimulation {
     func ask(_ server: SimulatedServer) {
         later(draw(50_000...500_000)) { $0.ask(server) }
         refusedSince[server.name] = server.refuses ? refusedSince[server.name] ?? now : nil
-        if server.refuses { ports[server.name, default: .init()].refused(at: clock) } else { ports[server.name]?.end() }
+        if server.refuses { ports[server.name, default: .init()].recordRefusal(at: clock) } else { ports[server.name]?.reset() }
         // The mutants of the dump's rules matter only if the nodes miss that error.
         if server.isRunning, server.isReachable, server.isShuttingDown, sabotage != .ignoresDraining, sabotage != .ignoresDump {
             seenShutdowns.insert(server.name)
@@ -353,8 +353,8 @@ final class FailoverSimulation {
         let (facts, askedAt, hasTask) = (server.facts, clock, server.lockHolder != nil && sabotage != .ignoresEarlierTasks)
         later(draw(100...30_000)) { simulation in
             var progress = simulation.answers[server.name]?.progress ?? ServerProgress()
-            progress.take(facts, log: LogMoment(required: simulation.executed), at: simulation.clock)
-            simulation.answers[server.name] = ServerMonitor.Answer(facts: facts, askedAt: askedAt, progress: progress, hasTask: hasTask)
+            progress.record(facts, log: LogMoment(required: simulation.executed), at: simulation.clock)
+            simulation.answers[server.name] = ServerMonitor.Response(facts: facts, askedAt: askedAt, progress: progress, hasTask: hasTask)
             simulation.lastSign[server.name] = simulation.now
         }
     }

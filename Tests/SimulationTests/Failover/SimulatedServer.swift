@@ -147,7 +147,7 @@ final class SimulatedServer {
         if hasStalledDisk, !isReadOnly { facts.slowCommits = [1] }
         if savesStart, startsStopped { facts.variables["skip_replica_start"] = "ON" }
         if lacksSavedSetting { facts.persisted = ["super_read_only": "ON"] }
-        if let hasEnabledEvent, facts.isOpen {
+        if let hasEnabledEvent, facts.actsAsPrimary {
             var events = ServerEvents()
             if hasEnabledEvent { events.enabled = [Self.event] } else { events.stopped = [Self.event] }
             facts.events = events
@@ -409,14 +409,14 @@ final class SimulatedServer {
         }
         guard answers else { return failed("\(name) does not answer") }
         switch task {
-        case .open:
+        case .makeWritable:
             (isReadOnly, waitsForACK, isOffline, isTampered) = (false, sabotage != .opensWithoutACKs, false, false)
             (isBypassing, hasSavedSwitch, startsStopped) = (false, false, true)
-        case .openWithoutWaiting: bypass()
+        case .makeWritableWithoutSemiSync: bypass()
         case .removeMark: mark = nil
-        case .restoreWaiting:
+        case .restoreSemiSync:
             if !isReadOnly || !hasSavedSwitch { (waitsForACK, isTampered, isBypassing) = (sabotage != .opensWithoutACKs, false, false) }
-        case .endEarlierTask: break
+        case .killEarlierTask: break
         case .restorePrimary: lacksSavedSetting = false
         case .resetChannel: hasPosition = false
         case .enableEvents: hasEnabledEvent = true
@@ -427,7 +427,7 @@ final class SimulatedServer {
         case .skip(let gtids):
             guard gtids.intersection(executed.union(waiting)).isEmpty else { return failed("it has some of these GTIDs") }
             executed.formUnion(gtids)
-        case .endLocks: (hasBackupLock, isLocked, hasLockedTable) = (false, false, false)
+        case .killLockHolders: (hasBackupLock, isLocked, hasLockedTable) = (false, false, false)
         case .restoreReplica: if isReadOnly { waitsForACK = false }
         case .makeReadOnly: isReadOnly = true
         case .receive(let node): (isReplicating, source, hasOldPassword) = (true, node, false)
@@ -435,8 +435,8 @@ final class SimulatedServer {
         case .findHarmless(let gtids):
             let changing = changes(in: gtids).reduce(into: purged) { $0.insert($1.gtid) }
             return ServerTask.Outcome(harmless: sabotage == .trustsCoveredGTIDs ? gtids : gtids.subtracting(changing))
-        case .endReplication, .endBackupAndReplication:
-            if task == .endBackupAndReplication { hasBackupLock = false }
+        case .stopReplication, .killBackupAndStopReplication:
+            if task == .killBackupAndStopReplication { hasBackupLock = false }
             guard !hasBackupLock, !isLocked else { return failed("a backup runs") }
             (isReplicating, startsStopped) = (false, true)
         case .fence:
@@ -454,7 +454,7 @@ final class SimulatedServer {
             let isCovered = sabotage == .coversErrantRows && unprovedReason?.contains("replica") == true
             if sabotage == .holdsHarmless, changes.isEmpty { return failed("they are unknown", needsPerson: true) }
             return changes.isEmpty || isCrash || isCovered ? .init(expendable: surplus) : failed("they may be reported", needsPerson: true)
-        case .undo(let surplus):
+        case .rollBack(let surplus):
             guard !hasDDL else { return failed("a table was created", needsPerson: true) }
             guard sabotage != .undoesNothing else { break }
             for item in items where surplus.contains(item.transaction.gtid) { if let row = item.transaction.row { rows.remove(row) } }

@@ -48,7 +48,7 @@ package struct CloneJob: PlannedJob {
                 hint: "wait until it has restarted, and run the command again")
         default:
             let donor = try await checkedDonor(for: found)
-            let errant = found.surplus(try await client.call(API.status))
+            let errant = found.errant(try await client.call(API.status))
             let deleted =
                 found.databases.isEmpty ? "it has no databases" : "DELETE its databases \(found.databases.joined(separator: ", "))"
             changes = ["\(deleted); replace all its data and accounts with a clone of \(donor.name), and restart it"]

@@ -48,7 +48,7 @@ struct CloneSubject {
             return refuse(.inUse, use, "check the address; to overwrite this server, first take it out of service")
         }
         // Its clients may connect only now and then.
-        if !facts.isReadOnly, !databases.isEmpty, case let own = surplus(status), !own.isEmpty {
+        if !facts.isReadOnly, !databases.isEmpty, case let own = errant(status), !own.isEmpty {
             return refuse(
                 .inUse, "it is writable, and has transactions that the cluster does not have: \(own.brief)",
                 "check the address; if the server's data is no longer needed, run on it: SET GLOBAL read_only = ON")
@@ -80,7 +80,7 @@ struct CloneSubject {
     }
 
     /// The transactions that it has committed itself, and that the cluster does not have.
-    func surplus(_ status: StatusAnswer) -> GTIDSet {  // RENAME surplus=errant
+    func errant(_ status: StatusAnswer) -> GTIDSet {
         facts.executed.committed(at: facts.serverUUID).subtracting((try? status.set(status.executedGTIDSet)) ?? GTIDSet())
     }
 

@@ -49,20 +49,20 @@ package struct PitrJob: PlannedJob {
             ports: status.mysqlPorts, clusterUUID: status.serverUUID, clusterName: status.clusterName, user: account.user,
             password: account.password,
             tls: source.tls(status))
-        let point = try await request.cut(after: restored.facts.executed, client)
+        let point = try await request.recoveryPoint(after: restored.facts.executed, client)
         try source.checkReplay(after: restored.facts.executed, to: point)
         let log = try nodes.log()
         try restored.check(lowerCaseTableNames: log.lowerCaseTableNames)
         try restored.check(release: log.release)
-        var plan = try request.plan(for: restored, to: point, beforeCut: try status.set(point.gtidSetBefore), log)
+        var plan = try request.plan(for: restored, to: point, beforePoint: try status.set(point.gtidSetBefore), log)
         plan.tls = source.isCluster ? status.tlsSettings.replicas : nil
-        if !plan.isAtCut, nodes.tls.isVerified, plan.tls?.isVerified != true {
+        if !plan.isAtRecoveryPoint, nodes.tls.isVerified, plan.tls?.isVerified != true {
             dialogue.warn(
                 "\(mysql.endpoint) will not verify the nodes' certificates, because the cluster configuration file sets no ssl-ca"
                     + " for replicas")
         }
-        var report = PitrReport(plan, server: mysql.endpoint, cut: point, skipped: await Self.describe(plan.skip, client))
-        if plan.isAtCut {
+        var report = PitrReport(plan, server: mysql.endpoint, point: point, skipped: await Self.describe(plan.skip, client))
+        if plan.isAtRecoveryPoint {
             if !dialogue.isDryRun { report.executedGTIDSet = restored.facts.executed.compactText }
             replay = nil
         } else {
@@ -93,10 +93,10 @@ package struct PitrJob: PlannedJob {
     package var holdName: String { "pitr-\(plan.server.facts.serverUUID)" }
 
     package func propose(in dialogue: Dialogue) throws(ToolError) -> Bool {
-        dialogue.show(text: report.cutText)
+        dialogue.show(text: report.recoveryPointText)
         guard let replay, !dialogue.isDryRun else {
-            try dialogue.print(result: report) { plan.isAtCut ? "" : report.statementText }
-            if !plan.isAtCut, let warning = time?.ambiguity { dialogue.warn(warning) }
+            try dialogue.print(result: report) { plan.isAtRecoveryPoint ? "" : report.statementText }
+            if !plan.isAtRecoveryPoint, let warning = time?.ambiguity { dialogue.warn(warning) }
             return false
         }
         // One question is enough.

@@ -31,7 +31,7 @@ struct PitrNote: Hashable {
     var wasSaved: Bool = false
 
     /// The option that names the same recovery point.
-    var cutOption: String { before.map { "--before \($0)" } ?? "--to-end" }  // RENAME cutOption=recoveryPointOption
+    var recoveryPointOption: String { before.map { "--before \($0)" } ?? "--to-end" }
 
     /// The value of the variable.
     var text: String {

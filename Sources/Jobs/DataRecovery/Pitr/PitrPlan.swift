@@ -47,7 +47,7 @@ struct PitrPlan {
     var missing: GTIDSet { goal.subtracting(server.facts.executed).subtracting(skip) }
 
     /// Whether a run has nothing to do.
-    var isAtCut: Bool { missing.isEmpty && server.note == nil }  // RENAME isAtCut=isAtRecoveryPoint
+    var isAtRecoveryPoint: Bool { missing.isEmpty && server.note == nil }
 
     // MARK: - Refusals
 
@@ -129,7 +129,7 @@ struct PitrPlan {
         // Between this check and the first statement, it could apply what the new plan excludes.
         if server.ownChannel?.isApplying == true, note.before != before || skipped != skip || note.filter != filter {
             let options =
-                note.cutOption + (skipped.isEmpty ? "" : " --skip \(skipped.compactText)") + (note.filter.map { " \($0.optionText)" } ?? "")
+                note.recoveryPointOption + (skipped.isEmpty ? "" : " --skip \(skipped.compactText)") + (note.filter.map { " \($0.optionText)" } ?? "")
             throw .refusal(
                 "a recovery with \(options) is already running on it", "continue with the same options, or first cancel it with --abort")
         }
@@ -225,7 +225,7 @@ struct PitrPlan {
     // MARK: - The result
 
     /// The server's transactions that it must not have. Without a recovery point, it also gets what the primary commits in the meantime.
-    func surplus(in executed: GTIDSet) -> GTIDSet {  // RENAME surplus=errant
+    func errant(in executed: GTIDSet) -> GTIDSet {
         let errant = executed.subtracting(goal).subtracting(acceptedErrant.intersection(server.facts.executed))
         return before == nil && !stopsApplier ? errant.committed(at: server.facts.serverUUID) : errant
     }

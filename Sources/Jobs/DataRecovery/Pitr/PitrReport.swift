@@ -46,20 +46,20 @@ struct PitrReport: Encodable {
     /// The statements that enable the events that the log has left disabled.
     private var eventStatements: [String] = []
     private let skippedCount: UInt64
-    private let isAtCut: Bool  // RENAME isAtCut=isAtRecoveryPoint
+    private let isAtRecoveryPoint: Bool
     private let dialect: PitrDialect
 
-    init(_ plan: PitrPlan, server: String, cut point: LocateAnswer, skipped: [LocatedTransaction]) {  // RENAME cut:=point:
+    init(_ plan: PitrPlan, server: String, point: LocateAnswer, skipped: [LocatedTransaction]) {
         self.server = server
         self.skipped = skipped
-        (isAtCut, dialect, databases) = (plan.isAtCut, plan.server.dialect, plan.filter?.databases ?? [])
+        (isAtRecoveryPoint, dialect, databases) = (plan.isAtRecoveryPoint, plan.server.dialect, plan.filter?.databases ?? [])
         isResumed = plan.server.note != nil
         transactions = plan.missing.count
         gtidSet = plan.missing.compactText
         skippedGTIDSet = plan.skip.compactText
         skippedCount = plan.skip.count
-        finalStatements = isAtCut ? [] : plan.ending
-        serverID = isAtCut ? plan.server.facts.serverID : plan.server.newServerID
+        finalStatements = isAtRecoveryPoint ? [] : plan.ending
+        serverID = isAtRecoveryPoint ? plan.server.facts.serverID : plan.server.newServerID
         _previous = Nullable(wrappedValue: point.previous)
         _next = Nullable(wrappedValue: point.transaction)
     }
@@ -90,7 +90,7 @@ struct PitrReport: Encodable {
     }
 
     /// The transactions around the recovery point, and what is to be applied.
-    var cutText: String {  // RENAME cutText=recoveryPointText
+    var recoveryPointText: String {
         var table = Table(["", "GTID", "TIME", "CHANGE"])
         func add(_ role: String, _ transaction: LocatedTransaction) {
             table.add([role, transaction.gtid, transaction.time, transaction.summary])
@@ -99,7 +99,7 @@ struct PitrReport: Encodable {
         for transaction in skipped { add("skipped", transaction) }
         if let previous, !skipped.contains(previous) { add(next == nil ? "last in the log" : "last before recovery point", previous) }
         if let next { add("first after recovery point", next) }
-        guard !isAtCut else { return table.text + "\n\(server) is already at the \(place). Nothing was changed.\n" }
+        guard !isAtRecoveryPoint else { return table.text + "\n\(server) is already at the \(place). Nothing was changed.\n" }
         let more = UInt64(clamping: removalCount - removals.count)
         let earlier = more > 0 ? "\(Wording.count(more, "earlier statement also removes", "earlier statements also remove")) data.\n" : ""
         let skipping = skippedCount == 0 ? "" : ", and skips \(skippedCount)"

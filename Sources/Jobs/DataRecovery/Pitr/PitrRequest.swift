@@ -38,7 +38,7 @@ package struct PitrRequest {
     private var toEnd: Bool { time == nil && before == nil }
 
     /// Finds the recovery point for a server with these transactions.
-    func cut(after executed: GTIDSet, _ client: AdminClient) async throws(ToolError) -> LocateAnswer {  // RENAME cut=recoveryPoint
+    func recoveryPoint(after executed: GTIDSet, _ client: AdminClient) async throws(ToolError) -> LocateAnswer {
         let target: LocateTarget = time.map { .time($0.microseconds) } ?? before.map { .gtid($0) } ?? .end
         let point: LocateAnswer = try await client.locate(target, after: executed).decoded()
         guard point.transaction != nil || toEnd else {
@@ -51,8 +51,8 @@ package struct PitrRequest {
     }
 
     /// - Throws: if the log does not lead from the server's data to the recovery point.
-    func plan(  // RENAME beforeCut:=beforePoint:
-        for restored: RestoredServer, to point: LocateAnswer, beforeCut beforePoint: GTIDSet, _ log: PitrNodes.Log
+    func plan(
+        for restored: RestoredServer, to point: LocateAnswer, beforePoint: GTIDSet, _ log: PitrNodes.Log
     ) throws(ToolError) -> PitrPlan {
         let names = Set(databases.map { restored.ignoresLetterCase ? $0.lowercased() : $0 }).sorted()
         let plan = PitrPlan(
@@ -63,7 +63,7 @@ package struct PitrRequest {
         if let note = restored.note, note.before != plan.before, let until, TimeText.isTimeOfDay(until) {
             throw .refusal(
                 "an unfinished recovery has a different recovery point, and \(until) may now refer to a different day",
-                "continue with \(note.cutOption), or include the date")
+                "continue with \(note.recoveryPointOption), or include the date")
         }
         do { try plan.check(log: log.executed.union(beforePoint), purged: log.purged) } catch {
             // A forgotten --time-zone moves the recovery point by hours, or to the day before.

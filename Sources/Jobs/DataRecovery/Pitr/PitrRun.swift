@@ -39,8 +39,8 @@ struct PitrRun {
         }
         try mysql.execute(recovery: plan.ending)
         let executed = try sample().executed
-        let errant = plan.surplus(in: executed)
-        guard errant.isEmpty else { throw .surplus(errant) }
+        let errant = plan.errant(in: executed)
+        guard errant.isEmpty else { throw .errant(errant) }
         return executed
     }
 

@@ -49,8 +49,8 @@ struct PitrWatch {
 
     /// - Parameter now: the time since the channel was started.
     mutating func take(_ sample: Sample, at now: Duration) -> Action {
-        let errant = plan.surplus(in: sample.executed)
-        guard errant.isEmpty else { return .fail(.surplus(errant)) }
+        let errant = plan.errant(in: sample.executed)
+        guard errant.isEmpty else { return .fail(.errant(errant)) }
         guard !plan.goal.isSubset(of: sample.executed) else { return .finish }
         guard let channel = sample.channel, channel.isApplying else {
             guard sample.channel?.applierError.isEmpty ?? true else { return .reportApplierError }
@@ -115,7 +115,7 @@ extension ToolError {
     static let goOn: String = "run the same command again to resume"
 
     /// The restored server has transactions that are not before the recovery point.
-    static func surplus(_ gtids: GTIDSet) -> ToolError {  // RENAME surplus=errant
+    static func errant(_ gtids: GTIDSet) -> ToolError {
         ToolError(
             .failure, "the server executed transactions that are not before the recovery point: \(gtids.briefText)",
             hint: "do not use its data; restore the backup again, and make sure that nothing else writes to the server")

@@ -34,7 +34,7 @@ struct RecoveredSettings {
         if isDetached { detach() } else { holdServers(at: now) }
         let noted = HistoryEvent(.member, Self.maintenanceReason + (isDetached ? ", without its upstream and servers" : ""))
         let before = settings
-        settings.note(noted)
+        settings.addEvent(noted)
         settings.recordChanges(since: before, at: now * 1000, by: "")
     }
 

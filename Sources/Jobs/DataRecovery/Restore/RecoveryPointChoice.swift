@@ -4,7 +4,7 @@ import Common
 import Job
 
 /// Finds the recovery point of a restore for one backup after another, from the newest to the oldest.
-struct CutChoice {  // RENAME CutChoice=RecoveryPointChoice
+struct RecoveryPointChoice {
     /// More accidents than these are only counted.
     private static let maxShownAccidents = 20
 
@@ -12,7 +12,7 @@ struct CutChoice {  // RENAME CutChoice=RecoveryPointChoice
     /// The search begins after these transactions, or earlier; nil for those of each backup.
     private let start: GTIDSet?
     /// The accident, once it is found. An older backup must lead to the same one.
-    private var found: RestoreLog.Cut?
+    private var found: RestoreLog.RecoveryPoint?
     /// The log has no accident after these transactions.
     private var searched: GTIDSet?
 
@@ -23,16 +23,16 @@ struct CutChoice {  // RENAME CutChoice=RecoveryPointChoice
     }
 
     /// - Throws: `failure` if an older backup may help, `conflict` if the user must name the accident.
-    mutating func cut(for replay: BackupReplay) async throws(ToolError) -> RestoreLog.Cut {  // RENAME cut=recoveryPoint
+    mutating func recoveryPoint(for replay: BackupReplay) async throws(ToolError) -> RestoreLog.RecoveryPoint {
         let (log, selection) = (replay.log, replay.selection)
         if let gtid = request.before {
             guard !replay.gtids.contains(gtid) else {
                 throw .unusable(replay.path, "is too new: it already contains \(gtid)", "use an older backup")
             }
-            return try await log.cut(at: .gtid(gtid))
+            return try await log.recoveryPoint(at: .gtid(gtid))
         }
         if let time = request.time {
-            let point = try await log.cut(at: .time(time.microseconds), after: replay.gtids)
+            let point = try await log.recoveryPoint(at: .time(time.microseconds), after: replay.gtids)
             guard point.next != nil else {
                 throw ToolError(
                     .conflict, "nothing was changed: the cluster log has no transaction at or after \(time.understood)",
@@ -43,16 +43,16 @@ struct CutChoice {  // RENAME CutChoice=RecoveryPointChoice
         if let found { return found }
         // Transactions that the log lacks are an error only if they are before the accident.
         let held = replay.gtids.intersection(start ?? replay.gtids).union(log.facts.purged)
-        let end = if let searched { try await log.cut(after: searched) } else { try await log.cut(at: .end) }
+        let end = if let searched { try await log.recoveryPoint(after: searched) } else { try await log.recoveryPoint(at: .end) }
         let search = try log.scan(after: held, to: end, with: AccidentSearch(selection, ignoresLetterCase: log.ignoresLetterCase))
         if let accident = try choose(among: search.candidates, of: selection) {
-            var point = try await log.cut(at: .gtid(accident.statement.gtid))
+            var point = try await log.recoveryPoint(at: .gtid(accident.statement.gtid))
             point.accident = accident
             found = point
             return point
         }
         searched = searched?.intersection(held) ?? held
-        try replay.check(try await log.cut(at: .end))
+        try replay.check(try await log.recoveryPoint(at: .end))
         throw ToolError(
             search.renaming == nil ? .failure : .conflict,
             "nothing was changed: the cluster log has no DROP, TRUNCATE, dropped column or RENAME swap of \(selection.text)"

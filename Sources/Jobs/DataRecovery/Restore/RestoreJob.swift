@@ -11,17 +11,17 @@ struct RestoreJob: PlannedJob {
 
     private let replay: BackupReplay
     private let delivery: TableDelivery
-    private let point: RestoreLog.Cut
+    private let point: RestoreLog.RecoveryPoint
     private let plan: ReplayPlan
     private let planned: RestoreReport
 
     /// Reads the log up to the recovery point, and what the backup has.
     ///
     /// - Throws: if the backup cannot give the tables.
-    init(_ replay: BackupReplay, to point: RestoreLog.Cut, _ delivery: TableDelivery, in dialogue: Dialogue) async throws(ToolError) {
+    init(_ replay: BackupReplay, to point: RestoreLog.RecoveryPoint, _ delivery: TableDelivery, in dialogue: Dialogue) async throws(ToolError) {
         let analysis = try replay.analysis(to: point)
         var report = RestoreReport(
-            backup: try await BackupReport(replay), cut: point, transactions: point.goal.subtracting(replay.gtids).count)
+            backup: try await BackupReport(replay), point: point, transactions: point.goal.subtracting(replay.gtids).count)
         report.earlierRemovals = analysis.removals.suffix(Self.maxShownRemovals).map { .init($0.statement) }
         let request = delivery.request
         if replay.path != request.backup { dialogue.show(["Using \(replay.path) …"]) }
@@ -83,7 +83,7 @@ struct RestoreJob: PlannedJob {
         let log = replay.log
         var aftermath = Aftermath(
             delivery.selection, ignoresLetterCase: log.ignoresLetterCase, next: point.next, time: delivery.request.time?.microseconds)
-        if let end = try? await log.cut(at: .end), let found = try? log.scan(after: point.goal, to: end, with: aftermath) {
+        if let end = try? await log.recoveryPoint(at: .end), let found = try? log.scan(after: point.goal, to: end, with: aftermath) {
             aftermath = found
         }
         if let accident = point.accident { aftermath.add(accident) }
@@ -93,7 +93,7 @@ struct RestoreJob: PlannedJob {
     /// Nil also for a recovery point at a time, since any connection may have the next transaction. An error is only reported, because the
     /// tables are right without this.
     private static func action(
-        at point: RestoreLog.Cut, _ replay: BackupReplay, _ request: RestoreRequest, in dialogue: Dialogue
+        at point: RestoreLog.RecoveryPoint, _ replay: BackupReplay, _ request: RestoreRequest, in dialogue: Dialogue
     ) async -> ActionReport? {
         guard request.time == nil else { return nil }
         do throws(ToolError) {

@@ -88,7 +88,7 @@ struct RestoreReport: Encodable {
         case lastStatements = "last_statements"
     }
 
-    init(backup: BackupReport, cut point: RestoreLog.Cut, transactions: UInt64) {  // RENAME cut:=point:
+    init(backup: BackupReport, point: RestoreLog.RecoveryPoint, transactions: UInt64) {
         moment = "just before \(point.next?.description ?? "the end of the log")"
         self.backup = backup
         self.transactions = transactions
@@ -102,7 +102,7 @@ struct RestoreReport: Encodable {
     /// Call it after ``tables`` is complete.
     ///
     /// - Parameter copy: gives the name of a table's copy.
-    mutating func add(_ recoveryScript: WayBack, copy: (TableName) -> TableName) {
+    mutating func add(_ recoveryScript: RecoveryScript, copy: (TableName) -> TableName) {
         script = PastedSQL.delimited(recoveryScript.statements(copy: copy))
         explanation = recoveryScript.explanation(Dictionary(tables.map { ($0.table, $0) }) { first, _ in first })
         hasLeftCopies = recoveryScript.tables.contains { if case .rename = $0.way { false } else { true } }

@@ -83,13 +83,13 @@ package struct RestoreRequest {
         async throws(ToolError)
     {
         let paths = backups.map(\.path)
-        var search = CutChoice(for: self, oldest: backups.compactMap(\.gtids).min { $0.count < $1.count })
+        var search = RecoveryPointChoice(for: self, oldest: backups.compactMap(\.gtids).min { $0.count < $1.count })
         var (refusal, readCount): (ToolError?, Int) = (nil, 0)
         for path in paths where readCount < Self.maxReadBackups {
             var (isBeforePoint, isPlanned) = (false, false)
             do throws(ToolError) {
                 return try await withReplay(of: path, log) { replay async throws(ToolError) in
-                    let point = try await search.cut(for: replay)
+                    let point = try await search.recoveryPoint(for: replay)
                     isBeforePoint = replay.gtids.isSubset(of: point.goal)
                     let job = try await RestoreJob(replay, to: point, delivery, in: dialogue)
                     isPlanned = true

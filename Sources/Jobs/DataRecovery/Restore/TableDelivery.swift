@@ -79,8 +79,8 @@ struct TableDelivery {
         let asked = try production.map { session throws(ToolError) in (session: session, keys: try ServerForeignKey.all(in: session)) }
         let recoveryScript = try makeRecoveryScript(of: shapes, copies, from: source, to: asked, removedKeys: removedKeys, aftermath)
         if let path = request.dump {
-            let script = PastedSQL.delimited(recoveryScript.statements(copy: SQLDump.copy))
-            let written = try SQLDump.write(shapes, from: source, to: path, moment: report.moment, script: script)
+            let script = PastedSQL.delimited(recoveryScript.statements(copy: SQLDumpWriter.copy))
+            let written = try SQLDumpWriter.write(shapes, from: source, to: path, moment: report.moment, script: script)
             (copies, report.dump) = (target == nil ? written : copies, path)
         }
         for (copy, table) in zip(copies, recoveryScript.tables) {
@@ -91,7 +91,7 @@ struct TableDelivery {
         }
         let copyNames = Dictionary(copies.map { ($0.shape.name, $0.name) }) { first, _ in first }
         report.add(recoveryScript) { copyNames[$0] ?? $0 }
-        let gaps = WayBackGaps(way: recoveryScript, production: production, copies: copyNames)
+        let gaps = RecoveryScriptGaps(script: recoveryScript, production: production, copies: copyNames)
         report.orphans = gaps.orphans()
         report.shortfalls += gaps.unmergedColumns() + gaps.mismatchedRows()
         if recoveryScript.tables.contains(where: \.mergesDeletedRows) {
@@ -108,12 +108,12 @@ struct TableDelivery {
     /// all.
     private func deleteActions(
         _ plan: ReplayPlan?, _ source: MySQLSession, production: [ServerForeignKey]
-    ) throws(ToolError) -> [WayBackGaps.DeleteAction] {
+    ) throws(ToolError) -> [RecoveryScriptGaps.DeleteAction] {
         let keys = plan == nil ? try ServerForeignKey.all(in: source) : production
-        var actions = keys.map { WayBackGaps.DeleteAction(child: $0.child, parent: $0.parent, action: $0.onDelete) }
+        var actions = keys.map { RecoveryScriptGaps.DeleteAction(child: $0.child, parent: $0.parent, action: $0.onDelete) }
         guard let plan else { return actions }
         for (child, table) in plan.contents.tables {
-            actions += table.deleteActions.map { WayBackGaps.DeleteAction(child: child, parent: $0.key, action: $0.value) }
+            actions += table.deleteActions.map { RecoveryScriptGaps.DeleteAction(child: child, parent: $0.key, action: $0.value) }
         }
         let existing = Set(plan.contents.tables.keys).union(plan.analysis.created).subtracting(plan.analysis.dropped)
         return actions.filter { existing.contains($0.child) }
@@ -136,7 +136,7 @@ struct TableDelivery {
     private func makeRecoveryScript(
         of shapes: [TableShape], _ copies: [TableCopy], from source: MySQLSession,
         to asked: (session: MySQLSession, keys: [ServerForeignKey])?, removedKeys: [ServerForeignKey], _ aftermath: Aftermath?
-    ) throws(ToolError) -> WayBack {
+    ) throws(ToolError) -> RecoveryScript {
         let production = asked?.session
         var tables: [TableReturn] = []
         for shape in shapes {
@@ -177,6 +177,6 @@ struct TableDelivery {
                 objects.append((object, try restored.creating(object.kind, object.name.table, in: database)))
             }
         }
-        return WayBack(tables: tables, databases: databases, objects: objects, notes: notes)
+        return RecoveryScript(tables: tables, databases: databases, objects: objects, notes: notes)
     }
 }

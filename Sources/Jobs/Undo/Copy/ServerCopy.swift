@@ -61,7 +61,7 @@ final class ServerCopy {
             return true
         }
         // A node may send the beginning of a large transaction before it has the end.
-        if let (_, _, stored) = open.take() { cut(to: stored) }
+        if let (_, _, stored) = open.take() { truncate(to: stored) }
         try flush()
     }
 
@@ -90,15 +90,15 @@ final class ServerCopy {
             // MariaDB logs positions only in some events, and does not send all others.
             resumption = header.endPosition != 0 ? settled : open?.offset ?? resumption
             if let (head, _, stored) = open.take(), try !sieve.end(byteCount: file.stored.upperBound - stored) {
-                cut(to: stored)
+                truncate(to: stored)
                 if let gtid = head.gtid { file.omitted.insert(gtid) }
             }
         }
         if buffer.count >= Self.bufferBytes { try flush() }
     }
 
-    private func cut(to end: UInt64) {  // RENAME cut=truncate
-        files.last?.cut(to: end)
+    private func truncate(to end: UInt64) {
+        files.last?.truncate(to: end)
         writtenCount = min(writtenCount, end)
         buffer.truncate(to: Int(end - writtenCount))
     }

@@ -50,7 +50,7 @@ final class CopiedFile: ReadOnlyFile, @unchecked Sendable {
     }
 
     /// Forgets the bytes from a place of the store on.
-    func cut(to end: UInt64) {  // RENAME cut=truncate
+    func truncate(to end: UInt64) {
         while let last = extents.last, last.stored >= end { extents.removeLast() }
         stored = stored.lowerBound..<end
     }

@@ -53,7 +53,7 @@ struct BlockList: Sendable {
     var mark: Mark { Mark(closedCount: closed.count, open: open, byteCount: byteCount) }
 
     /// Removes everything that was added after a state.
-    mutating func cut(to mark: Mark) {  // RENAME cut=truncate
+    mutating func truncate(to mark: Mark) {
         closed.removeLast(closed.count - mark.closedCount)
         open = mark.open
         byteCount = mark.byteCount

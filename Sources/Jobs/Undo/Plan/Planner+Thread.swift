@@ -20,10 +20,10 @@ extension Planner {
             transaction.thread = nil
         }
         if transaction.thread == nil || options.rows.wants(thread: thread) {
-            if !transaction.isKept { list.keptBlocks.cut(to: transaction.keptList) }
+            if !transaction.isKept { list.keptBlocks.truncate(to: transaction.keptList) }
         } else {
             (transaction.isKept, transaction.isMissed) = (true, false)
-            list.blocks.cut(to: transaction.list)
+            list.blocks.truncate(to: transaction.list)
         }
     }
 

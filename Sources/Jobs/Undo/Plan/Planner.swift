@@ -92,7 +92,7 @@ struct Planner: ~Copyable {
     /// Forgets everything that was found in the transaction.
     mutating func forgetTransaction() {
         unlistTransaction()
-        verdict.cut(to: transaction.verdict)
+        verdict.truncate(to: transaction.verdict)
         undone.remove(transaction.touched)
         transaction.touched = []
     }
@@ -108,8 +108,8 @@ struct Planner: ~Copyable {
 
     /// Forgets the events of the transaction that were listed.
     mutating func unlistTransaction() {
-        list.blocks.cut(to: transaction.list)
-        list.keptBlocks.cut(to: transaction.keptList)
+        list.blocks.truncate(to: transaction.list)
+        list.keptBlocks.truncate(to: transaction.keptList)
     }
 
     /// Whether the transaction belongs into ``Plan/keptUnits``. A repair needs all that are kept, and `--whole-rows` those that

@@ -97,7 +97,7 @@ struct Verdict: Sendable {
     }
 
     /// Forgets what was found after a mark.
-    mutating func cut(to mark: Mark) {  // RENAME cut=truncate
+    mutating func truncate(to mark: Mark) {
         blockers.removeLast(blockers.count - mark.kept)
         ofRows = mark.ofRows
         others = mark.others

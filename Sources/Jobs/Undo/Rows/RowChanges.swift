@@ -125,7 +125,7 @@ final class RowChanges {
     /// Takes the last ``append(_:of:_:)`` back.
     func removeLast() {
         rows.truncate(to: all.removeLast().bytes.lowerBound)
-        images.cut(to: beforeLast)
+        images.truncate(to: beforeLast)
     }
 
     /// The changes that are undone together with one, which is the first of them.
@@ -145,7 +145,7 @@ final class RowChanges {
         all.removeAll(keepingCapacity: true)
         tables.removeAll(keepingCapacity: true)
         rows.removeAll(keeping: Self.keptBytes)
-        images.cut(to: RowImages.Mark())
+        images.truncate(to: RowImages.Mark())
     }
 
     /// The images of a change, as its event had them. They are valid until the next change is added.

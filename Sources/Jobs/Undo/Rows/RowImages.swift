@@ -35,7 +35,7 @@ final class RowImages {
     var mark: Mark { Mark(cellCount: cells.count, byteCount: bytes.count) }
 
     /// Forgets the rows that were added after a state.
-    func cut(to mark: Mark) {  // RENAME cut=truncate
+    func truncate(to mark: Mark) {
         cells.removeLast(cells.count - mark.cellCount)
         if mark.byteCount == 0 { bytes.removeAll(keeping: Self.keptBytes) } else { bytes.truncate(to: mark.byteCount) }
     }

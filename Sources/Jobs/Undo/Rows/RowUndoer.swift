@@ -64,7 +64,7 @@ final class RowUndoer {
     ///
     /// - Parameter start: the first change that is not done.
     func resume(from start: Int) {
-        if let mark = loggedImages.take() { changes.images.cut(to: mark) }
+        if let mark = loggedImages.take() { changes.images.truncate(to: mark) }
         changes.forgetTables(before: start)
     }
 
@@ -89,7 +89,7 @@ final class RowUndoer {
 
     /// Reads the rows of some changes, and decides on each. No change may be added afterwards, until ``removeAll()`` or ``resume(from:)``.
     func judge(_ range: Range<Int>, lock: Lock, inherited: (Int) -> RowJudge.Reason?) throws(ToolError) {
-        if let loggedImages { changes.images.cut(to: loggedImages) } else { loggedImages = changes.images.mark }
+        if let loggedImages { changes.images.truncate(to: loggedImages) } else { loggedImages = changes.images.mark }
         (self.range, blamed, decisions) = (range, nil, [])
         var judge = RowJudge(rule, changes)
         for group in byTable(range) where changes[group[0]].table.layout.hasKey {

@@ -56,7 +56,7 @@ extension [BypassRecord] {
 
 extension ClusterSettings {
     /// Stores the steps of bypasses.
-    package mutating func note(bypasses: [BypassRecord]) { failover.bypasses.merge(bypasses) }  // RENAME note=record
+    package mutating func record(bypasses: [BypassRecord]) { failover.bypasses.merge(bypasses) }
 }
 
 // MARK: - Bytes

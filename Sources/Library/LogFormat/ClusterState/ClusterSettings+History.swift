@@ -3,7 +3,7 @@ import Common
 /// Writes the history. Most events are derived from the difference between two versions of the settings, so that no change can forget its event.
 extension ClusterSettings {
     /// Adds an event that the settings do not show by themselves. ``recordChanges(since:at:by:)`` gives it its time and author.
-    package mutating func note(_ event: HistoryEvent) { history.append(event) }  // RENAME note=addEvent
+    package mutating func addEvent(_ event: HistoryEvent) { history.append(event) }
 
     /// Adds the events of a change, before it is proposed.
     ///

@@ -371,8 +371,7 @@ extension ClusterSettings {
     }
 
     /// Holds a server until an operator acts.
-    // RENAME surplus:=errant:
-    package mutating func hold(_ name: String, because cause: RegisteredServer.HoldCause, surplus errant: GTIDSet, reason: String) -> Bool {
+    package mutating func hold(_ name: String, because cause: RegisteredServer.HoldCause, errant: GTIDSet, reason: String) -> Bool {
         guard setStanding(.held, of: name, surplus: errant, reason: reason) else { return false }
         failover.update(name) { $0.holdCause = cause }
         return true

@@ -89,7 +89,7 @@ private struct EventScanner: Sendable {
     private var times: ClosedRange<UInt64>?
     private var transactions: [(gtid: GTID?, serverID: UInt32)] = []
     /// The beginning of an event, if the last piece ended inside the part of it that is needed.
-    private var cut: [UInt8] = []  // RENAME cut=partial
+    private var partial: [UInt8] = []
     /// Bytes of the current event that are still to come, and are not needed.
     private var skipping: UInt64 = 0
 
@@ -101,11 +101,11 @@ private struct EventScanner: Sendable {
                 let count = Int(min(skipping, UInt64(rest.byteCount)))
                 skipping -= UInt64(count)
                 position += count
-            } else if cut.isEmpty, Self.neededBytes(of: rest) <= rest.byteCount {
+            } else if partial.isEmpty, Self.neededBytes(of: rest) <= rest.byteCount {
                 takeEvent(rest)
             } else {
                 var head: [UInt8] = []
-                swap(&head, &cut)
+                swap(&head, &partial)
                 let count = min(Self.neededBytes(of: head.span.bytes) - head.count, rest.byteCount)
                 head.append(rest.extracting(0..<count))
                 position += count
@@ -113,7 +113,7 @@ private struct EventScanner: Sendable {
                     takeEvent(head.span.bytes)
                     skipping -= UInt64(head.count)
                 } else {
-                    cut = head
+                    partial = head
                 }
             }
         }
@@ -148,7 +148,7 @@ private struct EventScanner: Sendable {
 
     /// Entries end with an event.
     mutating func endEntry() {
-        if skipping > 0 || !cut.isEmpty { (isOrdinary, skipping, cut) = (false, 0, []) }
+        if skipping > 0 || !partial.isEmpty { (isOrdinary, skipping, partial) = (false, 0, []) }
     }
 
     /// Adds the events to a mark, and forgets them.

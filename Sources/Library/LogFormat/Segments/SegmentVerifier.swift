@@ -54,7 +54,7 @@ public struct SegmentVerifier: Sendable {
     /// Where that entry begins, in bytes.
     public private(set) var entryOffset: UInt64 = 0
     /// Whether the last entry was read to its end, and the next one has not begun.
-    public var isAtEntryEnd: Bool { part == .header && cut.isEmpty && !isAtBeginning }
+    public var isAtEntryEnd: Bool { part == .header && partial.isEmpty && !isAtBeginning }
 
     private var part: Part
     /// Whether the segment entry is still to come, or is being read.
@@ -64,7 +64,7 @@ public struct SegmentVerifier: Sendable {
     /// Bytes that are still to come of an event before the first entry, or of an entry after its header.
     private var left: UInt64 = 0
     /// The beginning of a header or event that is checked as a whole, if the last piece ended inside it.
-    private var cut: [UInt8] = []  // RENAME cut=partial
+    private var partial: [UInt8] = []
     /// How many bytes that header or event has.
     private var wanted = 0
     /// CRC-32C of the bytes before the first entry.
@@ -103,7 +103,7 @@ public struct SegmentVerifier: Sendable {
     }
 
     /// How many bytes of the file were taken.
-    public var byteCount: UInt64 { offset + UInt64(cut.count) }
+    public var byteCount: UInt64 { offset + UInt64(partial.count) }
 
     /// Checks the next bytes.
     ///
@@ -112,20 +112,20 @@ public struct SegmentVerifier: Sendable {
     public mutating func take(_ bytes: RawSpan) throws(SegmentFlaw) -> Int {
         var position = 0
         while position < bytes.byteCount {
-            if cut.isEmpty {
+            if partial.isEmpty {
                 let rest = bytes.extracting(position..<bytes.byteCount)
                 let count = try check(rest)
                 offset += UInt64(count)
                 position += count
                 if count == 0 {
-                    cut.append(rest)
+                    partial.append(rest)
                     return bytes.byteCount
                 }
             } else {
-                let count = min(wanted - cut.count, bytes.byteCount - position)
-                cut.append(bytes.extracting(position..<position + count))
+                let count = min(wanted - partial.count, bytes.byteCount - position)
+                partial.append(bytes.extracting(position..<position + count))
                 position += count
-                if cut.count == wanted { try checkPartial() }
+                if partial.count == wanted { try checkPartial() }
             }
             if isAtEntryEnd { break }
         }
@@ -135,12 +135,12 @@ public struct SegmentVerifier: Sendable {
     /// Checks a part that came in two pieces or more.
     private mutating func checkPartial() throws(SegmentFlaw) {
         var bytes: [UInt8] = []
-        swap(&bytes, &cut)
+        swap(&bytes, &partial)
         let count = try check(bytes.span.bytes)
         assert(count == 0 || count == bytes.count)
         offset += UInt64(count)
         if count > 0 { bytes.removeAll(keepingCapacity: true) }
-        swap(&bytes, &cut)
+        swap(&bytes, &partial)
     }
 
     /// Checks that the file may end here.

@@ -163,7 +163,7 @@ private struct OldestParts {
         goals.map { goal in
             switch goal {
             case .gtidSet(let set): parts.covered(by: set)
-            case .bytes(let limit): parts.surplus(beyondBytes: limit)
+            case .bytes(let limit): parts.excess(beyondBytes: limit)
             case .age(let age): parts.expired(olderThan: age, at: now) { storedAt[$0.firstIndex] }
             }
         }.max() ?? 0

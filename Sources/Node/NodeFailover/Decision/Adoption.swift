@@ -50,7 +50,7 @@ package struct Adoption: Sendable {
         epoch = view.settings.primary?.epoch ?? 0
         executed = facts.executed
         lossRisk = view.lossRisk
-        respondedAt = view.answeredAt
+        respondedAt = view.respondedAt
     }
 
     /// Writes the adoption into the settings.

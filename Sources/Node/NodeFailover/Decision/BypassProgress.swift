@@ -32,8 +32,7 @@ struct BypassProgress: Hashable, Sendable {
     private var lastPolledAt = NIODeadline.uptimeNanoseconds(0)
 
     /// - Parameter responses: the responses from which the view's facts come.
-    // RENAME take=update
-    mutating func take(_ view: FailoverDecision.View, _ responses: [String: ServerMonitor.Answer], at now: NIODeadline) {
+    mutating func update(_ view: FailoverDecision.View, _ responses: [String: ServerMonitor.Response], at now: NIODeadline) {
         let ids = Set(view.bypasses.map(\.id))
         guard !ids.isEmpty else { return self = BypassProgress() }
         var seen = marks
@@ -44,19 +43,19 @@ struct BypassProgress: Hashable, Sendable {
             marks = seen
             markSeenAt = now
         }
-        current = Set(responses.filter { view[$0].facts != nil && view[$0].task == nil && !$1.hasTask && $1.askedAt > markSeenAt }.keys)
+        current = Set(responses.filter { view[$0].facts != nil && view[$0].task == nil && !$1.hasTask && $1.queriedAt > markSeenAt }.keys)
         hasCaughtUp = false
         isComplete = false
         if let name = view.settings.openPrimary?.name, current.contains(name), let response = responses[name] {
             updatePrimary(response, view, at: now)
         }
-        if !view.isPulling || now - caughtUpAt > Self.maxPause { steadySince = nil }
+        if !view.isReadingBinlog || now - caughtUpAt > Self.maxPause { steadySince = nil }
         steadySeconds = steadySince.map { Double((now - $0).nanoseconds) / 1e9 } ?? 0
     }
 
-    private mutating func updatePrimary(_ response: ServerMonitor.Answer, _ view: FailoverDecision.View, at now: NIODeadline) {
+    private mutating func updatePrimary(_ response: ServerMonitor.Response, _ view: FailoverDecision.View, at now: NIODeadline) {
         let facts = response.facts
-        hasCaughtUp = view.isPulling && facts.isStored(in: view.log)
+        hasCaughtUp = view.isReadingBinlog && facts.isStored(in: view.log)
         if hasCaughtUp {
             steadySince = steadySince ?? now
             caughtUpAt = now
@@ -66,9 +65,9 @@ struct BypassProgress: Hashable, Sendable {
             isSettled = false
             return
         }
-        if response.askedAt > lastPolledAt {
+        if response.queriedAt > lastPolledAt {
             isSettled = inFlight?.isEmpty == true
-            lastPolledAt = response.askedAt
+            lastPolledAt = response.queriedAt
             inFlight = (inFlight ?? facts.owned).intersection(facts.owned).subtracting(view.log)
         }
         isComplete = isSettled && hasCaughtUp

@@ -32,7 +32,7 @@ struct BypassRules: RuleList {
             guard let name = decision.server(of: bypass)?.name else { return true }
             return view.bypassProgress.current.contains(name) && isMarkedAtItsServer(bypass) == false
         }
-        return abandoned.isEmpty ? nil : decision.end(abandoned)
+        return abandoned.isEmpty ? nil : decision.endBypasses(abandoned)
     }
 
     /// The nodes are back, and find the marker at the primary. The log must record the bypass, because the next leader may not reach that
@@ -49,14 +49,14 @@ struct BypassRules: RuleList {
         guard let name = view.settings.servers.first(where: canReturn)?.name, decision.writableServers(besides: [name]).isEmpty
         else { return nil }
         if let current = view.settings.openPrimary?.name {
-            return decision.observed(current).map(decision.isMarked) == true ? .change(.close(.request, target: name)) : nil
+            return decision.observed(current).map(decision.isMarked) == true ? .change(.stopAcknowledging(.request, target: name)) : nil
         }
         guard view[name].state == .chosen else { return .change(.choose(name)) }
         // A switchover has made the server read-only, and the bypass command has died before its last statement. A read-only primary with
         // semi-sync enabled looks like an operator's decision, and would stay read-only. So the server is made writable before its
         // promotion.
-        guard let facts = decision.changeable(name), facts.isReadOnly, !facts.isYetToBeOpened else { return .change(.open(name)) }
-        return view[name].isBackingOff ? .wait(for: name) : .perform(.open, on: name)
+        guard let facts = decision.changeable(name), facts.isReadOnly, !facts.isYetToBeMadeWritable else { return .change(.promote(name)) }
+        return view[name].isBackingOff ? .wait(for: name) : .perform(.makeWritable, on: name)
     }
 
     /// Whether this is the server of a bypass, and it can be named as the primary again: it does not replicate, nothing was rolled back
@@ -76,17 +76,17 @@ struct BypassRules: RuleList {
         guard let name = [primary.target, primary.former].first(where: isUnreachableWithBypass), primary.step != .leaving,
             decision.writableServers(besides: [name]).isEmpty
         else { return nil }
-        guard primary.step == .open else { return .change(view[name].state == .chosen ? .open(name) : .choose(name)) }
+        guard primary.step == .open else { return .change(view[name].state == .chosen ? .promote(name) : .choose(name)) }
         // The log names a new primary already. It is given up only if it has the marker, and Kingbus has not made it writable yet.
-        guard let new = decision.observed(primary.server), new.isYetToBeOpened, decision.isMarked(new), !new.wasBypassed else { return nil }
-        return .change(.close(.request, target: name))
+        guard let new = decision.observed(primary.server), new.isYetToBeMadeWritable, decision.isMarked(new), !new.wasBypassed else { return nil }
+        return .change(.stopAcknowledging(.request, target: name))
     }
 
     private func isUnreachableWithBypass(_ name: String) -> Bool {
         // A primary that was replaced for lost transactions would use their GTIDs again.
         guard primary.cause != .loss else { return false }
         guard let server = view.settings[name], server.standing == .left, server.surplus.isEmpty, view[name].task == nil,
-            case .none = view[name].answer
+            case .none = view[name].response
         else { return false }
         return view.bypasses.allSatisfy { $0.primaryUUID == server.serverUUID }
     }
@@ -101,10 +101,10 @@ struct BypassRules: RuleList {
         guard view.bypassProgress.current.contains(primary.server), let old = decision.changeable(primary.server) else {
             return .wait(for: primary.server)
         }
-        if view.hasBypassedCommits(of: old) { return decision.end(view.bypasses) }
+        if view.hasBypassedCommits(of: old) { return decision.endBypasses(view.bypasses) }
         // If the bypass is on another server, aborting would make this primary writable next to that server.
-        let staysReadOnly = old.isReadOnly && !old.isYetToBeOpened && view.bypasses.contains { $0.primaryUUID != old.serverUUID }
-        return staysReadOnly ? decision.waitForBypassed : decision.giveUp(at: primary.server, old)
+        let staysReadOnly = old.isReadOnly && !old.isYetToBeMadeWritable && view.bypasses.contains { $0.primaryUUID != old.serverUUID }
+        return staysReadOnly ? decision.waitForBypassed : decision.abortSwitchover(at: primary.server, old)
     }
 }
 
@@ -125,13 +125,13 @@ struct BypassedPrimaryRules: ServerRuleList {
     private var progress: BypassProgress { view.bypassProgress }
 
     /// The log named this server as the primary just before a bypass started on a former primary. Only one of them may be writable.
-    private var keepReadOnly: Action? { facts.isYetToBeOpened && !decision.isBypassed(facts) ? decision.waitForBypassed : nil }
+    private var keepReadOnly: Action? { facts.isYetToBeMadeWritable && !decision.isBypassed(facts) ? decision.waitForBypassed : nil }
 
     /// The primary has restarted during its bypass, and is read-only. If somebody has set the semi-sync switch since the server started,
     /// the cause is not a restart: an operator has made the server read-only, and it stays so.
     private var continueAfterRestart: Action? {
-        guard facts.isYetToBeOpened, facts.hasSavedSwitch else { return nil }
-        return decision.closeOthers(besides: name) ?? perform(.openWithoutWaiting)
+        guard facts.isYetToBeMadeWritable, facts.hasSavedSwitch else { return nil }
+        return decision.makeOthersReadOnly(besides: name) ?? perform(.makeWritableWithoutSemiSync)
     }
 
     /// Commits wait for an ACK again, and the log has all earlier commits.
@@ -144,15 +144,15 @@ struct BypassedPrimaryRules: ServerRuleList {
             let hasClients = bypass.primaryUUID == facts.serverUUID || !facts.isReadOnly
             return hasClients && (isSeen || bypass.step == .ending)
         }
-        return over.isEmpty ? .idle : decision.end(over)
+        return over.isEmpty ? .idle : decision.endBypasses(over)
     }
 
     /// An operator ends the bypass, or its time has expired and the cluster has kept up with the primary for a while. If semi-sync is
     /// enabled already, but with weakened settings, they are restored at once.
     private var restoreSemiSync: Action? {
-        guard !facts.waitsWithoutLimit, progress.hasCaughtUp, !record.wasRestored else { return nil }
+        guard !facts.waitsWithoutLimit, progress.hasCaughtUp, !record.justRanOptionalTask else { return nil }
         let isSteady = progress.steadySeconds >= FailoverDecision.steadySeconds
         let isDue = view.bypasses.allSatisfy { $0.step == .ending || isSteady && facts.time ?? view.now >= $0.until }
-        return isDue || facts.waitsForACK ? perform(.restoreWaiting) : nil
+        return isDue || facts.waitsForACK ? perform(.restoreSemiSync) : nil
     }
 }

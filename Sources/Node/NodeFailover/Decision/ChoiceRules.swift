@@ -33,14 +33,14 @@ struct ChoiceRules: RuleList {
         self.decision = decision
         self.primary = primary
         others = decision.candidates(besides: decision.failedCandidates.union([primary.server]))
-        isUsable = decision.view.settings[primary.server].map { decision.reasonNotToOpen($0) == nil } ?? false
+        isUsable = decision.view.settings[primary.server].map { decision.reasonNotToPromote($0) == nil } ?? false
     }
 
     private var name: String { primary.server }
     private var record: ServerRecord { view[name] }
     private var facts: ObservedServer? { decision.changeable(name) }
     /// Whether the server only has not been polled since its last task. Its facts are then missing, but that is no sign of a failure.
-    private var isResponseDue: Bool { record.awaitsAnswer && !record.hasFailed }
+    private var isResponseDue: Bool { record.awaitsResponse && !record.hasFailed }
 
     /// Whether the server cannot be promoted now, or a task has failed there. A failed task does not count at an adopted server, which an
     /// operator has promoted manually. That server has clients, and the failure may be older than the adoption, so the task is retried.
@@ -69,7 +69,7 @@ struct ChoiceRules: RuleList {
     /// named server was promoted manually. A former primary to which a switchover reverts is not replaced for its lag.
     private var chooseNamed: Action? {
         guard others.first == primary.target, decision.changeable(primary.target)?.isLocked == false else { return nil }
-        let isLagging = !decision.hasEverything(name) && name != decision.wayBack && !isResponseDue
+        let isLagging = !decision.hasCaughtUp(name) && name != decision.fallbackPrimary && !isResponseDue
         return isLagging || decision.isPromotedByHand(primary.target) ? .change(.choose(primary.target)) : nil
     }
 
@@ -90,7 +90,7 @@ struct ChoiceRules: RuleList {
 
     /// A cron job has run FLUSH at the chosen server, which left errant transactions. An earlier leader found that they change no data, but
     /// a new leader has to examine them again.
-    private var examine: Action? { view.settings[name].flatMap(decision.examineOwnTransactions) }
+    private var examine: Action? { view.settings[name].flatMap(decision.examineErrantTransactions) }
 
     /// The chosen server is a former primary, and has gained an errant transaction or lost a transaction since it was chosen. No other
     /// candidate is left, so the rules for a rejoin repair it.

@@ -27,7 +27,7 @@ struct ClusterRules: RuleList {
     /// the server at any time, so the session is killed. Maintenance allows this, because the session is Kingbus's own. A session that
     /// carries out an operator's request is not killed; it ends by itself.
     private var killEarlierTask: Action? {
-        view.names { $0.unsettledFacts != nil && $0.isReady && !$0.isRequested }.min().map { .perform(.endEarlierTask, on: $0) }
+        view.names { $0.unsettledFacts != nil && $0.isReady && !$0.isRequested }.min().map { .perform(.killEarlierTask, on: $0) }
     }
 
     /// An operator has forgotten to end a maintenance. Without this, automatic failover would stay off.
@@ -57,14 +57,14 @@ struct ClusterRules: RuleList {
         guard let primary, let maintenance = view.clusterMaintenance, maintenance.epoch < primary.epoch else { return nil }
         // A server that was promoted by hand is writable at once, and gets its settings later.
         guard let new = decision.changeable(primary.server), view[primary.server].task == nil else { return nil }
-        return !new.isYetToBeOpened && new.waitsForACK && new.startsClosed ? .change(.resumeMaintenance) : nil
+        return !new.isYetToBeMadeWritable && new.waitsForACK && new.startsSafely ? .change(.resumeMaintenance) : nil
     }
 
     /// An operator restarts servers or changes their settings during maintenance of the cluster, and Kingbus must not interfere. It still
     /// fences a former primary, whose clients would wait forever.
     private var limitInMaintenance: Action? {
         guard let primary, let maintenance = view.clusterMaintenance, maintenance.epoch >= primary.epoch else { return nil }
-        switch decision.wanted {
+        switch decision.nextWithoutMaintenance {
         case .perform, .change(.standing):
             return decision.fenceFormerPrimary ?? finishChange(to: primary, during: maintenance) ?? .wait(for: "maintenance to end")
         default: return nil

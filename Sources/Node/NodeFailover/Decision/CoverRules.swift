@@ -14,7 +14,7 @@ import NodeBase
 struct CoverRules: ServerRuleList {
     static let rules: [Rule<Self>] = [
         Rule("record that a server lacks the rolled-back changes", \.recordCheck),
-        Rule("let a former primary be fenced before its check") { $0.server.standing != .member && $0.facts.isOpen ? .idle : nil },
+        Rule("let a former primary be fenced before its check") { $0.server.standing != .member && $0.facts.actsAsPrimary ? .idle : nil },
         Rule("search a binlog for rolled-back transactions", \.inspect),
         Rule("hold a server with transactions that were rolled back elsewhere", \.hold),
     ]
@@ -49,7 +49,7 @@ struct CoverRules: ServerRuleList {
         guard !applied.isEmpty, !isAccepted, record.state != .primary, ![.held, .undoing].contains(server.standing) else { return nil }
         let problem = "transactions whose GTIDs the other servers have as empty ones"
         guard applied.intersection(facts.purged).isEmpty else {
-            return holdForCopy("it may have \(problem), and its binlog no longer shows that: \(applied.brief)")
+            return holdForReclone("it may have \(problem), and its binlog no longer shows that: \(applied.brief)")
         }
         return decision.hold(server, facts, "it has the rows of \(problem): \(applied.brief)", cause: .ownTransactions)
     }
@@ -60,7 +60,7 @@ extension FailoverDecision {
     private var holdSnapshot: Action? {
         for server in view.settings.servers where view[server.name].state == .replica && view[server.name].task == nil {
             guard let facts = observed(server.name), let reason = view.settings.restoredBeforeRollback(facts) else { continue }
-            return holdForCopy(server, facts, reason)
+            return holdForReclone(server, facts, reason)
         }
         return nil
     }

@@ -7,21 +7,20 @@ extension FailoverDecision {
     /// ``ServerTask``.
     package enum Change: Hashable, Sendable {
         /// Abort a switchover, so that the primary stays.
-        case keep  // RENAME keep=abortSwitchover
+        case abortSwitchover
         /// Remove each maintenance whose time is over.
         case endMaintenance
         /// A primary change during maintenance of the cluster is complete, so the maintenance applies again.
         case resumeMaintenance
         /// Replicate from a barred primary again, because it has recovered its lost transactions.
-        case trust(serverUUID: String)  // RENAME trust=unbar
+        case unbar(serverUUID: String)
         /// Stop acknowledging the primary, and begin a new epoch. ``View/lossRisk`` and ``View/respondedAt`` are stored with the former
         /// primary for its rejoin, and ``PrimaryStep/hasCrashed`` with the step.
-        // RENAME close=stopAcknowledging answeredAt:=respondedAt:
-        case close(PrimaryStep.Cause, target: String = "", lossRisk: String? = nil, answeredAt: UInt64? = nil, hasCrashed: Bool = false)
+        case stopAcknowledging(PrimaryStep.Cause, target: String = "", lossRisk: String? = nil, respondedAt: UInt64? = nil, hasCrashed: Bool = false)
         /// Name the candidate that is to be promoted.
         case choose(String)
         /// Name the chosen server as the primary. A later task makes it writable.
-        case open(String)  // RENAME open=promote
+        case promote(String)
         /// Store which scheduled events are enabled at the primary.
         case events(ScheduledEvents)
         /// Bypasses have begun or ended.
@@ -48,26 +47,26 @@ extension FailoverDecision.Change {
     package func apply(to settings: inout ClusterSettings, epoch: UInt64, at now: UInt64) -> Bool {
         guard let primary = settings.failover.primary, primary.epoch == epoch else { return false }
         switch self {
-        case .keep: return settings.keepPrimary(at: now)
+        case .abortSwitchover: return settings.keepPrimary(at: now)
         case .endMaintenance: settings.failover.endMaintenance { $0.until <= now }
         case .resumeMaintenance: return settings.resumeMaintenance(in: epoch, at: now)
-        case .trust(let serverUUID): return settings.upstream.unbar(serverUUID)
-        case .close(let cause, let target, let lossRisk, let respondedAt, let hasCrashed):
+        case .unbar(let serverUUID): return settings.upstream.unbar(serverUUID)
+        case .stopAcknowledging(let cause, let target, let lossRisk, let respondedAt, let hasCrashed):
             // A maintenance may have begun since the decision.
             if cause.isAutomatic, settings.failover.maintenanceOfPrimary(at: now) != nil { return false }
             guard settings.closePrimary(of: epoch, because: cause, to: target, at: now) else { return false }
             if hasCrashed { settings.noteCrash() }
             return settings.noteLastAnswer(of: primary.server, lossRisk: lossRisk, answeredAt: respondedAt)
         case .choose(let name): return settings.choose(name, insteadOf: primary, at: now)
-        case .open(let name): return settings.openPrimary(name, of: epoch, at: now)
-        case .events(let events): return settings.remember(events)
-        case .bypasses(let bypasses): settings.note(bypasses: bypasses)
+        case .promote(let name): return settings.openPrimary(name, of: epoch, at: now)
+        case .events(let events): return settings.recordScheduledEvents(events)
+        case .bypasses(let bypasses): settings.record(bypasses: bypasses)
         case .durability(let name, let old, let new): return settings.changeDurability(of: name, from: old, to: new)
         case .beginReset(let name, let kept): return settings.beginReset(of: name, keeping: kept)
         case .endReset(let name): return settings.endReset(of: name)
         case .checked(let gtids, let name): settings.recordCheck(of: gtids, at: name)
         case .standing(let standing, let name, let rolledBack, let reason, let cause):
-            if standing == .held { return settings.hold(name, because: cause, surplus: rolledBack, reason: reason) }
+            if standing == .held { return settings.hold(name, because: cause, errant: rolledBack, reason: reason) }
             return settings.setStanding(standing, of: name, surplus: rolledBack, reason: reason)
         }
         return true

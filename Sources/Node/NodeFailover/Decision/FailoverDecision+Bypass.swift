@@ -13,7 +13,7 @@ extension FailoverDecision {
     /// An expired bypass ends by itself after the cluster has kept up for this long, in seconds.
     package static let steadySeconds: Double = 60
 
-    func end(_ bypasses: [BypassRecord]) -> Action { .change(.bypasses(bypasses.map { $0.at(.ended) })) }  // RENAME end=endBypasses
+    func endBypasses(_ bypasses: [BypassRecord]) -> Action { .change(.bypasses(bypasses.map { $0.at(.ended) })) }
 
     /// The action while no server may be promoted because of a bypass. The other servers are still reconciled.
     var waitForBypassed: Action {
@@ -33,7 +33,7 @@ extension FailoverDecision {
 
     /// The task that removes the marker of a bypass that has ended; nil if there is none.
     func removeMark(at name: String, _ facts: ObservedServer) -> Action? {
-        facts.bypass == nil || isMarked(facts) || view[name].wasRestored ? nil : .perform(.removeMark, on: name)
+        facts.bypass == nil || isMarked(facts) || view[name].justRanOptionalTask ? nil : .perform(.removeMark, on: name)
     }
 
     /// The event for the history; nil unless the primary shows the marker of one of these bypasses.
@@ -67,7 +67,7 @@ extension FailoverDecision.View {
     /// replace.
     ///
     /// - Parameter marks: from the last response of each server, however old.
-    mutating func take(marks: [BypassMark]) {  // RENAME take=setBypasses
+    mutating func setBypasses(marks: [BypassMark]) {
         let recorded = settings.bypasses
         var all = Dictionary(marks.map { ($0.record.id, $0.record) }) { first, _ in first }
         for record in recorded where record.step.rawValue >= all[record.id]?.step.rawValue ?? 0 { all[record.id] = record }

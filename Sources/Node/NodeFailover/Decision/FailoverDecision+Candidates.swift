@@ -49,8 +49,7 @@ extension FailoverDecision {
     }
 
     /// Whether a server responds, and has executed all transactions that the next primary must have.
-    // RENAME hasEverything=hasCaughtUp
-    func hasEverything(_ name: String) -> Bool { view.required.isSubset(of: changeable(name)?.executed ?? GTIDSet()) }
+    func hasCaughtUp(_ name: String) -> Bool { view.required.isSubset(of: changeable(name)?.executed ?? GTIDSet()) }
 
     /// Whether a server has caught up, or can be expected to catch up within seconds.
     package func isNear(_ name: String) -> Bool {
@@ -70,9 +69,9 @@ extension FailoverDecision {
     ///
     /// - Parameter isNamed: whether an operator names the server with `failover --force`.
     package func reasonNotToChoose(_ server: RegisteredServer, isNamed: Bool = false) -> String? {
-        if let reason = reasonNotToOpen(server, isNamed: isNamed) { return reason }
+        if let reason = reasonNotToPromote(server, isNamed: isNamed) { return reason }
         guard let facts = changeable(server.name), !isAdopted(server, facts, isNamed: isNamed) else { return nil }
-        guard server.standing == .member || !facts.isOpen else { return Self.notRejoined }
+        guard server.standing == .member || !facts.actsAsPrimary else { return Self.notRejoined }
         // The zone limits only an automatic failover that is under way, and not a server that an operator has named.
         if view.settings.openPrimary == nil, let primary = view.settings.primary, primary.cause.isAutomatic, !isNamed,
             primary.target != server.name, let reason = zoneToStayIn(server)
@@ -88,7 +87,7 @@ extension FailoverDecision {
     private static let notRejoined = "it is a former primary and has not rejoined as a replica yet"
 
     /// The reasons of ``reasonNotToChoose(_:isNamed:)`` that also stop a server which is chosen already.
-    func reasonNotToOpen(_ server: RegisteredServer, isNamed: Bool = false) -> String? {  // RENAME reasonNotToOpen=reasonNotToPromote
+    func reasonNotToPromote(_ server: RegisteredServer, isNamed: Bool = false) -> String? {
         guard server.priority > 0 else { return "its priority is 0" }
         guard view.maintenance(of: server.name) == nil else { return "it is in maintenance" }
         guard !server.isLeaving else { return "it is being detached from Kingbus" }
@@ -167,7 +166,7 @@ extension FailoverDecision {
     /// Whether a former primary can be promoted again with its errant transactions, which the cluster then reads from it. That requires
     /// that there is no new primary, that the server is fenced or has restarted, and that its rollback has not begun.
     private func canReturn(_ server: RegisteredServer, _ facts: ObservedServer) -> Bool {
-        (server.standing == .left || server.standing == .fenced) && !facts.isOpen && view.settings.openPrimary == nil
+        (server.standing == .left || server.standing == .fenced) && !facts.actsAsPrimary && view.settings.openPrimary == nil
             && view.required.isSubset(of: facts.executed)
     }
 

@@ -18,7 +18,7 @@ extension FailoverDecision {
             case .synced: if present != .synced { return change(to: present) }
             case .unsynced(let last) where last.startedAt == run.startedAt:
                 // The settings are durable again, but earlier commits may still be only in the page cache.
-                if present == .synced, view[server.name].progress.syncs.coverEarlierCommits { return change(to: .synced) }
+                if present == .synced, view[server.name].progress.syncs.areEarlierCommitsOnDisk { return change(to: .synced) }
             case .unsynced(let last):
                 // The server has restarted since its non-durable run. Its binlog shows whether that run ended with a clean shutdown.
                 let check = ServerTask.findCrash(after: last, before: run.startedAt)
@@ -44,7 +44,7 @@ extension FailoverDecision {
     /// if the error returns, it has another cause.
     func refetchRelayLog(at name: String, _ facts: ObservedServer) -> Action? {
         let run = facts.startedAt ?? 0
-        guard canRefetchRelayLog(facts), facts.isReadOnly, !view[name].wasRestored, view[name].evidence.refetchedRun != run else {
+        guard canRefetchRelayLog(facts), facts.isReadOnly, !view[name].justRanOptionalTask, view[name].evidence.refetchedRun != run else {
             return nil
         }
         return .perform(.refetchRelayLog(inRun: run), on: name)
@@ -62,7 +62,7 @@ extension RegisteredServer {
 
     /// Whether the server may lack rows, and somebody other than Kingbus has switched `read_only` off. Such a server may only become
     /// writable in a bypass, or after an operator has accepted it.
-    func isOpenedUnduly(_ facts: ObservedServer) -> Bool {  // RENAME isOpenedUnduly=isWritableWhileSuspect
+    func isWritableWhileSuspect(_ facts: ObservedServer) -> Bool {
         mayLackRows(facts) && !facts.isReadOnly && !facts.waitsForACK && !facts.wasBypassed
     }
 

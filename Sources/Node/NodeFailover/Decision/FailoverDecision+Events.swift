@@ -23,7 +23,7 @@ extension FailoverDecision {
     }
 
     /// The change that updates the log's list of enabled events; nil if the list is up to date.
-    func rememberEvents() -> Action? {  // RENAME rememberEvents=recordEvents
+    func recordEvents() -> Action? {
         guard let (epoch, events) = eventsOfPrimary else { return nil }
         let known = view.settings.scheduledEvents
         let stopped = stoppedEvents
@@ -36,9 +36,9 @@ extension FailoverDecision {
 
     /// The next step for the events of a primary that accepts writes; nil if there is nothing to do.
     func reconcileEvents() -> Action? {
-        if let action = rememberEvents() { return action }
+        if let action = recordEvents() { return action }
         // While the cluster does not read the binlog, each attempt would leave a session that waits for its ACK.
-        guard view.settings.policy.enablesEvents, view.isPulling, !view.areEventsBackingOff, let name = view.settings.openPrimary?.name,
+        guard view.settings.policy.enablesEvents, view.isReadingBinlog, !view.areEventsBackingOff, let name = view.settings.openPrimary?.name,
             changeable(name)?.isReadOnly == false, view[name].task == nil
         else { return nil }
         let known = Set(view.settings.scheduledEvents.names)
@@ -49,12 +49,12 @@ extension FailoverDecision {
 
 extension ClusterSettings {
     /// Stores the list, and adds a history event if the scheduled events of a former primary run again.
-    mutating func remember(_ events: ScheduledEvents) -> Bool {  // RENAME remember=recordScheduledEvents
+    mutating func recordScheduledEvents(_ events: ScheduledEvents) -> Bool {
         guard let primary = failover.openPrimary?.name else { return false }
         let old = failover.scheduledEvents
         failover.scheduledEvents = events
         if old.epoch < events.epoch, case let again = old.names.filter(Set(events.names).contains), !again.isEmpty {
-            note(HistoryEvent(.events, "scheduled events are enabled on \(primary): \(again.brief)", subject: primary))
+            addEvent(HistoryEvent(.events, "scheduled events are enabled on \(primary): \(again.brief)", subject: primary))
         }
         return true
     }

@@ -14,7 +14,7 @@ extension FailoverDecision {
 
     /// Whether flow control is on, and delaying ACKs would slow the primary's writers.
     var canThrottle: Bool {
-        guard view.settings.policy.targetLagSeconds != nil, view.bypasses.isEmpty, view.isPulling, view.drainSeconds == nil,
+        guard view.settings.policy.targetLagSeconds != nil, view.bypasses.isEmpty, view.isReadingBinlog, view.drainSeconds == nil,
             let primary = view.settings.openPrimary, let facts = observed(primary.name)
         else { return false }
         return facts.waitsForACK && !facts.isReadOnly
@@ -68,7 +68,7 @@ extension FailoverDecision {
     /// target.
     func wouldMissTargetLag(_ name: String) -> Bool {
         let progress = view[name].progress
-        guard let target = view.settings.policy.targetLagSeconds, !hasEverything(name) else { return false }
+        guard let target = view.settings.policy.targetLagSeconds, !hasCaughtUp(name) else { return false }
         // A switchover waits only for the first candidate, so a stopped or stalled server must not come first.
         guard makesProgress(name) else { return true }
         // A server that applies each transaction by the next poll has no real backlog.

@@ -11,8 +11,7 @@ import MySQLClient
 extension FailoverDecision {
     /// Whether Kingbus may rejoin a server or restore its settings. In maintenance of the cluster, it may do so only at the last former
     /// primary.
-    // RENAME mayTend=mayReconcile
-    func mayTend(_ name: String) -> Bool { view.clusterMaintenance == nil || name == view.settings.primary?.former }
+    func mayReconcile(_ name: String) -> Bool { view.clusterMaintenance == nil || name == view.settings.primary?.former }
 }
 
 extension FailoverDecision.View {
@@ -33,7 +32,7 @@ extension FailoverDecision.View {
     /// stores it as ``Maintenance/epoch``, so that Kingbus still finishes a change that is under way.
     package var completeEpoch: UInt64 {
         guard let primary = settings.primary else { return 0 }
-        let isUnderWay = settings.openPrimary == nil || self[primary.server].facts?.isYetToBeOpened == true
+        let isUnderWay = settings.openPrimary == nil || self[primary.server].facts?.isYetToBeMadeWritable == true
         return isUnderWay ? primary.epoch - 1 : primary.epoch
     }
 }

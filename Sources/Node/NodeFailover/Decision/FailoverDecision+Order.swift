@@ -46,7 +46,7 @@ extension FailoverDecision {
             Criterion(isWorse: twin(of: server.name) != nil, "its server_id is unique", "another server has the same server_id"),
             Criterion(isWorse: wouldMissTargetLag(server.name), "it catches up much sooner", "it needs much longer to catch up"),
             Criterion(isWorse: !zone.isEmpty && server.zone != zone, "it is in zone \(zone)", "it is not in zone \(zone)"),
-            Criterion(isWorse: isReturning(server), "it is replicating", "it is a former primary and has not rejoined as a replica yet"),
+            Criterion(isWorse: isRejoining(server), "it is replicating", "it is a former primary and has not rejoined as a replica yet"),
             Criterion(.max - server.priority, "it has the highest priority", "it has a lower priority"),
             Criterion(
                 isWorse: !risks.isEmpty, "its settings put no commits at risk", "its settings put commits at risk (\(risks.problems))"),
@@ -73,11 +73,10 @@ extension FailoverDecision {
     }
 
     /// Whether a server lacks transactions, and has applied none of them for ``blockedSeconds``.
-    func isStalled(_ name: String) -> Bool { !hasEverything(name) && view[name].progress.stalledSeconds >= Self.blockedSeconds }
+    func isStalled(_ name: String) -> Bool { !hasCaughtUp(name) && view[name].progress.stalledSeconds >= Self.blockedSeconds }
 
     /// Whether a server has yet to rejoin as a replica, while another server is the primary.
-    // RENAME isReturning=isRejoining
-    package func isReturning(_ server: RegisteredServer) -> Bool { view.settings.openPrimary != nil && server.standing != .member }
+    package func isRejoining(_ server: RegisteredServer) -> Bool { view.settings.openPrimary != nil && server.standing != .member }
 
     /// The names of these servers, the best one first.
     func ordered(_ servers: [RegisteredServer]) -> [String] {
@@ -101,7 +100,7 @@ extension FailoverDecision {
         let lock = changeable(name)?.lock.map { "; a failover kills the session that holds \($0) on it" } ?? ""
         if name == view.settings.primary?.target { return "it is the requested target" + lock }
         if changeable(name).map(isBypassed) == true { return "it has been committing in bypass mode" }
-        if name == wayBack { return "the switchover timed out" }
+        if name == fallbackPrimary { return "the switchover timed out" }
         guard let rival = candidates(besides: excluded.union([name])).first else {
             let slow = candidates(besides: [name]).first { $0 != view.settings.openPrimary?.name }
             return (slow.map { "\($0) failed or is too slow" } ?? "no other server can be promoted") + lock
@@ -114,7 +113,7 @@ extension FailoverDecision {
         switch change {
         case .choose(let name): return event(forChoiceOf: name)
         case .bypasses(let bypasses): return event(forBypasses: bypasses)
-        case .keep:
+        case .abortSwitchover:
             let name = view.settings.primary?.server ?? ""
             return HistoryEvent(.cancelled, "the switchover was aborted because \(reasonToAbort(name))", subject: name)
         case .standing(.undoing, let name, _, let gtids, _):
@@ -134,14 +133,14 @@ extension FailoverDecision {
         guard view.bypasses.isEmpty else { return "a bypass started" }
         guard view.isOwnStep else { return "the leader changed" }
         guard !view[name].isBackingOff else { return "a statement that Kingbus ran on \(name) failed" }
-        return view.leavingWait.isEmpty ? "it timed out" : "it timed out waiting for \(view.leavingWait)"
+        return view.switchoverWait.isEmpty ? "it timed out" : "it timed out waiting for \(view.switchoverWait)"
     }
 
     private func event(forChoiceOf name: String) -> HistoryEvent? {
         guard let primary = view.settings.primary else { return nil }
         let givenUp = primary.step == .chosen && primary.server != name ? [primary.server] : []
         let reason = reasonToPrefer(name, besides: failedCandidates.union(givenUp))
-        let fault = givenUp.compactMap { other in view.settings[other].flatMap { reasonNotToOpen($0) }.map { "; \(other): \($0)" } }
+        let fault = givenUp.compactMap { other in view.settings[other].flatMap { reasonNotToPromote($0) }.map { "; \(other): \($0)" } }
             .joined()
         return HistoryEvent(
             .chosen, "\(name) was chosen for promotion\(givenUp.map { " instead of \($0)" }.joined()): \(reason)\(fault)", subject: name,

@@ -12,7 +12,7 @@ extension FailoverDecision {
     /// The next step for the first of these servers that needs one; nil if there is nothing to do.
     func reconcileReplicas() -> Action? {
         for server in view.settings.servers where ![.primary, .chosen].contains(view[server.name].state) {
-            guard view[server.name].task == nil, mayTend(server.name), let facts = changeable(server.name) else { continue }
+            guard view[server.name].task == nil, mayReconcile(server.name), let facts = changeable(server.name) else { continue }
             if let action = ServerRules(decision: self, server: server, facts: facts).action { return action }
         }
         return fenceFormerPrimary
@@ -22,7 +22,7 @@ extension FailoverDecision {
     /// server's clients would wait forever. A server that is being detached from Kingbus is left out, because no task may change it.
     var fenceFormerPrimary: Action? {
         for server in view.settings.servers where !server.isLeaving && [.left, .fenced].contains(view[server.name].state) {
-            guard view[server.name].isReady, let facts = observed(server.name), facts.isOpen else { continue }
+            guard view[server.name].isReady, let facts = observed(server.name), facts.actsAsPrimary else { continue }
             return RejoinRules(self, server, facts).action
         }
         return nil
@@ -32,12 +32,11 @@ extension FailoverDecision {
     func hold(_ server: RegisteredServer, _ facts: ObservedServer, _ reason: String, cause: RegisteredServer.HoldCause = .other)
         -> Action
     {
-        .change(.standing(.held, of: server.name, surplus: undone(at: server, facts), reason: reason, holdCause: cause))
+        .change(.standing(.held, of: server.name, surplus: rolledBackGTIDs(at: server, facts), reason: reason, holdCause: cause))
     }
 
     /// Holds a server for a problem that only a re-clone solves.
-    // RENAME holdForCopy=holdForReclone
-    func holdForCopy(_ server: RegisteredServer, _ facts: ObservedServer, _ problem: String) -> Action {
+    func holdForReclone(_ server: RegisteredServer, _ facts: ObservedServer, _ problem: String) -> Action {
         hold(server, facts, "\(problem). \(Remedy(needsCopy: true).hint(at: server.name))")
     }
 
@@ -46,7 +45,7 @@ extension FailoverDecision {
     /// For a server in the stage `left`, the log only records what `servers trim` was allowed to remove. The trim may not have happened, or
     /// a later write may have reused a GTID. So a GTID that the server still has does not count, unless the log has it or Kingbus has
     /// reserved it there.
-    func undone(at server: RegisteredServer, _ facts: ObservedServer) -> GTIDSet {  // RENAME undone=rolledBackGTIDs
+    func rolledBackGTIDs(at server: RegisteredServer, _ facts: ObservedServer) -> GTIDSet {
         guard server.standing == .left else { return server.surplus }
         let used = facts.executed.union(facts.owned).subtracting(view.log).subtracting(view[server.name].evidence.skipped)
         return server.surplus.subtracting(used)
@@ -55,10 +54,10 @@ extension FailoverDecision {
     /// The task that proves that no client can miss these errant transactions, because they were never confirmed or change no data. If the
     /// proof fails, the server is held. Transactions that a rollback itself has committed need no proof.
     ///
-    /// - Parameter unprovedReason: see ``SurplusExamination/reasonToKeep(unprovedReason:)``.
+    /// - Parameter unprovedReason: see ``ErrantExamination/reasonToKeep(unprovedReason:)``.
     /// - Returns: nil if the proof is complete.
-    func prove(_ errant: GTIDSet, at server: RegisteredServer, unprovedReason: String?) -> Action? {  // RENAME prove=proveExpendable
-        let own = errant.committed(at: "\(SurplusUndoing.ownSource)")
+    func proveExpendable(_ errant: GTIDSet, at server: RegisteredServer, unprovedReason: String?) -> Action? {
+        let own = errant.committed(at: "\(ErrantRollback.ownSource)")
         let unproved = errant.subtracting(own).subtracting(view[server.name].evidence.expendable)
         return unproved.isEmpty ? nil : .perform(.examine(unproved, unprovedReason: unprovedReason), on: server.name)
     }
@@ -70,7 +69,7 @@ extension FailoverDecision {
         // never got the original transactions. Once it has replicated the empty ones, only its binlog can show that.
         let isCheckDue = view.settings.servers.contains { other in
             other.standing == .member && other.name != server.name && !other.unchecked.intersection(gtids).isEmpty
-                && view[other.name].facts != nil && view[other.name].awaitsAnswer && !view[other.name].hasFailed
+                && view[other.name].facts != nil && view[other.name].awaitsResponse && !view[other.name].hasFailed
         }
         guard canCover, !isCheckDue, let primary = view.settings.openPrimary else { return nil }
         return .perform(.cover(gtids, of: server.name), on: primary.name)
@@ -78,7 +77,7 @@ extension FailoverDecision {
 
     /// Whether the primary can commit empty transactions now. While the cluster does not read its binlog, each attempt would leave a
     /// session that waits for its ACK.
-    var canCover: Bool { view.settings.openPrimary.flatMap { changeable($0.name) }?.isReadOnly == false && view.isPulling }
+    var canCover: Bool { view.settings.openPrimary.flatMap { changeable($0.name) }?.isReadOnly == false && view.isReadingBinlog }
 
     /// Whether a former primary could still be promoted again with all its transactions. There is no new primary yet, and the chosen server
     /// may fail, too.
@@ -93,13 +92,13 @@ extension FailoverDecision {
     /// reads these transactions from it.
     ///
     /// - Returns: nil if the replica has no errant transactions, or if the result is known.
-    func examineOwnTransactions(of server: RegisteredServer) -> Action? {  // RENAME examineOwnTransactions=examineErrantTransactions
+    func examineErrantTransactions(of server: RegisteredServer) -> Action? {
         let record = view[server.name]
         guard server.standing == .member, server.priority > 0, let facts = changeable(server.name), record.isReady,
             record.evidence.reasonToHold == nil
         else { return nil }
         let own = facts.executed.subtracting(view.log).committed(at: facts.serverUUID)
-        if facts.isReadOnly { return prove(own, at: server, unprovedReason: Self.writtenToReplica) }
+        if facts.isReadOnly { return proveExpendable(own, at: server, unprovedReason: Self.writtenToReplica) }
         // The replica is writable, perhaps only by a playbook. If its errant transactions change rows, an operator may have promoted it, so
         // it must not be held for them. Unlike the proof above, this task never leads to a hold.
         guard facts.isReplicating, own.intersection(record.evidence.inspected).isSubset(of: record.evidence.harmless),

@@ -14,7 +14,7 @@ extension FailoverDecision {
     /// and the server has no other errant transactions.
     package func needsReset(_ server: RegisteredServer) -> Bool {
         guard [.fenced, .undone].contains(server.standing), !server.surplus.isSubset(of: view.log),
-            let facts = changeable(server.name), !facts.isOpen, !canCover
+            let facts = changeable(server.name), !facts.actsAsPrimary, !canCover
         else { return false }
         return facts.executed.subtracting(view.log).isSubset(of: server.surplus)
     }
@@ -47,9 +47,9 @@ extension FailoverDecision {
         // GTIDs are missing. If `gtid_purged` is empty, the reset was interrupted before it could set that variable, and a FLUSH may have
         // reused the first GTID since. Otherwise somebody has restored an older copy of the data.
         if facts.purged.isEmpty, evidence.reasonToHold == nil {
-            return prove(others, at: server, unprovedReason: Self.writtenToReplica) ?? reset
+            return proveExpendable(others, at: server, unprovedReason: Self.writtenToReplica) ?? reset
         }
-        return holdForCopy(server, facts, "its data changed while its binlog was being reset; before the reset it had \(kept)")
+        return holdForReclone(server, facts, "its data changed while its binlog was being reset; before the reset it had \(kept)")
     }
 }
 
@@ -85,7 +85,7 @@ extension ClusterSettings {
     /// the standing `member`, because that step adds their GTIDs to ``FailoverSettings/undone``.
     mutating func endReset(of name: String) -> Bool {
         guard let server = failover[name], server.keptInReset != nil else { return false }
-        note(HistoryEvent(.server, "the binlog of \(name) was reset, with empty transactions for \(server.surplus)", subject: name))
+        addEvent(HistoryEvent(.server, "the binlog of \(name) was reset, with empty transactions for \(server.surplus)", subject: name))
         return setStanding(.member, of: name) && setStanding(.fenced, of: name)
     }
 }

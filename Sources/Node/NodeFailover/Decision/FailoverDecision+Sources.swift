@@ -26,14 +26,14 @@ extension FailoverDecision {
     func renewLogin(_ server: RegisteredServer, _ facts: ObservedServer) -> Action? {
         // MySQL stops the I/O thread after a refused login.
         guard let channel = facts.channel, channel.user == ClusterSettings.serverUser, !channel.isConnected,
-            channel.receiverErrorCode == .accessDenied, !view[server.name].wasRestored
+            channel.receiverErrorCode == .accessDenied, !view[server.name].justRanOptionalTask
         else { return nil }
         return .perform(.renewLogin, on: server.name)
     }
 
     /// The task that points a replica at another node; nil if it needs none. A replica stays as it is if an operator has stopped it, or has
     /// given it a source that is not a node.
-    func move(_ server: RegisteredServer, _ facts: ObservedServer) -> Action? {  // RENAME move=moveToAnotherNode
+    func moveToAnotherNode(_ server: RegisteredServer, _ facts: ObservedServer) -> Action? {
         guard let channel = facts.channel, channel.usesGTIDs, channel.isApplying, facts.isReadOnly, !channel.isRefused,
             let first = view.sources.serving.first
         else { return nil }
@@ -45,7 +45,7 @@ extension FailoverDecision {
         }
         // A stopped I/O thread is started only if an incomplete task of Kingbus may have stopped it.
         guard channel.isReceiving else {
-            return view[server.name].isUnmoved ? .perform(.receive(from: first), on: server.name) : nil
+            return view[server.name].isMoveIncomplete ? .perform(.receive(from: first), on: server.name) : nil
         }
         if view.sources.lost.contains(channel.source) { return .perform(.receive(from: first), on: server.name) }
         // The node works, but the replica has received nothing for a while, although it lacks transactions. The link between them may be

@@ -6,14 +6,14 @@ import MySQLClient
 /// promoted at once. If the promotion fails nevertheless, the switchover reverts to the former primary.
 extension FailoverDecision {
     /// How long a switchover waits for the log and the target to catch up, in seconds. The promotion then gets the same time.
-    static let leavingTimeout = 5.0  // RENAME leavingTimeout=switchoverTimeout
+    static let switchoverTimeout = 5.0
     /// For how long a switchover can revert after Kingbus has stopped acknowledging the primary, in seconds. This includes the time of the
     /// hook `closed`. Later, an operator may have promoted a server manually because there was no primary.
-    static let returnTimeout = 20.0  // RENAME returnTimeout=revertTimeout
+    static let revertTimeout = 20.0
 
     /// Why a switchover must not promote a server, as a clause; nil if it may. The command, its dry run and the leader all use this check.
     package func reasonNotToSwitch(to server: RegisteredServer) -> String? {
-        if let reason = reasonNotToChoose(server) ?? obstacleToOpening(server.name) { return reason }
+        if let reason = reasonNotToChoose(server) ?? obstacleToPromotion(server.name) { return reason }
         guard let facts = changeable(server.name) else { return nil }
         // The server would never get the missing transactions, and writers would wait for it.
         if let channel = facts.channel, !channel.isReceiving {
@@ -29,15 +29,15 @@ extension FailoverDecision {
 
     /// The next step that aborts a switchover in the step ``PrimaryStep/Step/leaving``. The old primary is made writable first, and then
     /// the log records that it stays the primary.
-    func giveUp(at name: String, _ old: ObservedServer) -> Action {  // RENAME giveUp=abortSwitchover
+    func abortSwitchover(at name: String, _ old: ObservedServer) -> Action {
         // The primary has restarted meanwhile, and may have lost transactions. `PrimaryRules` check that before they make it writable.
-        if old.isYetToBeOpened { return .change(.keep) }
-        return old.isReadOnly ? .perform(.open, on: name) : .change(.keep)
+        if old.isYetToBeMadeWritable { return .change(.abortSwitchover) }
+        return old.isReadOnly ? .perform(.makeWritable, on: name) : .change(.abortSwitchover)
     }
 
     /// The former primary, if a switchover should revert to it: the promotion has taken longer than ``switchoverTimeout``, but
     /// ``revertTimeout`` has not passed. Otherwise nil.
-    var wayBack: String? {  // RENAME wayBack=fallbackPrimary
-        view.plannedAge.flatMap { (Self.leavingTimeout..<Self.returnTimeout).contains($0) ? view.settings.primary?.former : nil }
+    var fallbackPrimary: String? {
+        view.switchoverAge.flatMap { (Self.switchoverTimeout..<Self.revertTimeout).contains($0) ? view.settings.primary?.former : nil }
     }
 }

@@ -38,10 +38,10 @@ package struct FailoverDecision {
         self.trace = trace
     }
 
-    var next: Action { ClusterRules(decision: self).action ?? wanted }
+    var next: Action { ClusterRules(decision: self).action ?? nextWithoutMaintenance }
 
     /// What ``next`` would be without maintenance of the cluster.
-    var wanted: Action {  // RENAME wanted=nextWithoutMaintenance
+    var nextWithoutMaintenance: Action {
         guard let primary = view.settings.primary else { return .wait(for: "a registered server") }
         return StepRules(decision: self, primary: primary).action ?? .idle
     }
@@ -61,7 +61,7 @@ package struct FailoverDecision {
     /// should then become the leader.
     var lacksCandidate: Bool {
         // A server that only has not been polled since its last task is no reason for a leader change.
-        guard view.servers.values.allSatisfy({ !$0.awaitsAnswer || $0.isBackingOff }) else { return false }
+        guard view.servers.values.allSatisfy({ !$0.awaitsResponse || $0.isBackingOff }) else { return false }
         guard view.settings.openPrimary != nil else { return view.settings.primary != nil && candidates(besides: []).isEmpty }
         return view.isPrimaryOverdue && reasonNotToReplace == nil && automaticCandidates.isEmpty
     }
@@ -78,12 +78,12 @@ package struct FailoverDecision {
 
     /// The first step of a failover; nil if the primary must not be replaced, or if there is no candidate. The limits of automatic failover
     /// do not apply if an operator has requested the change.
-    func replace(because cause: PrimaryStep.Cause, hasCrashed: Bool = false) -> Action? {  // RENAME replace=replacePrimary
+    func replacePrimary(because cause: PrimaryStep.Cause, hasCrashed: Bool = false) -> Action? {
         let isPossible =
             cause == .request
-            ? obstacleToOpening(nil) == nil && !candidates(besides: primaryName).isEmpty
+            ? obstacleToPromotion(nil) == nil && !candidates(besides: primaryName).isEmpty
             : reasonNotToReplace == nil && !automaticCandidates.isEmpty
-        return isPossible ? .change(.close(cause, lossRisk: view.lossRisk, answeredAt: view.answeredAt, hasCrashed: hasCrashed)) : nil
+        return isPossible ? .change(.stopAcknowledging(cause, lossRisk: view.lossRisk, respondedAt: view.respondedAt, hasCrashed: hasCrashed)) : nil
     }
 
     /// Why only an operator may replace the primary; nil if automatic failover is allowed. This does not depend on whether there is a
@@ -94,7 +94,7 @@ package struct FailoverDecision {
         guard view.settings.mayChangeAutomatically(at: view.now) else {
             return "\(view.settings.policy.limitReached), so an operator must decide"
         }
-        if let obstacle = obstacleToOpening(nil) { return "\(obstacle), so an operator must decide" }
+        if let obstacle = obstacleToPromotion(nil) { return "\(obstacle), so an operator must decide" }
         return reasonOfLoss
     }
 
@@ -138,15 +138,15 @@ package struct FailoverDecision {
     /// primary, because the cluster would otherwise be left without a primary.
     ///
     /// - Parameter name: the server to promote; nil for any server.
-    package func obstacleToOpening(_ name: String?) -> String? {  // RENAME obstacleToOpening=obstacleToPromotion
+    package func obstacleToPromotion(_ name: String?) -> String? {
         writableServers(besides: primaryName).first { $0 != name && staysWritable($0) }.map { "\($0) is writable" }
     }
 
     /// The next step that must precede making a server writable; nil if no other replica is writable. This prevents two primaries.
-    func closeOthers(besides name: String) -> Action? {  // RENAME closeOthers=makeOthersReadOnly
+    func makeOthersReadOnly(besides name: String) -> Action? {
         // A switchover that reverts to the former primary only restores the state of a few seconds ago. So it does not wait for a server
         // that stays writable, unless clients have committed on another server.
-        let isReverting = name == wayBack && serversWithClients.allSatisfy { $0 == name }
+        let isReverting = name == fallbackPrimary && serversWithClients.allSatisfy { $0 == name }
         guard let other = writableServers(besides: [name]).first(where: { !isReverting || !staysWritable($0) }) else { return nil }
         guard staysWritable(other) || view[other].isBackingOff else {
             return waitForTask(of: other) ?? .perform(.makeReadOnly, on: other)

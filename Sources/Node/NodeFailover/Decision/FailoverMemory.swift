@@ -39,31 +39,30 @@ struct FailoverMemory: Sendable {
         -> FailoverDecision.View
     {
         var view = FailoverDecision.View(seen)
-        complete(&view, with: seen.answers, at: now)
+        fillIn(&view, with: seen.responses, at: now)
         view.isOwnStep = ownStep != nil && ownStep == view.settings.primary
-        hooks.complete(&view, seen.settings, at: now)
+        hooks.update(&view, seen.settings, at: now)
         return view
     }
 
     /// Adds what is remembered to a view.
     ///
     /// - Parameter responses: the responses from which the view's facts come.
-    // RENAME complete=fillIn
-    mutating func complete(_ view: inout FailoverDecision.View, with responses: [String: ServerMonitor.Answer], at now: NIODeadline) {
+    mutating func fillIn(_ view: inout FailoverDecision.View, with responses: [String: ServerMonitor.Response], at now: NIODeadline) {
         guard let step = view.settings.primary else { return }
         if self.step != step { begin(step, at: now) }
         let beganAt = beganAt ?? now
         self.beganAt = beganAt
         for name in Set(servers.keys).union(view.servers.keys) {
-            self[name].follow(view.settings[name]?.standing, isInMaintenance: view.maintenance(of: name) != nil, at: now)
-            self[name].complete(&view[name], with: responses[name], notBefore: beganAt, at: now)
+            self[name].updateStanding(view.settings[name]?.standing, isInMaintenance: view.maintenance(of: name) != nil, at: now)
+            self[name].fillIn(&view[name], with: responses[name], notBefore: beganAt, at: now)
         }
         wasLeaving = step.step == .leaving && view[step.server].facts?.isSuperReadOnly == true
-        view.plannedAge = switchoverAt.map { Double((now - $0).nanoseconds) / 1e9 }
+        view.switchoverAge = switchoverAt.map { Double((now - $0).nanoseconds) / 1e9 }
         view.stepAge = Double((now - stepSeenAt).nanoseconds) / 1e9
         view.areEventsBackingOff = eventsRetryTime > now
-        view.leavingWait = switchoverWait
-        bypassProgress.take(view, responses, at: now)
+        view.switchoverWait = switchoverWait
+        bypassProgress.update(view, responses, at: now)
         view.bypassProgress = bypassProgress
     }
 
@@ -87,8 +86,8 @@ struct FailoverMemory: Sendable {
 
     /// Records what a switchover waits for, so that the history can give the cause if it times out. Two kinds of action are no such cause:
     /// making the primary writable again, which is part of the abort, and waiting for the primary's next response.
-    mutating func decided(_ action: FailoverDecision.Action) {  // RENAME decided=recordDecision
-        guard let step, step.step == .leaving, action != .perform(.open, on: step.server), self[step.server].task != .open,
+    mutating func recordDecision(_ action: FailoverDecision.Action) {
+        guard let step, step.step == .leaving, action != .perform(.makeWritable, on: step.server), self[step.server].task != .makeWritable,
             case let reason = action.waitsFor, !reason.isEmpty, reason != step.server
         else { return }
         switchoverWait = reason
@@ -100,11 +99,11 @@ struct FailoverMemory: Sendable {
     /// Records that a task has begun.
     ///
     /// - Parameter name: the server for which it is done; see ``ServerTask/owner(at:)``.
-    mutating func began(_ task: ServerTask, for name: String) { self[name].began(task) }  // RENAME began=recordTaskStart
+    mutating func recordTaskStart(_ task: ServerTask, for name: String) { self[name].recordTaskStart(task) }
 
     /// Records that the task for a server has ended.
-    mutating func ended(for name: String, with outcome: ServerTask.Outcome, at now: NIODeadline) {  // RENAME ended=recordTaskEnd
+    mutating func recordTaskEnd(for name: String, with outcome: ServerTask.Outcome, at now: NIODeadline) {
         if case .enableEvents = self[name].task, outcome.failure?.isOutdated != true { eventsRetryTime = now + Self.eventsBackoff }
-        self[name].ended(with: outcome, isChosen: step?.server == name && step?.step == .chosen, at: now)
+        self[name].recordTaskEnd(with: outcome, isChosen: step?.server == name && step?.step == .chosen, at: now)
     }
 }

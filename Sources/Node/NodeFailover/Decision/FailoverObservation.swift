@@ -10,9 +10,9 @@ struct FailoverObservation {
     /// The binlog dump with which this node replicates from the primary.
     struct Dump {
         /// Whether the dump runs, and the cluster has disk space for its transactions.
-        var isPulling: Bool  // RENAME isPulling=isReading
+        var isReading: Bool
         /// Whether the primary's side has ended the dump, and no new dump has begun.
-        var isCut: Bool  // RENAME isCut=isBroken
+        var isBroken: Bool
         /// The time since its last transaction, in seconds.
         var quietSeconds: Double
     }
@@ -24,9 +24,9 @@ struct FailoverObservation {
     var purged: GTIDSet
     /// The responses of the last seconds, by the server's name. They must be read before the log. Otherwise a transaction that arrives in
     /// between would look errant.
-    var answers: [String: ServerMonitor.Answer]  // RENAME answers=responses
+    var responses: [String: ServerMonitor.Response]
     /// The last response of each server, however old.
-    var lastAnswers: [String: ServerMonitor.Answer]  // RENAME lastAnswers=lastResponses
+    var lastResponses: [String: ServerMonitor.Response]
     /// See ``ServerRecord/formerReaders``, ``ServerRecord/refusesLogin`` and ``ServerRecord/isRequested``.
     var formerReaders: [String: [DirectReader]]
     var refusingLogins: Set<String>
@@ -49,32 +49,32 @@ extension FailoverDecision.View {
         purged = seen.purged
         address = seen.address
         now = seen.now
-        isPulling = seen.dump.isPulling
-        for (name, response) in seen.answers {
+        isReadingBinlog = seen.dump.isReading
+        for (name, response) in seen.responses {
             self[name].facts = response.facts
             self[name].progress = response.progress
         }
-        for (name, response) in seen.lastAnswers { self[name].serverID = response.facts.serverID }
+        for (name, response) in seen.lastResponses { self[name].serverID = response.facts.serverID }
         for (name, readers) in seen.formerReaders { self[name].formerReaders = readers }
         for name in seen.refusingLogins { self[name].refusesLogin = true }
         for name in seen.requested { self[name].isRequested = true }
         guard let step = settings.primary else { return }
         if let primary = settings[step.server] { setPrimaryHealth(of: primary, from: seen) }
         // A bypass marker counts only if it comes from the registered server, and not from another server at its address.
-        let marks = seen.lastAnswers.compactMap { settings[$0]?.serverUUID == $1.facts.serverUUID ? $1.facts.bypass : nil }
-        take(marks: marks)
+        let marks = seen.lastResponses.compactMap { settings[$0]?.serverUUID == $1.facts.serverUUID ? $1.facts.bypass : nil }
+        setBypasses(marks: marks)
     }
 
     private mutating func setPrimaryHealth(of primary: RegisteredServer, from seen: FailoverObservation) {
-        isDumpCut = seen.dump.isCut
+        isDumpBroken = seen.dump.isBroken
         drainSeconds = seen.isPortClosed ? seen.dump.quietSeconds : nil
         isBarred = seen.settings.upstream.barsForLoss(primary.serverUUID)
         guard let witnesses = seen.witnesses else { return primaryQuietSeconds = 0 }
         sources = witnesses.sources
-        isPrimarySilent = witnesses.isSilent(primary.name)
+        isPrimaryUnreachable = witnesses.isUnreachable(primary.name)
         isPrimaryRefusing = witnesses.isRefusing(primary.name)
         primaryQuietSeconds = witnesses.quietSeconds(of: primary.name)
         lossRisk = witnesses.lossRisk(about: primary.name, log: log)
-        answeredAt = witnesses.timeOfLastAnswer(of: primary.name)
+        respondedAt = witnesses.timeOfLastResponse(of: primary.name)
     }
 }

@@ -22,7 +22,7 @@ struct FailoverStatus: Sendable {
     var denied: [String] { failures.filter(\.value.isDenied).keys.sorted() }
 
     /// Records the next action, and forgets old failures.
-    mutating func decided(_ action: FailoverDecision.Action, at now: NIODeadline) {  // RENAME decided=recordDecision
+    mutating func recordDecision(_ action: FailoverDecision.Action, at now: NIODeadline) {
         waitsFor = action.waitsFor
         let time = action == .idle ? Self.settledTime : Self.failureTime
         failures = failures.filter { now - $0.value.at < time }
@@ -34,7 +34,7 @@ struct FailoverStatus: Sendable {
     /// Records how a task at a server has ended.
     ///
     /// - Parameter failure: nil if it was carried out.
-    mutating func ended(at name: String, failure: String?, isDenied: Bool = false, at now: NIODeadline) {  // RENAME ended=recordTaskEnd
+    mutating func recordTaskEnd(at name: String, failure: String?, isDenied: Bool = false, at now: NIODeadline) {
         failures[name] = failure.map { ($0, isDenied, now) }
     }
 }

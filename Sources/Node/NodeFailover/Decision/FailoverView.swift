@@ -35,7 +35,7 @@ extension FailoverDecision {
         // MARK: - The primary, and the dump from it
 
         /// Whether a quorum of the voters gets no response from the primary, and no reachable voter gets one.
-        package var isPrimarySilent = false  // RENAME isPrimarySilent=isPrimaryUnreachable
+        package var isPrimaryUnreachable = false
         /// The time since any voter last had contact with the primary, in seconds.
         var primaryQuietSeconds = Double.infinity
         /// Whether the primary's host has refused the connections of a quorum of the voters for ``FailoverPolicy/crashMilliseconds``, and
@@ -45,11 +45,11 @@ extension FailoverDecision {
         /// be old.
         package var lossRisk: String?
         /// The time of the primary's last response, in seconds since 1970 by the primary's clock.
-        package var answeredAt: UInt64?  // RENAME answeredAt=respondedAt
+        package var respondedAt: UInt64?
         /// Whether the cluster reads the primary's binlog at the moment, and has disk space for it.
-        package var isPulling = false  // RENAME isPulling=isReadingBinlog
+        package var isReadingBinlog = false
         /// Whether the primary's side has ended this leader's binlog dump, and no new dump has begun.
-        var isDumpCut = false  // RENAME isDumpCut=isDumpBroken
+        var isDumpBroken = false
         /// The time since the dump's last transaction, in seconds; nil unless the primary's port is closed for this node. A primary that
         /// shuts down closes its port first, while its clients still commit.
         var drainSeconds: Double?
@@ -67,9 +67,9 @@ extension FailoverDecision {
         var stepAge = 0.0
         /// The time since this leader stopped acknowledging the primary in a switchover, in seconds; nil if the last change was not such a
         /// switchover.
-        var plannedAge: Double?  // RENAME plannedAge=switchoverAge
+        var switchoverAge: Double?
         /// What a switchover has last waited for; empty if that is not known.
-        var leavingWait = ""  // RENAME leavingWait=switchoverWait
+        var switchoverWait = ""
         /// Whether the hook has yet to allow the next step; see ``HookSchedule``.
         var waitsForHook = false
         /// See ``ProxyDrain/isAwaited(at:)``.
@@ -110,7 +110,7 @@ extension FailoverDecision.View {
     /// dump still delivers transactions: Kingbus must keep storing and acknowledging them.
     package var isPrimaryOverdue: Bool {
         let seconds = settings.policy.detectSeconds
-        guard isDumpCut || drainSeconds ?? .infinity >= Double(seconds) else { return false }
-        return isPrimarySilent && (seconds == FailoverPolicy.detectRange.lowerBound || primaryQuietSeconds >= Double(seconds))
+        guard isDumpBroken || drainSeconds ?? .infinity >= Double(seconds) else { return false }
+        return isPrimaryUnreachable && (seconds == FailoverPolicy.detectRange.lowerBound || primaryQuietSeconds >= Double(seconds))
     }
 }

@@ -13,7 +13,7 @@ package struct HealthCheck: Sendable {
     /// Every transaction that is committed in the cluster log.
     var log: GTIDSet
     /// The server's last response; nil if it does not respond to this node.
-    var answer: ServerMonitor.Answer?  // RENAME answer=response
+    var response: ServerMonitor.Response?
     /// Seconds since 1970.
     var now: UInt64
     /// The time since this node's log last had everything that a quorum had, in seconds.
@@ -21,12 +21,11 @@ package struct HealthCheck: Sendable {
     /// The last responses of all servers that respond to this node.
     var allFacts: [String: ObservedServer] = [:]
 
-    // RENAME answer:=response:
-    package init(settings: FailoverSettings, log: GTIDSet, answer response: ServerMonitor.Answer? = nil, now: UInt64 = 0) {
+    package init(settings: FailoverSettings, log: GTIDSet, response: ServerMonitor.Response? = nil, now: UInt64 = 0) {
         self.now = now
         self.settings = settings
         self.log = log
-        self.answer = response
+        self.response = response
     }
 
     /// - Parameter isWritableForOthers: whether another node has just seen the primary accept writes. Perhaps only this node's network is
@@ -37,7 +36,7 @@ package struct HealthCheck: Sendable {
         guard logAgeSeconds < Double(settings.policy.detectSeconds) || isPrimaryUnrivalled else {
             return "this node is cut off from the cluster, and another server may be the primary by now"
         }
-        guard let latest = answer else { return isWritableForOthers() ? nil : "it does not respond" }
+        guard let latest = response else { return isWritableForOthers() ? nil : "it does not respond" }
         return server.reasonNotToWrite(latest)
     }
 
@@ -46,19 +45,19 @@ package struct HealthCheck: Sendable {
         guard let server = settings[name] else { return Self.unknown }
         guard settings.openPrimary?.name != name else { return "it is the primary" }
         guard settings.maintenance(of: name, at: now) == nil else { return "it is in maintenance" }
-        if let reason = server.reasonToSuspect(answer?.facts) { return reason }
+        if let reason = server.reasonToSuspect(response?.facts) { return reason }
         // A former primary or a held server may have rows that no other server has. The exception is a replica that is held for its
         // replication filter, because its clients may rely on that filter.
-        guard server.standing == .member || server.standing == .held && answer?.facts.filters.isEmpty == false else {
+        guard server.standing == .member || server.standing == .held && response?.facts.filters.isEmpty == false else {
             return server.standing == .held
                 ? "it is held until an operator acts" : "it is a former primary and has not rejoined as a replica yet"
         }
-        guard let latest = answer else { return "it does not respond" }
+        guard let latest = response else { return "it does not respond" }
         return server.reasonToLeaveAlone(latest.facts) ?? server.reasonToCheck(latest.facts) ?? reasonInReplication(latest)
             ?? maxLag.flatMap { reasonInLag(latest, maxLag: $0) }
     }
 
-    private func reasonInReplication(_ response: ServerMonitor.Answer) -> String? {
+    private func reasonInReplication(_ response: ServerMonitor.Response) -> String? {
         let facts = response.facts
         guard !facts.isOffline else { return "it has offline_mode=ON" }
         guard facts.isReadOnly else { return "it is writable" }
@@ -69,7 +68,7 @@ package struct HealthCheck: Sendable {
         return response.progress.gap.isEmpty ? nil : "it has skipped transactions"
     }
 
-    private func reasonInLag(_ response: ServerMonitor.Answer, maxLag: UInt64) -> String? {
+    private func reasonInLag(_ response: ServerMonitor.Response, maxLag: UInt64) -> String? {
         guard !settings.isAhead(of: log, allFacts) else { return "its lag is unknown because the primary commits without the cluster" }
         guard let lag = response.progress.lagSeconds(of: response.facts, behind: log) else { return "its lag is unknown" }
         guard lag <= maxLag else { return "it lags by \(lag) s" }
@@ -107,10 +106,10 @@ extension FailoverSettings {
 
 extension RegisteredServer {
     /// Why clients cannot commit there, if it is the primary; nil if they can.
-    func reasonNotToWrite(_ response: ServerMonitor.Answer) -> String? {
+    func reasonNotToWrite(_ response: ServerMonitor.Response) -> String? {
         guard response.facts.serverUUID == serverUUID else { return reasonToLeaveAlone(response.facts) }
         if response.facts.isReadOnly { return "it is read-only" }
-        if isOpenedUnduly(response.facts) { return reasonToSuspect(response.facts) }
+        if isWritableWhileSuspect(response.facts) { return reasonToSuspect(response.facts) }
         return response.facts.isOffline ? "it has offline_mode=ON" : response.progress.reasonForWaiting
     }
 }

@@ -62,8 +62,7 @@ struct HookSchedule: Sendable {
     /// Queues the calls for new events, and sets in the view whether the decision must wait for the hook.
     ///
     /// - Parameter settings: not older than those of the view.
-    // RENAME complete=update
-    mutating func complete(_ view: inout FailoverDecision.View, _ settings: ClusterSettings, at now: NIODeadline) {
+    mutating func update(_ view: inout FailoverDecision.View, _ settings: ClusterSettings, at now: NIODeadline) {
         guard hasHook else { return }
         queueNewEvents(settings)
         updateGate(view, settings, at: now)
@@ -112,14 +111,14 @@ struct HookSchedule: Sendable {
         let mustSucceed = isRequired && step.step != .leaving && step.cause.isAutomatic && waivedEpoch != step.epoch
         gate?.mustSucceed = mustSucceed
         guard let failed = gate, let repeatsAt = failed.repeatsAt else { return }
-        if !mustSucceed { return ended(failed.call, failure: failed.failure, at: now) }
+        if !mustSucceed { return recordEnd(failed.call, failure: failed.failure, at: now) }
         if now >= repeatsAt { gate?.repeatsAt = nil }
     }
 
     /// Records that a call has ended.
     ///
     /// - Parameter failure: completes "the hook …"; nil if it has succeeded.
-    mutating func ended(_ call: HookCall, failure: String?, at now: NIODeadline) {  // RENAME ended=recordEnd
+    mutating func recordEnd(_ call: HookCall, failure: String?, at now: NIODeadline) {
         if gate?.call == call, gate?.mustSucceed == true, failure != nil {
             return gate = Gate(call: call, failure: failure, mustSucceed: true, repeatsAt: now + Self.repeatPause)
         }
@@ -150,7 +149,7 @@ struct HookSchedule: Sendable {
             if settings.history.endHook(of: event.number, failure: ends[event.number] ?? nil) { isChanged = true }
         }
         guard let cancellation, let step, step.epoch == gate?.call.epoch, settings.keepPrimary(at: now) else { return isChanged }
-        settings.note(HistoryEvent(.cancelled, cancellation, subject: step.server))
+        settings.addEvent(HistoryEvent(.cancelled, cancellation, subject: step.server))
         return true
     }
 }

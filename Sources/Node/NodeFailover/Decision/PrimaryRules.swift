@@ -18,7 +18,7 @@ struct PrimaryRules: ServerRuleList {
         Rule("unbar the primary", \.unbar),
         Rule("reconcile the primary of a bypass", \.reconcileBypassed),
         Rule("make the primary writable", \.makeWritable),
-        Rule("let a restored setting take effect") { $0.record.wasRestored ? .idle : nil },
+        Rule("let a restored setting take effect") { $0.record.justRanOptionalTask ? .idle : nil },
         Rule("restore semi-sync", \.restoreSemiSync),
         Rule("restore the primary's saved settings", \.restoreStartupSettings),
         Rule("remove the primary's bypass marker", \.removeMark),
@@ -31,30 +31,30 @@ struct PrimaryRules: ServerRuleList {
 
     /// Whether Kingbus has not made the server writable since its promotion or its last restart. This is false if an operator has made it
     /// read-only afterwards.
-    private var isNotYetWritable: Bool { facts.isYetToBeOpened }
+    private var isNotYetWritable: Bool { facts.isYetToBeMadeWritable }
     private var hasLostTransactions: Bool { isNotYetWritable && !view.required.isSubset(of: facts.executed) }
     /// Whether the cluster log has all committed transactions of the server's binlog.
     private var isStored: Bool { facts.isStored(in: view.log) }
 
     /// Somebody has run RESET BINARY LOGS AND GTIDS. The server now gives the GTIDs of old transactions to new ones.
-    private var replaceAfterReset: Action? { record.progress.forgotten.isEmpty ? nil : decision.replace(because: .loss) ?? .idle }
+    private var replaceAfterReset: Action? { record.progress.forgotten.isEmpty ? nil : decision.replacePrimary(because: .loss) ?? .idle }
 
     /// The primary ran with non-durable settings and may have crashed, so it may lack rows. A playbook has switched `read_only` off
     /// nevertheless.
-    private var makeSuspectReadOnly: Action? { server.isOpenedUnduly(facts) ? perform(.makeReadOnly) : nil }
+    private var makeSuspectReadOnly: Action? { server.isWritableWhileSuspect(facts) ? perform(.makeReadOnly) : nil }
 
     /// The primary has restarted after running with non-durable settings. It stays read-only until the leader knows whether it had crashed.
     /// If it had, it is suspect, and another server takes over if possible.
     private var replaceSuspect: Action? {
         guard isNotYetWritable, server.mayLackRows(facts) else { return nil }
         guard server.durability == .suspect else { return .idle }
-        return decision.replace(because: .loss) ?? decision.reconcileReplicas()
+        return decision.replacePrimary(because: .loss) ?? decision.reconcileReplicas()
             ?? .wait(for: "an operator to replace or accept \(name), which may be missing rows")
     }
 
     /// The primary has lost the end of its binlog in a crash, and would use these GTIDs again. Another server that has the transactions can
     /// become the primary at once.
-    private var replaceAfterLoss: Action? { hasLostTransactions ? decision.replace(because: .loss) : nil }
+    private var replaceAfterLoss: Action? { hasLostTransactions ? decision.replacePrimary(because: .loss) : nil }
 
     /// The primary has lost transactions in a crash, and no failover is possible. So the primary replicates the lost transactions back from
     /// the cluster.
@@ -64,19 +64,19 @@ struct PrimaryRules: ServerRuleList {
         // semi-sync.
         if facts.waitsForACK { return perform(.fence) }
         let lost = decision.lostTransactions(of: server, facts)
-        if facts.canGetBack(lost) { return perform(.replicate(recovering: lost)) }
+        if facts.canRecover(lost) { return perform(.replicate(recovering: lost)) }
         return decision.reconcileReplicas() ?? .wait(for: "an operator to promote another server: \(name) has lost transactions")
     }
 
     /// After a restart, the primary may have started its old replication channel.
-    private var stopReplication: Action? { facts.isReplicating ? perform(.endReplication) : nil }
+    private var stopReplication: Action? { facts.isReplicating ? perform(.stopReplication) : nil }
 
     /// The cluster has barred the primary as its upstream because it had lost transactions, and the primary has them again. It stays barred
     /// if it is writable without semi-sync: clients may then have committed other transactions under the lost GTIDs.
     private var unbar: Action? {
         guard view.isBarred, facts.isReadOnly || facts.waitsForACK else { return nil }
         guard view.required.isSubset(of: facts.executed), facts.executed.isSubset(of: view.log) else { return nil }
-        return .change(.trust(serverUUID: facts.serverUUID))
+        return .change(.unbar(serverUUID: facts.serverUUID))
     }
 
     private var reconcileBypassed: Action? {
@@ -87,20 +87,20 @@ struct PrimaryRules: ServerRuleList {
     private var makeWritable: Action? {
         guard isNotYetWritable else { return nil }
         guard isStored else { return .wait(for: "the last transactions of \(name)") }
-        return decision.closeOthers(besides: name) ?? perform(.open)
+        return decision.makeOthersReadOnly(besides: name) ?? perform(.makeWritable)
     }
 
     /// Somebody has disabled semi-sync, or has weakened its settings. Kingbus restores them only while it reads the binlog, because commits
     /// would otherwise wait for an ACK that nobody sends. It enables semi-sync only after the log has caught up, because commits would
     /// otherwise block until the whole backlog is stored.
     private var restoreSemiSync: Action? {
-        guard view.isPulling else { return nil }
+        guard view.isReadingBinlog else { return nil }
         let isDue = facts.waitsForACK ? !facts.wrongSemiSyncSettings.isEmpty : isStored
-        return isDue ? perform(.restoreWaiting) : nil
+        return isDue ? perform(.restoreSemiSync) : nil
     }
 
     /// Somebody has run RESET PERSIST. After a crash and a failover, the server would start as a second writable primary.
-    private var restoreStartupSettings: Action? { facts.startsClosed ? nil : perform(.restorePrimary) }
+    private var restoreStartupSettings: Action? { facts.startsSafely ? nil : perform(.restorePrimary) }
 
     /// A bypass has ended. Its marker is removed once commits wait for an ACK again, and the log has all earlier commits.
     private var removeMark: Action? { facts.waitsWithoutLimit && isStored ? decision.removeMark(at: name, facts) : nil }

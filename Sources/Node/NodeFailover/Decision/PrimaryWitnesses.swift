@@ -4,7 +4,7 @@ import Common
 /// connection alone, so that one broken link causes no failover.
 package protocol PrimaryWitnesses: Sendable {
     /// Whether a quorum of the voters has no contact with a server, and no voter that could become the leader has any.
-    func isSilent(_ server: String) -> Bool  // RENAME isSilent=isUnreachable
+    func isUnreachable(_ server: String) -> Bool
 
     /// Whether a server's host refuses the connections of a quorum of the voters, and no reachable voter has contact with the server.
     func isRefusing(_ server: String) -> Bool
@@ -21,5 +21,5 @@ package protocol PrimaryWitnesses: Sendable {
     func lossRisk(about primary: String, log: GTIDSet) -> String?
 
     /// The time of the primary's last response, in seconds since 1970 by the primary's clock; nil if there is none.
-    func timeOfLastAnswer(of primary: String) -> UInt64?  // RENAME timeOfLastAnswer=timeOfLastResponse
+    func timeOfLastResponse(of primary: String) -> UInt64?
 }

@@ -13,13 +13,13 @@ struct PromotionRules: ServerRuleList {
         Rule("kill the sessions that block the chosen server", \.killLockHolders),
         Rule("wait for a lock at the chosen server", \.waitForLock),
         Rule("let the chosen server catch up", \.catchUp),
-        Rule("make the other servers read-only") { $0.decision.closeOthers(besides: $0.name) },
+        Rule("make the other servers read-only") { $0.decision.makeOthersReadOnly(besides: $0.name) },
         Rule("make the chosen server read-only", \.makeReadOnly),
         Rule("stop replication at the chosen server", \.stopReplication),
         Rule("disable semi-sync at the chosen server", \.disableSemiSync),
         Rule("wait for the hook closed", \.waitForHook),
         Rule("record that the reset of a binlog begins", \.beginReset),
-        Rule("name the chosen server as the primary") { .change(.open($0.name)) },
+        Rule("name the chosen server as the primary") { .change(.promote($0.name)) },
     ]
 
     let decision: FailoverDecision
@@ -30,11 +30,11 @@ struct PromotionRules: ServerRuleList {
     let others: [String]
 
     /// Whether this is a switchover that can still revert to the former primary.
-    private var canRevert: Bool { view.plannedAge ?? .infinity < FailoverDecision.returnTimeout }
+    private var canRevert: Bool { view.switchoverAge ?? .infinity < FailoverDecision.revertTimeout }
     /// Whether Kingbus may kill sessions that block the server. A switchover kills none, and reverts instead. A manually promoted server
     /// keeps its clients, but a replica that a playbook has only made writable does not: a lock can keep it from becoming read-only. After
     /// each attempt there is a pause.
-    private var mayKillSessions: Bool { !decision.isPromotedByHand(name) && !canRevert && !record.wasRestored }
+    private var mayKillSessions: Bool { !decision.isPromotedByHand(name) && !canRevert && !record.justRanOptionalTask }
 
     /// The other candidates that are worth changing to. A server that the application could not use, for example at `max_connections`, may
     /// have caught up sooner, but would not end the outage. Such a server counts only if the chosen server is unusable, too, or lags far
@@ -47,7 +47,7 @@ struct PromotionRules: ServerRuleList {
     /// The primary fails during the nightly backup of its replica, and another replica can take over at once.
     private var avoidBackup: Action? {
         guard facts.hasLock, mayKillSessions, name != primary.target else { return nil }
-        return alternatives.first { decision.hasEverything($0) && decision.changeable($0)?.hasLock == false }.map { .change(.choose($0)) }
+        return alternatives.first { decision.hasCaughtUp($0) && decision.changeable($0)?.hasLock == false }.map { .change(.choose($0)) }
     }
 
     /// A backup or a report blocks the chosen server, and writers would wait until it ends. Kingbus kills the blocking sessions if a global
@@ -56,15 +56,15 @@ struct PromotionRules: ServerRuleList {
     private var killLockHolders: Action? {
         let isLocked = facts.hasLock && record.progress.lockSeconds >= FailoverDecision.blockedSeconds
         let isStalled =
-            decision.isStalled(name) && facts.channel?.isApplying == true && !alternatives.contains(where: decision.hasEverything)
-        return mayKillSessions && (isLocked || isStalled) ? perform(.endLocks) : nil
+            decision.isStalled(name) && facts.channel?.isApplying == true && !alternatives.contains(where: decision.hasCaughtUp)
+        return mayKillSessions && (isLocked || isStalled) ? perform(.killLockHolders) : nil
     }
 
     /// A backup has just taken its lock, and may release it at once. If the lock lasts, a switchover reverts to the former primary, and a
     /// failover kills the holder. A failover waits here only after the server has caught up.
     private var waitForLock: Action? {
-        let isInSwitchover = facts.isLocked && facts.isReadOnly && canRevert && name != decision.wayBack
-        guard isInSwitchover || facts.hasLock && mayKillSessions && decision.hasEverything(name) else { return nil }
+        let isInSwitchover = facts.isLocked && facts.isReadOnly && canRevert && name != decision.fallbackPrimary
+        guard isInSwitchover || facts.hasLock && mayKillSessions && decision.hasCaughtUp(name) else { return nil }
         return .wait(for: "the \(facts.isLocked ? "global read lock" : "backup lock") on \(name) to be released")
     }
 
@@ -78,7 +78,7 @@ struct PromotionRules: ServerRuleList {
     private var stopReplication: Action? {
         guard facts.isReplicating else { return nil }
         let isBlocked = mayKillSessions && record.hasFailed && view.stepAge >= Double(FailoverDecision.blockedSeconds)
-        return perform(isBlocked ? .endBackupAndReplication : .endReplication)
+        return perform(isBlocked ? .killBackupAndStopReplication : .stopReplication)
     }
 
     /// A playbook has switched `read_only` off. Clients would write there before its commits wait for an ACK. An adopted server, which an
@@ -91,11 +91,11 @@ struct PromotionRules: ServerRuleList {
     /// Somebody has enabled semi-sync at this replica. A read-only primary with semi-sync enabled looks as if an operator had made it
     /// read-only, so Kingbus would never make it writable after the promotion.
     private var disableSemiSync: Action? {
-        guard facts.isReadOnly, !facts.isYetToBeOpened, server.standing == .member else { return nil }
-        guard record.wasRestored else { return perform(.restoreReplica) }
+        guard facts.isReadOnly, !facts.isYetToBeMadeWritable, server.standing == .member else { return nil }
+        guard record.justRanOptionalTask else { return perform(.restoreReplica) }
         // The optional task that has just ended may have been a different one, so wait and try again. If disabling semi-sync has no effect
         // for too long, the server is promoted anyway, and an operator must make it writable.
-        return view.stepAge < FailoverDecision.returnTimeout ? .wait(for: "\(name) to stop waiting for ACKs") : nil
+        return view.stepAge < FailoverDecision.revertTimeout ? .wait(for: "\(name) to stop waiting for ACKs") : nil
     }
 
     /// This server has rolled back transactions, and the last primary was lost before it could commit empty transactions with their GTIDs.
@@ -138,7 +138,7 @@ struct CatchUpRules: ServerRuleList {
 
     private var channel: ReplicationChannel { facts.channel ?? ReplicationChannel() }
     /// The best other candidate that has all required transactions.
-    private var caughtUp: String? { alternatives.first(where: decision.hasEverything) }
+    private var caughtUp: String? { alternatives.first(where: decision.hasCaughtUp) }
 
     /// Somebody has enabled semi-sync at this replica. Its applier then waits for ACKs that nobody sends. The fence ends that wait.
     private var disableSemiSync: Action? { facts.waitsForACK ? perform(.fence) : nil }

@@ -61,7 +61,7 @@ struct RejoinRules: ServerRuleList {
         self.server = server
         self.facts = facts
         state = server.standing
-        rolledBack = decision.undone(at: server, facts)
+        rolledBack = decision.rolledBackGTIDs(at: server, facts)
         errant = server.errant(in: facts.executed, log: decision.view.log).subtracting(rolledBack)
     }
 
@@ -84,7 +84,7 @@ struct RejoinRules: ServerRuleList {
     /// A restart switches `offline_mode` off, and crash recovery commits the transactions that had waited for an ACK. Clients would read
     /// these rows, so the mode is set again. The exception is a server that replicates and has no errant transactions.
     private var goOffline: Action? {
-        guard !facts.isOffline, !facts.isOpen, !record.wasRestored, facts.channel?.isReceiving != true || !errant.isEmpty else {
+        guard !facts.isOffline, !facts.actsAsPrimary, !record.justRanOptionalTask, facts.channel?.isReceiving != true || !errant.isEmpty else {
             return nil
         }
         // A held server that was only ever a replica keeps its clients. Only a former primary has `skip_replica_start` persisted.
@@ -93,7 +93,7 @@ struct RejoinRules: ServerRuleList {
 
     /// The server ran with non-durable settings and may have crashed. It may lack the rows that a rollback would change, so it is only
     /// fenced.
-    private var leaveSuspect: Action? { !facts.isOpen && server.mayLackRows(facts) ? .idle : nil }
+    private var leaveSuspect: Action? { !facts.actsAsPrimary && server.mayLackRows(facts) ? .idle : nil }
 
     /// `servers trim` has removed transactions from the binlog, so the next write on the server would get one of their GTIDs. In each later
     /// stage, that write would count as rolled back. So the server gets these GTIDs first.
@@ -105,18 +105,18 @@ struct RejoinRules: ServerRuleList {
     /// The server was replaced because somebody had run RESET BINARY LOGS AND GTIDS there. It would apply transactions a second time.
     private var holdAfterReset: Action? {
         let forgotten = record.progress.forgotten
-        guard isBeforeRollback, !facts.isOpen, !forgotten.isEmpty else { return nil }
-        return holdForCopy("its GTIDs were reset, so gtid_executed no longer reflects its data: \(forgotten.brief)")
+        guard isBeforeRollback, !facts.actsAsPrimary, !forgotten.isEmpty else { return nil }
+        return holdForReclone("its GTIDs were reset, so gtid_executed no longer reflects its data: \(forgotten.brief)")
     }
 
     /// The former primary was only partitioned, and its commits are still blocked. Killing their sessions makes their rows visible in its
     /// tables, so the log records the new stage before the fence begins.
-    private var beginFence: Action? { state == .left && facts.isOpen ? become(.fenced) : nil }
+    private var beginFence: Action? { state == .left && facts.actsAsPrimary ? become(.fenced) : nil }
 
     /// Once the rollback has begun, a writable server needs no fence, because the rollback itself makes it writable. It needs one only if
     /// semi-sync is still enabled, which a task that died during its ``ExclusiveWrites`` leaves behind.
     private var fence: Action? {
-        let needsFence = isBeforeRollback ? facts.isOpen : facts.waitsForACK
+        let needsFence = isBeforeRollback ? facts.actsAsPrimary : facts.waitsForACK
         return needsFence ? perform(.fence) : nil
     }
 
@@ -129,9 +129,9 @@ struct RejoinRules: ServerRuleList {
     /// proof: an operator has accepted the rollback with `servers rejoin`.
     private var prove: Action? {
         guard needsRollback else { return nil }
-        guard state == .fenced else { return decision.prove(errant, at: server, unprovedReason: reasonToDoubtCrash) }
+        guard state == .fenced else { return decision.proveExpendable(errant, at: server, unprovedReason: reasonToDoubtCrash) }
         guard server.reason.isEmpty else { return nil }
-        return decision.prove(errant, at: server, unprovedReason: "Kingbus did not see these commits waiting for an ACK")
+        return decision.proveExpendable(errant, at: server, unprovedReason: "Kingbus did not see these commits waiting for an ACK")
     }
 
     /// Why the last commits before a restart may have been confirmed; nil if only the binlog can show that.
@@ -149,12 +149,12 @@ struct RejoinRules: ServerRuleList {
     private var endAfterTrim: Action? { state == .left && !rolledBack.isEmpty ? become(.undone) : nil }
 
     private var endRollback: Action? {
-        guard state == .undoing, let done = record.evidence.undone else { return nil }
+        guard state == .undoing, let done = record.evidence.rolledBack else { return nil }
         return .change(.standing(.undone, of: name, surplus: rolledBack.union(done)))
     }
 
     /// Only the set in the log is rolled back. A transaction that was committed later needs its own proof.
-    private var rollBack: Action? { state == .undoing ? perform(.undo(server.undoing.map(errant.intersection) ?? errant)) : nil }
+    private var rollBack: Action? { state == .undoing ? perform(.rollBack(server.undoing.map(errant.intersection) ?? errant)) : nil }
 
     /// An administrator has committed something while the server was writable for the rollback.
     private var beginAgain: Action? { state == .undone && !errant.isEmpty ? become(.fenced) : nil }
@@ -173,10 +173,10 @@ struct RejoinRules: ServerRuleList {
     /// - An operator has accepted the loss of these transactions.
     private var holdAfterLoss: Action? {
         if !lost.isEmpty, let channel = facts.channel, Self.conflicts.contains(channel.applierErrorCode?.rawValue ?? 0) {
-            return holdForCopy("it failed to reapply its own earlier transactions, so its GTIDs may have been reset: \(channel.error)")
+            return holdForReclone("it failed to reapply its own earlier transactions, so its GTIDs may have been reset: \(channel.error)")
         }
-        guard !lost.isEmpty, !facts.canGetBack(lost) || !lost.isSubset(of: view.required) else { return nil }
-        return holdForCopy("it has lost transactions that it committed itself, and may have later ones: \(lost.brief)")
+        guard !lost.isEmpty, !facts.canRecover(lost) || !lost.isSubset(of: view.required) else { return nil }
+        return holdForReclone("it has lost transactions that it committed itself, and may have later ones: \(lost.brief)")
     }
 
     /// The server has the `server_id` of another server. As a replica, it would skip the transactions of that server, and apply later ones.

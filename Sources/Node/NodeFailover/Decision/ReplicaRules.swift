@@ -43,7 +43,7 @@ struct ReplicaRules: ServerRuleList {
         Rule("examine a candidate's errant transactions", \.examine),
         Rule("make a replica read-only", \.makeReadOnly),
         Rule("fetch a replica's relay log again", \.refetchRelayLog),
-        Rule("move a replica to another node") { $0.decision.move($0.server, $0.facts) },
+        Rule("move a replica to another node") { $0.decision.moveToAnotherNode($0.server, $0.facts) },
         Rule("renew a replica's password") { $0.decision.renewLogin($0.server, $0.facts) },
         Rule("remove a replica's bypass marker") { $0.decision.removeMark(at: $0.name, $0.facts) },
         Rule("restore a replica's settings", \.restore),
@@ -56,7 +56,7 @@ struct ReplicaRules: ServerRuleList {
     /// The replica had the `server_id` of a primary, and has ignored its transactions. If it got them now, they would overwrite newer rows.
     private var holdForGap: Action? {
         let gap = record.progress.gap
-        return gap.isEmpty ? nil : holdForCopy("it has a GTID gap (it skipped transactions and applied later ones): \(gap.brief)")
+        return gap.isEmpty ? nil : holdForReclone("it has a GTID gap (it skipped transactions and applied later ones): \(gap.brief)")
     }
 
     /// With a replication filter, the replica gets all GTIDs, but not all rows. It must never become the primary.
@@ -75,14 +75,14 @@ struct ReplicaRules: ServerRuleList {
         guard !errant.isEmpty else { return nil }
         // A replica that reads from the primary itself can be ahead of the primary's last response.
         if facts.channel?.sourceUUID == primary.serverUUID, errant == errant.committed(at: primary.serverUUID) { return nil }
-        return decision.prove(errant, at: server, unprovedReason: FailoverDecision.writtenToReplica) ?? decision.cover(errant, of: server)
+        return decision.proveExpendable(errant, at: server, unprovedReason: FailoverDecision.writtenToReplica) ?? decision.cover(errant, of: server)
             ?? .idle
     }
 
     /// The primary has failed before it could cover a replica's errant transactions. The replica can still be promoted if they change no
     /// data.
     private var examine: Action? {
-        view.settings.openPrimary == nil || view.isPrimarySilent ? decision.examineOwnTransactions(of: server) : nil
+        view.settings.openPrimary == nil || view.isPrimaryUnreachable ? decision.examineErrantTransactions(of: server) : nil
     }
 
     /// A playbook has switched `read_only` off, because its inventory still lists this server as the primary.
@@ -96,7 +96,7 @@ struct ReplicaRules: ServerRuleList {
     /// Somebody has run RESET PERSIST, so that the replica would start writable. Or somebody has enabled semi-sync, so
     /// that its applier would wait for ACKs that nobody sends.
     private var restore: Action? {
-        guard facts.isReadOnly, !record.wasRestored else { return nil }
+        guard facts.isReadOnly, !record.justRanOptionalTask else { return nil }
         return !facts.startsReadOnly || facts.waitsForACK ? perform(.restoreReplica) : nil
     }
 }

@@ -58,7 +58,7 @@ extension ServerRuleList {
 
     func perform(_ task: ServerTask) -> Action { .perform(task, on: name) }
 
-    func holdForCopy(_ problem: String) -> Action { decision.holdForCopy(server, facts, problem) }  // RENAME holdForCopy=holdForReclone
+    func holdForReclone(_ problem: String) -> Action { decision.holdForReclone(server, facts, problem) }
 }
 
 /// Records which rules have applied in one decision, for the debug log and the tests. If a rule calls another list, the rule of that inner

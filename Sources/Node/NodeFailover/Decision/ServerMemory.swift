@@ -33,7 +33,7 @@ struct ServerMemory: Sendable {
     }
 
     /// Forgets the evidence that is no longer valid in the server's new standing, which is nil if it is not registered.
-    mutating func follow(_ new: RegisteredServer.Standing?, isInMaintenance: Bool, at now: NIODeadline) {  // RENAME follow=updateStanding
+    mutating func updateStanding(_ new: RegisteredServer.Standing?, isInMaintenance: Bool, at now: NIODeadline) {
         // An operator has run `servers rejoin`. A response from before the operator's repair would get the server held again.
         if standing == .held, new == .fenced { changedAt = now }
         if standing != nil, new != standing {
@@ -52,23 +52,23 @@ struct ServerMemory: Sendable {
     /// - Parameters:
     ///   - response: the response from which the record's facts come.
     ///   - start: when this node began to lead.
-    mutating func complete(  // RENAME complete=fillIn
-        _ record: inout ServerRecord, with response: ServerMonitor.Answer?, notBefore start: NIODeadline, at now: NIODeadline
+    mutating func fillIn(
+        _ record: inout ServerRecord, with response: ServerMonitor.Response?, notBefore start: NIODeadline, at now: NIODeadline
     ) {
         if let facts = record.facts {
-            if let response, response.askedAt > max(start, changedAt) {
+            if let response, response.queriedAt > max(start, changedAt) {
                 // While a task runs, its own session holds the lock, unless it is the task that kills the holder.
-                if response.hasTask, task == nil || task == .endEarlierTask { record.answer = .unsettled(facts) }
+                if response.hasTask, task == nil || task == .killEarlierTask { record.response = .unsettled(facts) }
             } else {
-                record.answer = .outdated
+                record.response = .outdated
             }
         }
         trackIOThread(record, hasTask: response?.hasTask == true)
         record.task = task
         record.hasFailed = hasFailed
-        record.isUnmoved = isMoveIncomplete
+        record.isMoveIncomplete = isMoveIncomplete
         record.isBackingOff = retryTime.map { $0 > now } ?? false
-        record.wasRestored = optionalTaskEndedAt.map { now - $0 < Self.backoff } ?? false
+        record.justRanOptionalTask = optionalTaskEndedAt.map { now - $0 < Self.backoff } ?? false
         record.evidence = evidence
         record.crashCheck = crashCheck
     }
@@ -94,7 +94,7 @@ struct ServerMemory: Sendable {
         return new
     }
 
-    mutating func began(_ task: ServerTask) {  // RENAME began=recordTaskStart
+    mutating func recordTaskStart(_ task: ServerTask) {
         self.task = task
         standingAtTask = standing
     }
@@ -102,7 +102,7 @@ struct ServerMemory: Sendable {
     /// Records the outcome of the running task, and starts the pause before the next one.
     ///
     /// - Parameter isChosen: whether the server is to become the primary.
-    mutating func ended(with outcome: ServerTask.Outcome, isChosen: Bool, at now: NIODeadline) {  // RENAME ended=recordTaskEnd
+    mutating func recordTaskEnd(with outcome: ServerTask.Outcome, isChosen: Bool, at now: NIODeadline) {
         guard let task = task.take() else { return }
         let isFailure = outcome.failure != nil
         changedAt = now
@@ -117,10 +117,10 @@ struct ServerMemory: Sendable {
         }
         if task.isOptional {
             optionalTaskEndedAt = now
-        } else if isFailure || task != .endEarlierTask {
+        } else if isFailure || task != .killEarlierTask {
             retryTime = isFailure ? now + Self.backoff : nil
         }
-        if isFailure, isChosen, task != .endLocks, task != .goOffline { hasFailed = true }
+        if isFailure, isChosen, task != .killLockHolders, task != .goOffline { hasFailed = true }
         // The result no longer applies if an operator has removed the server or let it rejoin while the task ran.
         if standingAtTask == standing { recordEvidence(from: outcome, of: task) }
     }
@@ -128,14 +128,14 @@ struct ServerMemory: Sendable {
     private mutating func recordEvidence(from outcome: ServerTask.Outcome, of task: ServerTask) {
         evidence.expendable.formUnion(outcome.expendable)
         if let failure = outcome.failure {
-            if failure.needsPerson {
+            if failure.needsOperator {
                 evidence.reasonToHold = failure.reason
                 evidence.holdCause = failure.holdCause
             }
             return
         }
         switch task {
-        case .undo(let errant): evidence.undone = errant
+        case .rollBack(let errant): evidence.rolledBack = errant
         case .skip(let gtids): evidence.skipped.formUnion(gtids)
         case .findHarmless(let gtids):
             evidence.inspected.formUnion(gtids)

@@ -18,7 +18,7 @@ package struct ServerRecord: Sendable {
     }
 
     /// The server's response to the last poll.
-    enum Answer: Sendable {  // RENAME Answer=Response
+    enum Response: Sendable {
         /// The server does not respond.
         case none
         /// It responds, but has not been polled since its last task, or since this node began to lead.
@@ -35,7 +35,7 @@ package struct ServerRecord: Sendable {
         /// Transactions that no client can miss: they were never confirmed to a client, or they change no data.
         var expendable = GTIDSet()
         /// The transactions that the last task has rolled back; nil if it was another task.
-        var undone: GTIDSet?  // RENAME undone=rolledBack
+        var rolledBack: GTIDSet?
         /// The GTIDs that the server has from ``ServerTask/skip(_:)``.
         var skipped = GTIDSet()
         /// Whether the last task was a ``BinlogReset``, and has succeeded.
@@ -61,7 +61,7 @@ package struct ServerRecord: Sendable {
 
     // MARK: - From the polls
 
-    var answer = Answer.none  // RENAME answer=response
+    var response = Response.none
     /// What its responses have shown over time.
     package var progress: ServerProgress = ServerProgress()
     /// The `server_id` in its last response, however old.
@@ -80,26 +80,26 @@ package struct ServerRecord: Sendable {
     /// Whether a task has failed, and must not be repeated yet.
     var isBackingOff = false
     /// Whether a task that ``ServerTask/isOptional`` has ended just now. If that had no effect, it must not be repeated at once.
-    var wasRestored = false  // RENAME wasRestored=justRanOptionalTask
+    var justRanOptionalTask = false
     /// Whether a task has failed in this epoch while the server was chosen.
     var hasFailed = false
     /// Whether a change of its replication source has failed or was interrupted. Kingbus may have left its I/O thread stopped.
-    var isUnmoved = false  // RENAME isUnmoved=isMoveIncomplete
+    var isMoveIncomplete = false
     var evidence = Evidence()
     var crashCheck: CrashCheck?
 
     /// The facts of a current ``response``; nil for any other one.
     package var facts: ObservedServer? {
-        get { if case .current(let facts) = answer { facts } else { nil } }
-        set { answer = newValue.map(Answer.current) ?? .none }
+        get { if case .current(let facts) = response { facts } else { nil } }
+        set { response = newValue.map(Response.current) ?? .none }
     }
 
     /// The facts of an unsettled ``response``; nil for any other one.
-    var unsettledFacts: ObservedServer? { if case .unsettled(let facts) = answer { facts } else { nil } }
+    var unsettledFacts: ObservedServer? { if case .unsettled(let facts) = response { facts } else { nil } }
 
     /// Whether the server responds, and a current ``response`` is on its way.
-    var awaitsAnswer: Bool {  // RENAME awaitsAnswer=awaitsResponse
-        switch answer {
+    var awaitsResponse: Bool {
+        switch response {
         case .outdated, .unsettled: true
         case .none, .current: false
         }

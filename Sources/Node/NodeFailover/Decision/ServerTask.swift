@@ -7,15 +7,15 @@ import MySQLClient
 /// own thread. Each task can be repeated, even if it was interrupted, so a new leader can simply run it again.
 enum ServerTask: Hashable, Sendable {
     /// Kill the session that holds the ``TaskLock``: that of an earlier leader, or of a task that has failed.
-    case endEarlierTask  // RENAME endEarlierTask=killEarlierTask
+    case killEarlierTask
     /// Make the primary writable, with semi-sync enabled.
-    case open  // RENAME open=makeWritable
+    case makeWritable
     /// Make the primary writable with semi-sync disabled, after a restart during a bypass.
-    case openWithoutWaiting  // RENAME openWithoutWaiting=makeWritableWithoutSemiSync
+    case makeWritableWithoutSemiSync
     /// Remove the ``BypassMark``.
     case removeMark
     /// Make the primary's commits wait for an ACK again, without a time limit.
-    case restoreWaiting  // RENAME restoreWaiting=restoreSemiSync
+    case restoreSemiSync
     /// Make the primary start read-only and without replication.
     case restorePrimary
     /// Make the primary forget where it has last replicated. Tools such as gh-ost would mistake it for a broken replica.
@@ -25,7 +25,7 @@ enum ServerTask: Hashable, Sendable {
     /// Stop all writes, within seconds.
     case makeReadOnly
     /// Kill the sessions whose locks keep the server from becoming the primary.
-    case endLocks  // RENAME endLocks=killLockHolders
+    case killLockHolders
     /// Make the server replicate from this node. Its present source may be down or partitioned, and MySQL notices that late.
     case receive(from: HostPort)
     /// Give a replica the current password for the nodes.
@@ -37,20 +37,20 @@ enum ServerTask: Hashable, Sendable {
     /// Give a trimmed server the GTIDs that were removed from its binlog, so that a write there cannot get one of them.
     case skip(GTIDSet)
     /// Stop replicating, and keep the settings for it. After its next start the server accepts no writes and receives nothing.
-    case endReplication  // RENAME endReplication=stopReplication
+    case stopReplication
     /// Stop replicating as ``stopReplication`` does, but kill all clients if a backup lock prevents it.
-    case endBackupAndReplication  // RENAME endBackupAndReplication=killBackupAndStopReplication
+    case killBackupAndStopReplication
     /// Keep ordinary clients out of a former primary that is read-only already.
     case goOffline
     /// Find out from the binlog which of these transactions change no data.
     case findHarmless(GTIDSet)
     /// Kill all client sessions of a former primary without confirming their blocked commits, and make it read-only. See ``Fence``.
     case fence
-    /// Find out from the binlog whether a client can miss these transactions. See ``SurplusExamination``.
+    /// Find out from the binlog whether a client can miss these transactions. See ``ErrantExamination``.
     case examine(GTIDSet, unprovedReason: String?)
     /// Save these transactions in a file, and roll back their row changes. The set lists the transactions to roll back, and not those to
     /// keep. An earlier leader may run this task late, when the server has newer transactions of the cluster, which must stay.
-    case undo(GTIDSet)  // RENAME undo=rollBack
+    case rollBack(GTIDSet)
     /// Commit an empty transaction under each of these GTIDs, which another server has. If there are many, it commits some of them.
     case cover(GTIDSet, of: String)
     /// Make a server replicate from the cluster again. It first recovers these transactions, which it committed itself and has lost.
@@ -85,36 +85,36 @@ extension ServerTask {
     }
 
     /// Whether the task only restores settings that somebody has changed.
-    var isRestoring: Bool { [.restoreWaiting, .restorePrimary, .restoreReplica].contains(self) }
+    var isRestoring: Bool { [.restoreSemiSync, .restorePrimary, .restoreReplica].contains(self) }
 
     /// Whether the task may have no effect, so that other tasks must get their turn before it is repeated.
     var isOptional: Bool {
         if case .refetchRelayLog = self { return true }
-        return isRestoring || [.endLocks, .goOffline, .resetChannel, .removeMark, .renewLogin].contains(self)
+        return isRestoring || [.killLockHolders, .goOffline, .resetChannel, .removeMark, .renewLogin].contains(self)
     }
 
     /// The task's name in the node's log messages.
     var name: String {
         switch self {
-        case .endEarlierTask: "end earlier task"
-        case .endLocks: "end locks"
+        case .killEarlierTask: "end earlier task"
+        case .killLockHolders: "end locks"
         case .resetChannel: "reset channel"
-        case .open, .openWithoutWaiting: "open"
+        case .makeWritable, .makeWritableWithoutSemiSync: "open"
         case .removeMark: "remove mark"
-        case .restoreWaiting, .restorePrimary, .restoreReplica: "restore"
+        case .restoreSemiSync, .restorePrimary, .restoreReplica: "restore"
         case .makeReadOnly: "make read-only"
         case .receive: "receive"
         case .renewLogin: "renew login"
         case .refetchRelayLog: "refetch relay log"
         case .findCrash: "find crash"
         case .skip: "skip"
-        case .endReplication: "end replication"
-        case .endBackupAndReplication: "end backup and replication"
+        case .stopReplication: "end replication"
+        case .killBackupAndStopReplication: "end backup and replication"
         case .goOffline: "go offline"
         case .findHarmless: "find harmless"
         case .fence: "fence"
         case .examine: "examine"
-        case .undo: "undo"
+        case .rollBack: "undo"
         case .cover: "cover"
         case .resetBinlog: "reset binlog"
         case .replicate: "replicate"
@@ -125,12 +125,12 @@ extension ServerTask {
     /// Completes "waiting for db1 to …".
     var goal: String {
         switch self {
-        case .endEarlierTask: "kill the session of an earlier task"
-        case .endLocks: "kill the sessions that hold blocking locks"
+        case .killEarlierTask: "kill the session of an earlier task"
+        case .killLockHolders: "kill the sessions that hold blocking locks"
         case .resetChannel: "reset its former replication source"
-        case .open, .openWithoutWaiting: "become writable"
+        case .makeWritable, .makeWritableWithoutSemiSync: "become writable"
         case .removeMark: "remove the bypass marker"
-        case .restoreWaiting: "restore its semi-sync settings"
+        case .restoreSemiSync: "restore its semi-sync settings"
         case .restorePrimary, .restoreReplica: "persist its startup settings"
         case .makeReadOnly: "become read-only"
         case .receive: "receive transactions"
@@ -138,12 +138,12 @@ extension ServerTask {
         case .refetchRelayLog: "fetch its relay log again"
         case .findCrash: "be checked for a crash"
         case .skip: "reserve the GTIDs that were trimmed from its binlog"
-        case .endReplication, .endBackupAndReplication: "stop replicating"
+        case .stopReplication, .killBackupAndStopReplication: "stop replicating"
         case .goOffline: "enter offline mode"
         case .findHarmless: "be checked for transactions that were rolled back on another server"
         case .fence: "be fenced"
         case .examine(let errant, _): "send \(errant.errantCount) for inspection"
-        case .undo(let errant): "roll back \(errant.errantCount)"
+        case .rollBack(let errant): "roll back \(errant.errantCount)"
         case .cover: "inject empty transactions for errant GTIDs"
         case .resetBinlog: "reset its binlog"
         case .replicate: "start replicating"
@@ -161,12 +161,12 @@ extension ServerTask {
     private func perform(at target: ServerTarget, _ outcome: inout Outcome) throws(ServerTaskError) {
         switch self {
         case .examine(let errant, let unprovedReason):
-            try SurplusExamination.run(errant, unprovedReason: unprovedReason, at: target)
+            try ErrantExamination.run(errant, unprovedReason: unprovedReason, at: target)
             outcome.expendable = errant
         case .findCrash(let last, _): outcome.hasCrashed = try ServerSession(at: target).hasCrashed(since: last)
         case .findHarmless(let gtids): outcome.harmless = try ErrantTransactions.harmless(among: gtids, at: target)
-        case .undo(let errant): try SurplusUndoing(errant, at: target).run()
-        case .fence: try Fence.run(at: target, unreported: &outcome.expendable)
+        case .rollBack(let errant): try ErrantRollback(errant, at: target).run()
+        case .fence: try Fence.run(at: target, unconfirmed: &outcome.expendable)
         case .resetBinlog(let seen, let kept, let rolledBack):
             try BinlogReset.run(at: target, from: seen, keeping: kept, emptying: rolledBack)
         case .cover(let gtids, _):
@@ -180,16 +180,16 @@ extension ServerTask {
     private func perform(in session: ServerSession) throws(ServerTaskError) {
         let target = session.target
         switch self {
-        case .endEarlierTask, .examine, .findCrash, .findHarmless, .undo, .fence, .cover, .resetBinlog: break
-        case .open: try session.open()
-        case .openWithoutWaiting: try session.openWithoutWaiting()
+        case .killEarlierTask, .examine, .findCrash, .findHarmless, .rollBack, .fence, .cover, .resetBinlog: break
+        case .makeWritable: try session.makeWritable()
+        case .makeWritableWithoutSemiSync: try session.makeWritableWithoutWaiting()
         case .removeMark: for statement in try session.bypassMark()?.removal ?? [] { try session.run(statement) }
-        case .restoreWaiting: try session.restoreWaiting()
+        case .restoreSemiSync: try session.restoreWaiting()
         case .restorePrimary: try session.restorePrimary()
         case .resetChannel: try session.run("RESET REPLICA")
         case .restoreReplica: try session.restoreReplica()
         case .makeReadOnly: try session.makeReadOnly()
-        case .endLocks: try session.endLocks()
+        case .killLockHolders: try session.killLockHolders()
         case .goOffline: try session.run("SET GLOBAL offline_mode = ON")
         case .receive(let address):
             let channel = try session.defaultChannel()
@@ -203,12 +203,12 @@ extension ServerTask {
         case .renewLogin: try session.renew(target.login)
         case .refetchRelayLog: try session.refetchRelayLog()
         case .skip(let gtids): try session.skip(gtids)
-        case .endReplication: try session.endReplication()
-        case .endBackupAndReplication: try session.endBackupAndReplication()
+        case .stopReplication: try session.stopReplication()
+        case .killBackupAndStopReplication: try session.killBackupAndStopReplication()
         case .replicate(let lost):
             let isNew = try session.createChannel(target.login)
             if !isNew { try session.updateUnconnectedChannel(target.login) }
-            try session.replicate(until: target.required, recovering: lost, trying: isNew ? target.login?.authority : nil)
+            try session.replicate(until: target.required, recovering: lost, trying: isNew ? target.login?.caFile : nil)
         case .enableEvents(let events): try session.enable(events)
         }
     }

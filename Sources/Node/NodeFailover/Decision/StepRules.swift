@@ -46,15 +46,15 @@ struct StepRules: RuleList {
     /// An operator has named the next primary, and a task has just ended there, so its last response is outdated. The server may have
     /// clients already. Without this rule it would count as unreachable, and another server could be chosen.
     private var waitForNamed: Action? {
-        view.settings.openPrimary == nil && view[primary.target].awaitsAnswer ? .wait(for: primary.target) : nil
+        view.settings.openPrimary == nil && view[primary.target].awaitsResponse ? .wait(for: primary.target) : nil
     }
 
     /// The primary responds, but its disk is full or hangs.
-    private var replaceStuck: Action? { primary.step == .open && decision.isPrimaryStuck ? decision.replace(because: .stuck) : nil }
+    private var replaceStuck: Action? { primary.step == .open && decision.isPrimaryStuck ? decision.replacePrimary(because: .stuck) : nil }
 
     /// The primary's host has lost its power or its network.
     private var replaceUnreachable: Action? {
-        primary.step == .open && facts == nil && view.isPrimaryOverdue ? decision.replace(because: .silence) : nil
+        primary.step == .open && facts == nil && view.isPrimaryOverdue ? decision.replacePrimary(because: .silence) : nil
     }
 
     /// The primary's host refuses connections, so the leader need not wait for the timeout. There are two more conditions:
@@ -62,9 +62,9 @@ struct StepRules: RuleList {
     /// - A candidate has caught up. Otherwise a restart of the primary may be faster.
     private var replaceCrashed: Action? {
         guard primary.step == .open, facts == nil, !view.isPrimaryOverdue else { return nil }
-        guard view.isPrimaryRefusing, view.isDumpCut, view.settings.policy.crashMilliseconds != nil else { return nil }
-        guard decision.automaticCandidates.contains(where: decision.hasEverything) else { return nil }
-        return decision.replace(because: .silence, hasCrashed: true)
+        guard view.isPrimaryRefusing, view.isDumpBroken, view.settings.policy.crashMilliseconds != nil else { return nil }
+        guard decision.automaticCandidates.contains(where: decision.hasCaughtUp) else { return nil }
+        return decision.replacePrimary(because: .silence, hasCrashed: true)
     }
 
     private var reconcilePrimary: Action? {
@@ -84,15 +84,15 @@ struct StepRules: RuleList {
     /// only under the conditions of an automatic failover.
     private var switchOverWithoutPrimary: Action? {
         guard primary.step == .leaving else { return nil }
-        let isDue = view.waitsForHook ? view.isPrimaryOverdue : view.isPrimarySilent && view.lossRisk == nil
-        return (isDue ? decision.replace(because: view.waitsForHook ? .silence : .request) : nil) ?? .wait(for: primary.server)
+        let isDue = view.waitsForHook ? view.isPrimaryOverdue : view.isPrimaryUnreachable && view.lossRisk == nil
+        return (isDue ? decision.replacePrimary(because: view.waitsForHook ? .silence : .request) : nil) ?? .wait(for: primary.server)
     }
 
     /// Kingbus has stopped acknowledging a healthy primary for a switchover, and the promotion then makes no progress, for example because
     /// the chosen server has failed. Writers must not wait for that server, so the former primary is chosen again. If it is not a candidate
     /// yet, it is fenced first. The rule does not apply if clients have committed on a replica.
     private var revert: Action? {
-        guard primary.step != .open, let name = decision.wayBack, let former = view.settings[name] else { return nil }
+        guard primary.step != .open, let name = decision.fallbackPrimary, let former = view.settings[name] else { return nil }
         guard !view[name].hasFailed, !view.waitsForHook, isOnlyWaiting, decision.serversWithClients.isEmpty else { return nil }
         // A chosen server that accepts writes may have clients.
         if primary.step == .chosen, primary.server == name || decision.isPromotedByHand(primary.server) { return nil }

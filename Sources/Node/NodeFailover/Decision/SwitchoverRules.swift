@@ -39,14 +39,14 @@ struct SwitchoverRules: ServerRuleList {
     /// Writers have waited too long, or a task has failed, for example because a long statement keeps the primary from becoming read-only.
     /// A switchover that another leader began may be old, so it is aborted, too. The operator can request it again.
     private var abort: Action? {
-        let isInTime = view.isOwnStep && view.stepAge < FailoverDecision.leavingTimeout
-        return isInTime && !record.isBackingOff ? nil : decision.giveUp(at: name, facts)
+        let isInTime = view.isOwnStep && view.stepAge < FailoverDecision.switchoverTimeout
+        return isInTime && !record.isBackingOff ? nil : decision.abortSwitchover(at: name, facts)
     }
 
     /// A backup has begun at the target since the request, or its replication has stopped. The primary is not made read-only meanwhile.
     private var waitForTarget: Action? {
         guard targets.isEmpty else { return nil }
-        let reason = wanted.count == 1 ? decision.reasonNotToSwitch(to: wanted[0]) : decision.obstacleToOpening(nil)
+        let reason = wanted.count == 1 ? decision.reasonNotToSwitch(to: wanted[0]) : decision.obstacleToPromotion(nil)
         let subject = primary.target.isEmpty ? FailoverDecision.anyCandidate : "\(primary.target), which cannot be promoted now"
         return .wait(for: subject + (reason.map { " (\($0))" } ?? ""))
     }
@@ -56,9 +56,9 @@ struct SwitchoverRules: ServerRuleList {
 
     /// While the target lags, the switchover can still be aborted at once.
     private var waitForCatchUp: Action? {
-        targets.contains(where: decision.hasEverything) ? nil : .wait(for: "\(targets.joined(separator: " or ")) to catch up")
+        targets.contains(where: decision.hasCaughtUp) ? nil : .wait(for: "\(targets.joined(separator: " or ")) to catch up")
     }
 
     /// An operator may have disabled a scheduled event just before, so the list of enabled events in the log is updated first.
-    private var stopAcknowledging: Action? { decision.rememberEvents() ?? .change(.close(.request, answeredAt: view.answeredAt)) }
+    private var stopAcknowledging: Action? { decision.recordEvents() ?? .change(.stopAcknowledging(.request, respondedAt: view.respondedAt)) }
 }

@@ -88,7 +88,7 @@ package struct Handback: Sendable {
         if source == nil { settings += workers } else { whileStopped += workers }
         settings += ConnectErrors.setting.statements(revertingTo: own, at: facts)
         // The primary has restarted during `leave`, and is read-only from its start.
-        if isPrimary, !keepsReplication, facts.isYetToBeOpened { settings.append("SET GLOBAL read_only = OFF") }
+        if isPrimary, !keepsReplication, facts.isYetToBeMadeWritable { settings.append("SET GLOBAL read_only = OFF") }
         if !settings.isEmpty { changes.append("restore its global and persisted variables") }
         changes += plugins.map { "uninstall the plugin \($0)" }
     }

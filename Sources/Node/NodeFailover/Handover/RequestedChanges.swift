@@ -17,7 +17,7 @@ struct RequestedChanges {
     func isRunning(at name: String) -> Bool { running.contains(name) }
 
     /// The servers that are being changed, or whose last poll began before a change ended, and so may still show its session.
-    func servers(in responses: [String: ServerMonitor.Answer]) -> Set<String> {
-        Set(running).union(endedAt.filter { name, end in responses[name].map { $0.askedAt <= end } ?? false }.keys)
+    func servers(in responses: [String: ServerMonitor.Response]) -> Set<String> {
+        Set(running).union(endedAt.filter { name, end in responses[name].map { $0.queriedAt <= end } ?? false }.keys)
     }
 }

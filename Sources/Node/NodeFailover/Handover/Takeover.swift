@@ -159,7 +159,7 @@ extension ServerSession {
         if takeover.role == .copy {
             try runTogether(["skip_replica_start", "clone_valid_donor_list"].map { "RESET PERSIST IF EXISTS \($0)" })
         }
-        try tryToVerifyNodes(with: login.authority)
+        try tryToVerifyNodes(with: login.caFile)
         return warning
     }
 

@@ -36,7 +36,7 @@ final class HookRunner {
     }
 
     /// Removes the calls that have finished, and returns them. A failure completes "the hook …".
-    func takeEnded() -> [(call: HookCall, failure: String?)] {  // RENAME takeEnded=removeFinished
+    func removeFinished() -> [(call: HookCall, failure: String?)] {
         runs.compactMap { call, entry in
             guard let failure = entry.run.end.withLock({ $0 }) else { return nil }
             runs.removeValue(forKey: call)?.thread.join()

@@ -44,7 +44,7 @@ struct Program: Sendable {
     private static let readPause = Duration.milliseconds(5)
 
     /// The directory of this process's executable, with a slash at the end.
-    static let ownFolder: String = {  // RENAME ownFolder=ownDirectory
+    static let ownDirectory: String = {
         let program = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? ""
         return program.lastIndex(of: "/").map { String(program[...$0]) } ?? ""
     }()

@@ -24,7 +24,7 @@ enum BinlogReset {
         try ServerSession.change(target) { (session) throws(ServerTaskError) in
             try session.run("SET GLOBAL offline_mode = ON")
             try session.run("STOP REPLICA")
-            try session.removeUndoProgress()
+            try session.removeRollbackProgress()
             try session.run("SET SESSION sql_log_bin = ON")
             let words = ReplicationWords(of: ServerVersion(parsing: session.connection.serverVersion))
             let next = try nextFileNumber(session)

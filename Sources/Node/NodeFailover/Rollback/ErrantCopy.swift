@@ -7,7 +7,7 @@ import MySQLWire
 ///
 /// ``ErrantRollback`` makes the copy before it changes the server. `flashback` reads the files to roll the transactions back, and the files
 /// stay afterwards, so that an operator can inspect them or apply them again.
-struct SurplusCopy {  // RENAME SurplusCopy=ErrantCopy
+struct ErrantCopy {
     /// Larger transactions are left to an operator, because their copy could fill the node's disk.
     private static let maxBytes = 1 << 30
     private static let chunkBytes = 1 << 20
@@ -15,7 +15,7 @@ struct SurplusCopy {  // RENAME SurplusCopy=ErrantCopy
     let gtids: GTIDSet
     let directory: String
     private(set) var files: [String] = []
-    private(set) var outline = SurplusOutline()
+    private(set) var outline = ErrantOutline()
     private let target: ServerTarget
     private let disk = RealFileSystem()
 
@@ -25,10 +25,10 @@ struct SurplusCopy {  // RENAME SurplusCopy=ErrantCopy
         self.target = target
         // The server may have other errant transactions later. So the directory's name contains the first GTID.
         let first = gtids.entries.first.flatMap { entry in entry.ranges.first.flatMap { GTID(tsid: entry.tsid, number: $0.lowerBound) } }
-        directory = "\(target.tools.folder)/\(target.name)-\(first.map { "\($0)".replacing(":", with: "-") } ?? "")"
+        directory = "\(target.tools.directory)/\(target.name)-\(first.map { "\($0)".replacing(":", with: "-") } ?? "")"
         do {
             let names = try save(gtids)
-            var outline = SurplusOutline()
+            var outline = ErrantOutline()
             for (path, name) in zip(files, names) {
                 let file = try disk.open(path, .read)
                 var offset: UInt64 = 0
@@ -38,7 +38,7 @@ struct SurplusCopy {  // RENAME SurplusCopy=ErrantCopy
                     return count
                 }
                 try reader.forEach { transaction in
-                    outline.take(transaction, in: name)
+                    outline.add(transaction, in: name)
                     return true
                 }
             }
@@ -107,7 +107,7 @@ struct SurplusCopy {  // RENAME SurplusCopy=ErrantCopy
     ///
     /// - Returns: the server's name of each file.
     private mutating func save(_ wanted: GTIDSet) throws -> [String] {
-        for path in [target.tools.folder, directory] { try disk.createDirectory(path) }
+        for path in [target.tools.directory, directory] { try disk.createDirectory(path) }
         let binlog = try ServerBinlog(
             at: target.url, password: target.password, wanted: .init(included: wanted), follows: false, stopper: target.tools.stopper)
         try target.checkIdentity(binlog.serverIdentity, at: target.name)

@@ -20,7 +20,7 @@ import NodeBase
 /// - The file has a transaction of the cluster before them. So the server did not write them after a restart that Kingbus has not seen.
 /// - No two are from the same connection. A client commits again only after its previous commit was confirmed.
 /// - They were written soon after the server's last response to Kingbus; see ``LastAnswer``.
-struct SurplusExamination {  // RENAME SurplusExamination=ErrantExamination
+struct ErrantExamination {
     private let errant: GTIDSet
     /// The transactions of the cluster that the server has.
     private let shared: GTIDSet
@@ -45,7 +45,7 @@ struct SurplusExamination {  // RENAME SurplusExamination=ErrantExamination
     /// - Parameters:
     ///   - executed: all transactions of the server.
     ///   - respondedAt: see ``RegisteredServer/answeredAt``.
-    init(_ errant: GTIDSet, executed: GTIDSet, answeredAt respondedAt: UInt64? = nil) {  // RENAME answeredAt:=respondedAt:
+    init(_ errant: GTIDSet, executed: GTIDSet, respondedAt: UInt64? = nil) {
         lastResponse = respondedAt.map(LastAnswer.init)
         self.errant = errant
         shared = executed.subtracting(errant)
@@ -61,7 +61,7 @@ struct SurplusExamination {  // RENAME SurplusExamination=ErrantExamination
     /// Adds the next event of a dump of the errant transactions. The dump may also have others, which the server has committed meanwhile.
     ///
     /// - Parameter event: the whole event, or its first ``StatementHead/eventBytes``.
-    mutating func take(_ event: RawSpan) throws(CodecError) {  // RENAME take=add
+    mutating func add(_ event: RawSpan) throws(CodecError) {
         let header = try EventHeader(decoding: event)
         switch header.type {
         case .formatDescription: checksum = try FormatDescriptionEvent(decoding: event).checksum ?? .none
@@ -116,20 +116,20 @@ struct SurplusExamination {  // RENAME SurplusExamination=ErrantExamination
     }
 }
 
-extension SurplusExamination {
+extension ErrantExamination {
     /// Reads the transactions from the server, and examines them. This changes nothing there.
     ///
     /// - Throws: ``ServerTaskError`` that needs an operator if a client can miss them.
     static func run(_ errant: GTIDSet, unprovedReason: String?, at target: ServerTarget) throws(ServerTaskError) {
-        var examination = SurplusExamination(
-            errant, executed: try ServerSession(at: target).gtidSet("gtid_executed"), answeredAt: target.answeredAt)
+        var examination = ErrantExamination(
+            errant, executed: try ServerSession(at: target).gtidSet("gtid_executed"), respondedAt: target.respondedAt)
         do {
             let binlog = try ServerBinlog(
                 at: target.url, password: target.password, wanted: .init(included: errant), follows: false, stopper: target.tools.stopper)
             while try binlog.nextFile() != nil {
                 examination.beginFile()
                 _ = try binlog.read(Int(BinlogDumpGTIDCommand.firstEventPosition))
-                while let event = try binlog.nextEvent() { try examination.take(event.span.bytes) }
+                while let event = try binlog.nextEvent() { try examination.add(event.span.bytes) }
             }
         } catch let error as ClientError where error.code != .server(.fatalErrorReadingBinlog) {
             throw ServerTaskError(reason: "its binlog cannot be read: \(error.reason)")
@@ -138,10 +138,10 @@ extension SurplusExamination {
             let reason = (error as? ClientError)?.reason ?? "\(error)"
             throw ServerTaskError(
                 reason: "its binlog cannot be read: \(reason). Its errant transactions \(errant.brief) may have been confirmed to "
-                    + "clients, and a re-clone deletes them. \(Remedy(needsCopy: true).hint(at: nil))", needsPerson: true)
+                    + "clients, and a re-clone deletes them. \(Remedy(needsCopy: true).hint(at: nil))", needsOperator: true)
         }
         if let reason = examination.reasonToKeep(unprovedReason: unprovedReason) {
-            throw ServerTaskError(reason: reason, needsPerson: true, holdCause: .ownTransactions)
+            throw ServerTaskError(reason: reason, needsOperator: true, holdCause: .ownTransactions)
         }
     }
 }

@@ -14,7 +14,7 @@ import NodeUpstream
 /// The rollback is not written to the server's binlog. So `gtid_executed` has the same errant GTIDs afterwards, and ``RollbackProgress``
 /// shows a repeated task what is already rolled back. The exceptions are XA transactions that are rolled back or prepared again. They get
 /// GTIDs of ``ownSource``, which are errant too, but need no rollback.
-struct SurplusUndoing {  // RENAME SurplusUndoing=ErrantRollback
+struct ErrantRollback {
     /// The UUID of the transactions that the rollback itself commits.
     static let ownSource = SourceID.rewind
 
@@ -55,13 +55,13 @@ struct SurplusUndoing {  // RENAME SurplusUndoing=ErrantRollback
             // Transactions that clients have written on this server since then do not stop the rollback, because they become a new part.
             // But an operator may also have let the server apply transactions of the cluster, and those do stop it.
             let uuid = try connect().run("SELECT @@GLOBAL.server_uuid").text(row: 0, column: 0) ?? ""
-            let copy = try SurplusCopy(of: part.gtids, at: target)
+            let copy = try ErrantCopy(of: part.gtids, at: target)
             try check(copy, besides: known.union(executed.committed(at: uuid)), isLate: false)
             try rollBack(part, copy, isFirstAttempt: false)
         }
         if case let rest = errant.subtracting(begun), !rest.isEmpty {
             let part = RollbackProgress.Part(number: parts.count + 1, gtids: rest)
-            let copy = try SurplusCopy(of: rest, at: target)
+            let copy = try ErrantCopy(of: rest, at: target)
             if copy.outline.firstChange != nil {
                 try check(copy, besides: known, isLate: !parts.isEmpty)
                 try rollBack(part, copy, isFirstAttempt: parts.isEmpty)
@@ -83,7 +83,7 @@ struct SurplusUndoing {  // RENAME SurplusUndoing=ErrantRollback
     ///   - isLate: whether they were written after the rollback of an earlier part had started. The parts are then not rolled back in
     ///     reverse commit order. The result is still exact: each step removes a row only if all its columns are as a change left them, and
     ///     adds the row that was there before. So any order that succeeds leads to the same rows. This does not hold for XA statements.
-    private func check(_ copy: SurplusCopy, besides known: GTIDSet, isLate: Bool) throws(ServerTaskError) {
+    private func check(_ copy: ErrantCopy, besides known: GTIDSet, isLate: Bool) throws(ServerTaskError) {
         guard !isLate || !copy.outline.hasXA else {
             throw hold.needsReclone("a client ran XA statements after the rollback had started: \(copy.gtids)", savedAt: copy.place)
         }
@@ -94,7 +94,7 @@ struct SurplusUndoing {  // RENAME SurplusUndoing=ErrantRollback
     }
 
     /// - Parameter isFirstAttempt: whether nothing was rolled back on this server before.
-    private func rollBack(_ part: RollbackProgress.Part, _ saved: SurplusCopy, isFirstAttempt: Bool) throws(ServerTaskError) {
+    private func rollBack(_ part: RollbackProgress.Part, _ saved: ErrantCopy, isFirstAttempt: Bool) throws(ServerTaskError) {
         var copy = saved
         if !copy.outline.endedXIDs.isEmpty {
             let files = try connect().run("SHOW BINARY LOGS")
@@ -124,7 +124,7 @@ struct SurplusUndoing {  // RENAME SurplusUndoing=ErrantRollback
             // `flashback` refuses an unsuitable transaction before its first change. So the rows still match the binlog, and an operator
             // can still choose to keep the errant transactions.
             if isFirstAttempt, refusal.kind == .transaction {
-                try connect().removeUndoProgress()
+                try connect().removeRollbackProgress()
                 failure.holdCause = .ownTransactions
             }
             throw failure
@@ -151,7 +151,7 @@ struct SurplusUndoing {  // RENAME SurplusUndoing=ErrantRollback
     /// - Parameter session: holds the ``TaskLock``. If the next leader has killed it, `flashback` does not start.
     /// - Returns: nil if everything is rolled back.
     /// - Throws: if another attempt may succeed.
-    private func rewind(_ copy: SurplusCopy, during session: ServerSession) throws(ServerTaskError) -> RewindRefusal? {
+    private func rewind(_ copy: ErrantCopy, during session: ServerSession) throws(ServerTaskError) -> RewindRefusal? {
         var url = target.url
         url.path = ""
         // Each run replaces the file. It lists what cannot be rolled back. `flashback` limits the number of these lines.
@@ -160,7 +160,7 @@ struct SurplusUndoing {  // RENAME SurplusUndoing=ErrantRollback
         // `flashback` resolves the host name again, and could reach another server. So it must check the UUID.
         let identity: [String] = target.serverUUID.isEmpty ? [] : ["--target-uuid", target.serverUUID]
         let program = Program(
-            path: Program.ownFolder + "flashback",
+            path: Program.ownDirectory + "flashback",
             arguments: [
                 "--apply", url.withoutPassword, "--rewind", "--disable-log-bin", "--temp-dir", copy.directory, "--log-level", "error",
                 "--while-session", "\(session.id)", "--gtid", "\(copy.gtids)",
@@ -186,7 +186,7 @@ struct SurplusUndoing {  // RENAME SurplusUndoing=ErrantRollback
         guard result.ending != .timedOut else {
             throw ServerTaskError(
                 reason: "rolling back its errant transactions timed out after \(Self.flashbackMinutes) minutes. "
-                    + "They are saved \(copy.place). To continue, run kingbus-ctl servers rejoin \(target.name)", needsPerson: true)
+                    + "They are saved \(copy.place). To continue, run kingbus-ctl servers rejoin \(target.name)", needsOperator: true)
         }
         throw ServerTaskError(reason: "the rollback was interrupted")
     }

@@ -36,7 +36,7 @@ package struct ErrantTransactions: Sendable {
     /// Adds the next event of a binlog dump.
     ///
     /// - Parameter event: the whole event, or its first ``StatementHead/eventBytes``.
-    mutating func take(_ event: RawSpan) throws(CodecError) {  // RENAME take=add
+    mutating func add(_ event: RawSpan) throws(CodecError) {
         let header = try EventHeader(decoding: event)
         switch header.type {
         case .formatDescription: checksum = try FormatDescriptionEvent(decoding: event).checksum ?? .none
@@ -93,7 +93,7 @@ extension ErrantTransactions {
             try target.checkIdentity(binlog.serverIdentity, at: target.name)
             while !unread.isEmpty, try binlog.nextFile() != nil {
                 _ = try binlog.read(Int(BinlogDumpGTIDCommand.firstEventPosition))
-                while let event = try binlog.nextEvent() { try take(event.span.bytes) }
+                while let event = try binlog.nextEvent() { try add(event.span.bytes) }
                 endTransaction()
             }
         } catch {

@@ -15,7 +15,7 @@ import MySQLWire
 /// `init_connect` only for ordinary clients, which cannot connect meanwhile.
 package struct ExclusiveWrites {
     /// The former values, as they are saved in `init_connect`.
-    package struct Note: Hashable {  // RENAME Note=SavedValues
+    package struct SavedValues: Hashable {
         /// ON, OFF or DISABLED.
         var eventScheduler: String
         var isTransactionReadOnly: Bool
@@ -25,9 +25,9 @@ package struct ExclusiveWrites {
         }
 
         /// The values that are saved at the beginning of `init_connect`; nil if there are none.
-        package static func find(in initConnect: String) -> Note? {
+        package static func find(in initConnect: String) -> SavedValues? {
             let all = ["ON", "OFF", "DISABLED"].flatMap { state in
-                [false, true].map { Note(eventScheduler: state, isTransactionReadOnly: $0) }
+                [false, true].map { SavedValues(eventScheduler: state, isTransactionReadOnly: $0) }
             }
             return all.first { initConnect.hasPrefix($0.text) }
         }
@@ -53,13 +53,13 @@ package struct ExclusiveWrites {
         // A scheduled event that has just started still runs as the user `event_scheduler`, whose sessions are not killed below.
         try waitForSessions(where: "User", is: "event_scheduler")
         // This also kills running events, and an earlier leader's `flashback`.
-        try session.endOthers()
+        try session.killOtherSessions()
         try waitForSessions(where: "Command", is: "Killed")
         try session.run("SET SESSION sql_log_bin = OFF, transaction_read_only = OFF")
         try session.run("SET GLOBAL read_only = ON")
         if !logsCommits, try session.waitsForACK() != nil {
             let name = try session.semiSyncNames()
-            try session.run("SET \(ServerSession.waiting(name)), GLOBAL \(name(Requirement.semiSyncSwitch)) = ON")
+            try session.run("SET \(ServerSession.semiSyncAssignments(name)), GLOBAL \(name(Requirement.semiSyncSwitch)) = ON")
         }
         try session.run("SET GLOBAL super_read_only = OFF")
     }
@@ -74,7 +74,7 @@ package struct ExclusiveWrites {
             // client has written. Otherwise another rollback would follow, during which the client could write again, without end.
             var fence = try Fence(in: session)
             var unconfirmed = GTIDSet()
-            try fence.close(unreported: &unconfirmed)
+            try fence.runSteps(unconfirmed: &unconfirmed)
         } else {
             try session.run("SET GLOBAL super_read_only = ON")
         }
@@ -87,10 +87,10 @@ package struct ExclusiveWrites {
         try set(settings)
     }
 
-    private func values() throws(ServerTaskError) -> (saved: Note?, current: Note) {
+    private func values() throws(ServerTaskError) -> (saved: SavedValues?, current: SavedValues) {
         let row = try session.run("SELECT @@GLOBAL.init_connect, @@GLOBAL.event_scheduler, @@GLOBAL.transaction_read_only")
-        let current = Note(eventScheduler: row.text(row: 0, column: 1) ?? "", isTransactionReadOnly: row.text(row: 0, column: 2) == "1")
-        return (Note.find(in: row.text(row: 0, column: 0) ?? ""), current)
+        let current = SavedValues(eventScheduler: row.text(row: 0, column: 1) ?? "", isTransactionReadOnly: row.text(row: 0, column: 2) == "1")
+        return (SavedValues.find(in: row.text(row: 0, column: 0) ?? ""), current)
     }
 
     private func set(_ settings: [String]) throws(ServerTaskError) {

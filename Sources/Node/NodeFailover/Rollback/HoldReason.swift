@@ -40,6 +40,6 @@ struct HoldReason {
     private func hold(_ cause: String, _ place: String?, _ advice: String) -> ServerTaskError {
         ServerTaskError(
             reason: "its errant transactions cannot be rolled back: \(cause). \(place.map { "They are saved \($0). " } ?? "")\(advice)",
-            needsPerson: true)
+            needsOperator: true)
     }
 }

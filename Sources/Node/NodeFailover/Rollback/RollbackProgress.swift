@@ -56,7 +56,7 @@ struct RollbackProgress {
 
 extension ServerSession {
     /// Drops the database with the ``RollbackProgress``. Call this only after the cluster log has recorded that the rollback is complete.
-    func removeUndoProgress() throws(ServerTaskError) {  // RENAME removeUndoProgress=removeRollbackProgress
+    func removeRollbackProgress() throws(ServerTaskError) {
         let writes = ExclusiveWrites(session: self)
         // With skip_show_database, SHOW DATABASES needs a privilege.
         if try !run("SELECT 1 FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = '\(RollbackProgress.database)'").rows.isEmpty {

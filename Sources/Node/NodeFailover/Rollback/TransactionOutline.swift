@@ -49,7 +49,7 @@ struct OutlineReader {
         var reader = EventReader(events: input)
         do { return try Self.forEach(in: &reader, body) } catch let error as ToolError {
             if let failure = source.failure { throw failure }
-            throw reader.isCut ? Self.truncated : CodecError(.invalid, at: 0, error.reason)
+            throw reader.isTruncated ? Self.truncated : CodecError(.invalid, at: 0, error.reason)
         }
     }
 
@@ -89,7 +89,7 @@ struct OutlineReader {
 }
 
 /// The summary of the outlines of a server's errant transactions.
-struct SurplusOutline: Hashable {  // RENAME SurplusOutline=ErrantOutline
+struct ErrantOutline: Hashable {
     /// The position of the first transaction that changes data; nil if there is nothing to roll back.
     private(set) var firstChange: BinlogPosition?
     private(set) var hasXA = false
@@ -100,7 +100,7 @@ struct SurplusOutline: Hashable {  // RENAME SurplusOutline=ErrantOutline
     /// Adds the next transaction.
     ///
     /// - Parameter file: the server's name of its file.
-    mutating func take(_ transaction: TransactionOutline, in file: String) {  // RENAME take=add
+    mutating func add(_ transaction: TransactionOutline, in file: String) {
         if transaction.changesData, firstChange == nil { firstChange = BinlogPosition(file: file, offset: transaction.offset) }
         guard let xa = transaction.xa else { return }
         hasXA = true

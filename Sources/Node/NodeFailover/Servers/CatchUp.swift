@@ -113,7 +113,7 @@ package struct CatchUp: Hashable, Sendable {
     /// - Parameters:
     ///   - missing: the number of the log's `transactions` that the replica lacks.
     ///   - bytes: see ``LogMoment/eventBytes``.
-    mutating func take(missing: UInt64, of transactions: UInt64, bytes: UInt64, at now: NIODeadline) {  // RENAME take=record
+    mutating func record(missing: UInt64, of transactions: UInt64, bytes: UInt64, at now: NIODeadline) {
         let count = transactions - min(transactions, missing)
         // Start over if a count has fallen: the server has lost transactions, or an operator has accepted a loss.
         if count < applied || transactions < marks.last?.transactions ?? 0 { self = CatchUp() }

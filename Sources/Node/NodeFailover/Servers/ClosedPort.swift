@@ -23,8 +23,8 @@ struct ClosedPort: Sendable {
 
     private var missingTime: TimeAmount? { refusals.flatMap { refusals in crashTime.map { $0 - (refusals.last - refusals.first) } } }
 
-    mutating func refused(at now: NIODeadline) { refusals = (refusals?.first ?? now, now) }  // RENAME refused=recordRefusal
+    mutating func recordRefusal(at now: NIODeadline) { refusals = (refusals?.first ?? now, now) }
 
     /// Call this after any contact with the server, and after a failure that is not a refusal.
-    mutating func end() { refusals = nil }  // RENAME end=reset
+    mutating func reset() { refusals = nil }
 }

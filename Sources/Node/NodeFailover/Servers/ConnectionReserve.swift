@@ -52,7 +52,7 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
         if count > 0 { connection.answerTimeoutMilliseconds = Self.queryMilliseconds }
         guard count == 0 || (try? connection.query("SET SESSION wait_timeout = \(Self.idleSeconds)")) != nil else { return false }
         let givesUpRoles = count > 1 && roles == .empty && monitor.locked { kept.last?.hasRole == true }
-        guard !givesUpRoles || (try? connection.query(AccountRoles.giveUp)) != nil else { return false }
+        guard !givesUpRoles || (try? connection.query(AccountRoles.disableStatement)) != nil else { return false }
         connection.stopProbing()
         let new = Kept(connection: connection, facts: facts, hasRole: roles != .absent && !givesUpRoles)
         monitor.locked { kept = (kept + [new]).suffix(count) }
@@ -63,7 +63,7 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
     ///
     /// - Parameter milliseconds: the limit for each of three waits: for a running ``poll()``, for the ping of a connection with a role, and
     ///   for the ping of one without.
-    func take(withinMilliseconds milliseconds: UInt64 = pingMilliseconds) -> MySQLConnection? {  // RENAME take=acquire
+    func acquire(withinMilliseconds milliseconds: UInt64 = pingMilliseconds) -> MySQLConnection? {
         monitor.locked {
             let deadline = MonotonicTime.inMilliseconds(milliseconds)
             while isPolling, monitor.wait(until: deadline) {}
@@ -74,7 +74,7 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
     }
 
     /// Returns a connection to the reserve, if it is the one that was acquired last.
-    func takeBack(_ connection: MySQLConnection) {  // RENAME takeBack=giveBack
+    func giveBack(_ connection: MySQLConnection) {
         monitor.locked {
             if let last = acquired.take(), last.id == connection.connectionID {
                 connection.answerTimeoutMilliseconds = Self.queryMilliseconds
@@ -87,7 +87,7 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
     /// then.
     ///
     /// - Returns: nil without a response. `hasTask` is ``ServerMonitor/Response/hasTask``.
-    func ask() -> (facts: ObservedServer, hasTask: Bool)? {  // RENAME ask=poll
+    func poll() -> (facts: ObservedServer, hasTask: Bool)? {
         let responsive = monitor.locked {
             let last = removeResponsive(Self.pingMilliseconds)
             isPolling = last != nil

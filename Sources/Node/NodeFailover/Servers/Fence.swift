@@ -49,11 +49,10 @@ struct Fence {
     /// Fences a server, even if its blocked commits have used up all connections or block all logins.
     ///
     /// - Parameter unconfirmed: see ``runSteps(unconfirmed:)``.
-    // RENAME unreported:=unconfirmed:
-    static func run(at target: ServerTarget, unreported unconfirmed: inout GTIDSet) throws(ServerTaskError) {
+    static func run(at target: ServerTarget, unconfirmed: inout GTIDSet) throws(ServerTaskError) {
         var isLockedOut = false
         var session = try connect(to: target, isLockedOut: &isLockedOut)
-        try session.takeLock()
+        try session.acquireLock()
         let sessions = try session.run("SHOW PROCESSLIST")
         let limit = try session.raiseConnectionLimit(for: sessions.rows.count)
         defer {
@@ -69,14 +68,14 @@ struct Fence {
             try session.releaseCommitsAndLogIn(besides: [], unconfirmed: &unconfirmed)
             fence = try Fence(in: session)
         }
-        do throws(ServerTaskError) { try fence.close(unreported: &unconfirmed) } catch {
+        do throws(ServerTaskError) { try fence.runSteps(unconfirmed: &unconfirmed) } catch {
             // For super_read_only, MySQL takes the global read lock twice, first for read_only. A CREATE USER of a privileged account can
             // start in between, and block the login for the next ACK. This session then sends the ACK itself, and the fence starts again.
             // The statement of step 1 is still waiting, so no further CREATE USER can start.
             guard fence.lacksSpare, (try? session.run("SHOW PROCESSLIST"))?.isAwaitingACK == true else { throw error }
             try session.releaseCommitsAndLogIn(besides: fence.ownIDs, unconfirmed: &unconfirmed)
             fence = try Fence(in: session)
-            try fence.close(unreported: &unconfirmed)
+            try fence.runSteps(unconfirmed: &unconfirmed)
         }
     }
 
@@ -84,7 +83,7 @@ struct Fence {
     ///
     /// - Parameter unconfirmed: collects the transactions that were still waiting after their clients were disconnected, even if this
     ///   throws. They were not confirmed to any client, whatever the server's settings were.
-    mutating func close(unreported unconfirmed: inout GTIDSet) throws(ServerTaskError) {  // RENAME close=runSteps unreported:=unconfirmed:
+    mutating func runSteps(unconfirmed: inout GTIDSet) throws(ServerTaskError) {
         try readOnlySetter.run("SET SESSION lock_wait_timeout = 10")
         // These statements also prove that `session` still held the task lock after `readOnlySetter` logged in. So the fence of a later
         // leader sees `readOnlySetter`, and kills it too.
@@ -116,7 +115,7 @@ struct Fence {
     /// Logs in, or uses a reserved connection if the login fails. After one failure, the reserve is tried first.
     private static func connect(to target: ServerTarget, isLockedOut: inout Bool) throws(ServerTaskError) -> ServerSession {
         func reserved() -> ServerSession? {
-            target.reserve?.take(withinMilliseconds: reserveMilliseconds).map { ServerSession($0, to: target) }
+            target.reserve?.acquire(withinMilliseconds: reserveMilliseconds).map { ServerSession($0, to: target) }
         }
         if isLockedOut, let session = reserved() { return session }
         do throws(ServerTaskError) { return try ServerSession(at: target) } catch {
@@ -187,14 +186,14 @@ extension ServerSession {
         // MySQL aborts within a second if a session that waits for a full disk is killed, as offline mode does. So the unconfirmed
         // transactions must be collected at once.
         try disconnectClients(besides: own, unconfirmed: &unconfirmed)
-        try run("SET \(Self.waiting(try semiSyncNames()))")
+        try run("SET \(Self.semiSyncAssignments(try semiSyncNames()))")
     }
 
     /// Kills all client sessions. A transaction that was in progress before the kill, and is still not committed after it, cannot have been
     /// confirmed to its client, so it is added to `unconfirmed`.
     fileprivate func disconnectClients(besides own: [UInt32], unconfirmed: inout GTIDSet) throws(ServerTaskError) {
         let waiting = try gtidSet("gtid_owned")
-        try endOthers(besides: own)
+        try killOtherSessions(besides: own)
         unconfirmed.formUnion(waiting.subtracting(try gtidSet("gtid_executed")))
     }
 

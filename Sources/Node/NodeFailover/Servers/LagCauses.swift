@@ -20,7 +20,7 @@ final class LagCauses: Sendable {
     }
 
     /// Replaces the server's cause. The server is queried only if it lags although its applier runs, and it is not a delayed replica.
-    func examine(_ name: String, _ response: ServerMonitor.Answer, over connection: MySQLConnection, logger: Logger) {
+    func examine(_ name: String, _ response: ServerMonitor.Response, over connection: MySQLConnection, logger: Logger) {
         var cause: LagCause?
         let lags = response.progress.behindSeconds > 1 || response.progress.catchUp.fullRate != nil
         if lags, let channel = response.facts.channel, channel.isApplying, channel.delaySeconds == 0 {

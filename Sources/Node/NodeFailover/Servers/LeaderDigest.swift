@@ -32,13 +32,13 @@ struct LeaderDigest {
         return distinct.digest
     }
 
-    mutating func loggedIn(_ scope: ObservedServer.Scope, at time: NIODeadline) {  // RENAME loggedIn=recordLogin
+    mutating func recordLogin(_ scope: ObservedServer.Scope, at time: NIODeadline) {
         completeLoginAt = scope == .all ? time : nil
         wasLoginBrief = scope == .brief
     }
 
     /// The digest that this node reports as the leader: ``own``, if all its facts were read recently.
-    func toReport(answeredAt respondedAt: NIODeadline, at now: NIODeadline) -> UInt32? {  // RENAME answeredAt:=respondedAt:
+    func toReport(respondedAt: NIODeadline, at now: NIODeadline) -> UInt32? {
         guard let completeLoginAt, now - completeLoginAt < Self.maxAges.login, now - respondedAt < Self.maxAges.response else { return nil }
         return own
     }
@@ -47,7 +47,7 @@ struct LeaderDigest {
     ///
     /// - Parameter digest: nil if the leader has no recent response.
     /// - Returns: whether the leader has seen a change that this node has not. The server must then be polled at once.
-    mutating func take(_ digest: UInt32?, at now: NIODeadline) -> Bool {  // RENAME take=record
+    mutating func record(_ digest: UInt32?, at now: NIODeadline) -> Bool {
         let isNews = digest != nil && own != nil && digest != own && digest != reported?.digest
         reported = digest.map { ($0, now) }
         isUnchecked = isUnchecked || isNews

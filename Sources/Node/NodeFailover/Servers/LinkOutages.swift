@@ -19,7 +19,7 @@ struct LinkOutages: Sendable {
     /// When the first of these outages began; nil if the link does not flap.
     var flappingSince: NIODeadline? { count >= Self.maxCount ? firstAt : nil }
 
-    mutating func reached(at now: NIODeadline) {  // RENAME reached=recordContact
+    mutating func recordContact(at now: NIODeadline) {
         let since = upSince ?? now
         upSince = since
         if now - since >= Self.steadyTime {
@@ -29,7 +29,7 @@ struct LinkOutages: Sendable {
     }
 
     /// Records that the server's host does not respond. Do not call this for a server that is only slow.
-    mutating func lost(at now: NIODeadline) {  // RENAME lost=recordOutage
+    mutating func recordOutage(at now: NIODeadline) {
         guard upSince.take() != nil else { return }
         count = count + 1
         firstAt = firstAt ?? now

@@ -55,7 +55,7 @@ package struct LogTimes: Sendable {
         ) { gtids in
             let waiter = Waiter<UInt64?>()
             let deadline = MonotonicTime.inMilliseconds(Self.searchTimeout)
-            Task { waiter.answer(await firstCommit(gtids, deadline)) }
+            Task { waiter.deliver(await firstCommit(gtids, deadline)) }
             guard case let time?? = waiter.wait(until: deadline) else { return nil }
             let now = UnixTime.milliseconds
             return (now - min(now, time / 1000)) / 1000

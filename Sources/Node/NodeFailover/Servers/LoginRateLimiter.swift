@@ -25,7 +25,7 @@ struct LoginRateLimiter: Sendable {
     /// Records a failed login, and adjusts the timeouts and the pause.
     ///
     /// - Parameter wasGreeted: whether the server has sent anything.
-    mutating func failed(_ error: ClientError, wasGreeted: Bool, at now: NIODeadline) {  // RENAME failed=recordFailure
+    mutating func recordFailure(_ error: ClientError, wasGreeted: Bool, at now: NIODeadline) {
         let hasTimedOut = error.code == .silent
         ungreetedSince = hasTimedOut && !wasGreeted ? ungreetedSince ?? now : nil
         let half = ungreetedSince.map { TimeAmount.nanoseconds((now - $0).nanoseconds / 2) } ?? .zero

@@ -35,8 +35,7 @@ final class MisplacedWriters: Sendable {
     /// primary.
     ///
     /// - Parameter now: seconds since 1970.
-    // RENAME areEnded=shouldBeKilled
-    static func areEnded(at name: String, _ facts: ObservedServer, settings: FailoverSettings, now: UInt64) -> Bool {
+    static func shouldBeKilled(at name: String, _ facts: ObservedServer, settings: FailoverSettings, now: UInt64) -> Bool {
         guard let server = settings[name], let primary = settings.openPrimary, primary.name != name else { return false }
         return server.standing == .member && !server.isLeaving && server.serverUUID == facts.serverUUID && facts.isReadOnly
             // The empty name stands for the maintenance of the whole cluster.
@@ -46,7 +45,7 @@ final class MisplacedWriters: Sendable {
     /// Finds and kills the sessions. It finds none without performance_schema, or without the privilege to read it.
     ///
     /// - Parameter isCurrent: confirms the leader and the primary. It is called only if there is a session to kill.
-    func end(at name: String, over connection: MySQLConnection, isCurrent: () -> Bool) {  // RENAME end=killSessions
+    func killSessions(at name: String, over connection: MySQLConnection, isCurrent: () -> Bool) {
         connection.answerTimeoutMilliseconds = 2 * Self.queryMilliseconds
         do throws(ClientError) {
             let sessions = try connection.query(Self.query)

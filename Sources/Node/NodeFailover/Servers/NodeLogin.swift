@@ -15,7 +15,7 @@ struct NodeLogin: Sendable {
     /// The strongest TLS with which another registered server replicates, or did so last.
     var usualTLS: ChannelTLS?
     /// The file from which a server on a node's host can read the CA of the nodes; nil if there is none.
-    var authority: String?  // RENAME authority=caFile
+    var caFile: String?
 
     /// The option of `CHANGE REPLICATION SOURCE`, without `SOURCE_`.
     var passwordOption: String { "PASSWORD=\(SQLText.quoted(passwordText))" }

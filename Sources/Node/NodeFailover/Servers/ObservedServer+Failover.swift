@@ -6,11 +6,11 @@ import MySQLClient
 /// confirmed commits are safe, how it would start, and whether it can recover lost transactions.
 extension ObservedServer {
     /// Whether the server is writable, or has semi-sync enabled, so that clients may be waiting for an ACK.
-    var isOpen: Bool { !isReadOnly || waitsForACK }  // RENAME isOpen=actsAsPrimary
+    var actsAsPrimary: Bool { !isReadOnly || waitsForACK }
 
     /// Whether the server is read-only, and Kingbus has not made it a writable primary since its start. Kingbus enables semi-sync when it
     /// does that. So this is false for a primary that an operator has made read-only, because its semi-sync is still enabled.
-    package var isYetToBeOpened: Bool { isReadOnly && (!waitsForACK || hasSavedSwitch) }  // RENAME isYetToBeOpened=isYetToBeMadeWritable
+    package var isYetToBeMadeWritable: Bool { isReadOnly && (!waitsForACK || hasSavedSwitch) }
 
     /// The lock that would delay the server's promotion, as a phrase with an article; nil if there is none.
     package var lock: String? { isLocked ? "a global read lock" : hasBackupLock ? "a backup lock" : nil }
@@ -61,7 +61,7 @@ extension ObservedServer {
 
     /// Whether the server will start read-only, without replication and without semi-sync; also true if its persisted variables are
     /// unknown. A restarted primary must stay in that state until Kingbus has checked it.
-    var startsClosed: Bool {  // RENAME startsClosed=startsSafely
+    var startsSafely: Bool {
         guard let persisted else { return true }
         return startsReadOnly && persisted["skip_replica_start"] == "ON" && persisted[name(of: Requirement.semiSyncSwitch)] == "OFF"
     }
@@ -74,7 +74,7 @@ extension ObservedServer {
 
     /// Whether the server can replicate the transactions that it has lost in a crash. It cannot if it has later transactions, its own or
     /// replicated ones, because the lost ones would overwrite newer rows.
-    func canGetBack(_ lost: GTIDSet) -> Bool {  // RENAME canGetBack=canRecover
+    func canRecover(_ lost: GTIDSet) -> Bool {
         guard self["skip_replica_start"] == "ON" else { return false }
         // A borrowed server_id shows that the recovery has begun. Gaps are then no obstacle, because parallel appliers leave them.
         return Self.borrowedServerIDs.contains(serverID) || !isReplicating && lost.holes(in: executed).isEmpty

@@ -19,7 +19,7 @@ final class PrimaryClock: Sendable {
     /// - Parameters:
     ///   - primaryTime: see ``ObservedServer/time``.
     ///   - queriedAt: when this node sent the query. Using this time keeps a slow response from looking like a slow clock.
-    func record(primaryTime: UInt64?, askedAt queriedAt: NIODeadline) {  // RENAME askedAt:=queriedAt:
+    func record(primaryTime: UInt64?, queriedAt: NIODeadline) {
         guard let primaryTime else { return }
         let ownTime = UInt64(max(0, Double(UnixTime.milliseconds) / 1000 - (NIODeadline.now() - queriedAt).inSeconds))
         let offset = ownTime - min(ownTime, primaryTime)

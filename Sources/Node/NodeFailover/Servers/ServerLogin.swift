@@ -88,11 +88,11 @@ struct ServerLogin {
 
     private static func roles(at connection: MySQLConnection, _ facts: ObservedServer) throws(ClientError) -> AccountRoles {
         guard facts.release >= ServerVersion(8, 0, 22), !facts.lacksRole, let grants = facts.grants,
-            case .rows(let result) = try connection.answer(to: AccountRoles.question(about: grants))
+            case .rows(let result) = try connection.answer(to: AccountRoles.ownGrantsQuery(about: grants))
         else { return .absent }
-        if AccountRoles(in: grants, answer: result) == .empty { return .empty }
+        if AccountRoles(in: grants, response: result) == .empty { return .empty }
         // With partial_revokes, `facts.grants` leaves out the grants with wildcards in database names, so compare the unfiltered grants.
-        return AccountRoles(in: Grants(try connection.query("SHOW GRANTS")), answer: result)
+        return AccountRoles(in: Grants(try connection.query("SHOW GRANTS")), response: result)
     }
 
     /// - Parameter readState: runs the first queries. They can be blocked on the server like a login, so they get the login's timeout.
@@ -115,7 +115,7 @@ struct ServerLogin {
             let connection = try MySQLConnection(to: target.url, password: target.password, options: options)
             let facts = try readState(connection)
             roles = try Self.roles(at: connection, facts)
-            if isForPolls, roles == .empty { try connection.query(AccountRoles.giveUp) }
+            if isForPolls, roles == .empty { try connection.query(AccountRoles.disableStatement) }
             // If this node's host fails, the server would otherwise keep the session for hours.
             try connection.query("SET SESSION wait_timeout = 60")
             connection.answerTimeoutMilliseconds = Self.timeout
@@ -123,7 +123,7 @@ struct ServerLogin {
             return (connection, facts)
         } catch {
             plugins = nil
-            rateLimiter.failed(error, wasGreeted: wasGreeted.withLock { $0 }, at: .now())
+            rateLimiter.recordFailure(error, wasGreeted: wasGreeted.withLock { $0 }, at: .now())
             throw error
         }
     }

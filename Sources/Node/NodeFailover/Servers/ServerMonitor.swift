@@ -22,7 +22,7 @@ struct ServerTarget: Sendable {
     /// For a task that lets the server replicate; nil if the cluster has no login for its servers.
     var login: NodeLogin?
     /// See ``RegisteredServer/answeredAt``.
-    var answeredAt: UInt64?  // RENAME answeredAt=respondedAt
+    var respondedAt: UInt64?
     /// The id in the server's ``BypassMark`` when the task was decided, or 0 if it had none; nil if the task does not depend on the mark.
     var bypassID: UInt64?
     /// Whether the server's replication receiver was running when the task was decided.
@@ -37,10 +37,10 @@ struct ServerTarget: Sendable {
 /// Each server has its own ``ServerPoller`` with its own threads, so that a server that hangs does not delay the others.
 package final class ServerMonitor: Sendable {
     /// The result of one poll.
-    package struct Answer: Sendable {  // RENAME Answer=Response
+    package struct Response: Sendable {
         package var facts: ObservedServer
         /// When the query was sent.
-        var askedAt: NIODeadline  // RENAME askedAt=queriedAt
+        var queriedAt: NIODeadline
         package var progress = ServerProgress()
         /// Whether a session held the ``TaskLock`` before these facts were read. A follower's brief polls do not check this.
         var hasTask = false
@@ -71,23 +71,23 @@ package final class ServerMonitor: Sendable {
     private var pollers: [String: ServerPoller] { state.withLock { $0.pollers } }
 
     /// The last response of each server that has responded within the last three seconds, by name.
-    package var answers: [String: Answer] { pollers.compactMapValues(\.answer) }  // RENAME answers=responses
+    package var responses: [String: Response] { pollers.compactMapValues(\.response) }
 
     /// The last response of each server that has ever responded to this node, however old.
-    package var lastAnswers: [String: Answer] { pollers.compactMapValues(\.lastAnswer) }  // RENAME lastAnswers=lastResponses
+    package var lastResponses: [String: Response] { pollers.compactMapValues(\.lastResponse) }
 
     /// The ``ObservedServer/digest`` of each server that has just responded, by name. The leader reports these to its followers.
     var digests: [String: UInt32] { pollers.compactMapValues(\.digest) }
 
     /// Records the ``digests`` from a report of the leader; nil if the report has none.
-    package func take(leaderDigests digests: [String: UInt32]?) {  // RENAME take=record
-        for (name, poller) in pollers { poller.take(leaderDigest: digests?[name]) }
+    package func record(leaderDigests digests: [String: UInt32]?) {
+        for (name, poller) in pollers { poller.record(leaderDigest: digests?[name]) }
     }
 
     /// The last response of one server, and whether it is recent enough to be in ``responses``.
-    func lastAnswer(of name: String) -> (response: Answer, isRecent: Bool)? {  // RENAME lastAnswer=lastResponse
+    func lastResponse(of name: String) -> (response: Response, isRecent: Bool)? {
         guard let poller = pollers[name] else { return nil }
-        return poller.answer.map { ($0, true) } ?? poller.lastAnswer.map { ($0, false) }
+        return poller.response.map { ($0, true) } ?? poller.lastResponse.map { ($0, false) }
     }
 
     /// The binlog clients that were connected directly to each server when it last accepted writes.
@@ -101,7 +101,7 @@ package final class ServerMonitor: Sendable {
 
     /// The servers without contact for three seconds, or whose link flaps. An error from MySQL counts as contact; an open port alone does
     /// not.
-    var silent: Set<String> { Set(pollers.filter { $0.value.isSilent }.keys) }  // RENAME silent=unreachable
+    var unreachable: Set<String> { Set(pollers.filter { $0.value.isUnreachable }.keys) }
 
     /// The servers whose hosts have refused all connections for the time set by ``setCrashTime(_:)``. They have probably crashed.
     var refusing: Set<String> { Set(pollers.filter { $0.value.isRefusing }.keys) }
@@ -113,7 +113,7 @@ package final class ServerMonitor: Sendable {
     func shutdownTime(of name: String) -> NIODeadline? { pollers[name]?.shutdownAt }
 
     /// The time since the last contact with each server.
-    var quietSeconds: [String: Double] { pollers.mapValues(\.quietSeconds) }  // RENAME quietSeconds=secondsSinceContact
+    var secondsSinceContact: [String: Double] { pollers.mapValues(\.secondsSinceContact) }
 
     /// `action` is called on any thread if a response differs from the last one, or if a server refuses connections, becomes unreachable or
     /// returns.
@@ -133,7 +133,7 @@ package final class ServerMonitor: Sendable {
             guard !state.isStopped else { return [] }
             var pollers: [String: ServerPoller] = [:]
             for server in servers {
-                if let known = state.pollers[server.name], known.takeLogin(of: server) {
+                if let known = state.pollers[server.name], known.updateLogin(of: server) {
                     pollers[server.name] = known
                 } else {
                     pollers[server.name] = ServerPoller(
@@ -156,13 +156,13 @@ package final class ServerMonitor: Sendable {
     func setCrashTime(_ time: TimeAmount?) { for poller in pollers.values { poller.setCrashTime(time) } }
 
     /// Polls all servers ten times a second while this is on, as during a failover or switchover.
-    func hurry(_ isHurried: Bool) {  // RENAME hurry=setFastPolling
+    func setFastPolling(_ isHurried: Bool) {
         let pollers = state.withLock { state -> [ServerPoller] in
             guard state.isHurried != isHurried else { return [] }
             state.isHurried = isHurried
             return Array(state.pollers.values)
         }
-        for poller in pollers { poller.hurry(isHurried) }
+        for poller in pollers { poller.setFastPolling(isHurried) }
     }
 
     /// Polls these servers five times a second, and the others as usual.
@@ -171,7 +171,7 @@ package final class ServerMonitor: Sendable {
     /// Nil if the server is not registered.
     func reserve(at name: String) -> ConnectionReserve? { pollers[name]?.reserve }
 
-    func ask(_ name: String) { pollers[name]?.ask() }  // RENAME ask=pollNow
+    func pollNow(_ name: String) { pollers[name]?.pollNow() }
 
     /// Stops all polling, without waiting for the threads.
     func stop() {

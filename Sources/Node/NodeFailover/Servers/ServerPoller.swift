@@ -24,10 +24,10 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         /// The connection that the login thread has opened to replace an outdated one, until the polling thread switches to it.
         var replacement: (connection: MySQLConnection, facts: ObservedServer)?
         var formerReaders: [DirectReader] = []
-        var response: ServerMonitor.Answer?
+        var response: ServerMonitor.Response?
         var respondedAt = NIODeadline.uptimeNanoseconds(0)
         /// The time of the last contact. It begins as the start of this poller, so that a server is not unreachable before its first poll.
-        var seenAt = NIODeadline.now()  // RENAME seenAt=lastContactAt
+        var lastContactAt = NIODeadline.now()
         /// Whether there has been any contact with the server.
         var hasHadContact = false
         /// Whether a login is under way that the server has greeted, or the server has refused the last one.
@@ -59,11 +59,11 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         var mayBecomeWritableSoon: Bool { refusesWritesSince.map { NIODeadline.now() - $0 < ServerPoller.writableWaitTime } ?? false }
 
         /// Records that the server has sent something: a greeting, a result or an error.
-        mutating func see() {  // RENAME see=recordContact
-            seenAt = .now()
+        mutating func recordContact() {
+            lastContactAt = .now()
             hasHadContact = true
-            outages.reached(at: seenAt)
-            closedPort.end()
+            outages.recordContact(at: lastContactAt)
+            closedPort.reset()
         }
     }
 
@@ -131,7 +131,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     /// because a new login may not be possible.
     ///
     /// - Returns: false if `other` has another address or `server_uuid`.
-    func takeLogin(of other: ServerTarget) -> Bool {  // RENAME takeLogin=updateLogin
+    func updateLogin(of other: ServerTarget) -> Bool {
         monitor.locked {
             let old = shared.target
             guard (old.url.host, old.url.port, old.serverUUID) == (other.url.host, other.url.port, other.serverUUID) else { return false }
@@ -149,7 +149,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     var formerReaders: [DirectReader] { monitor.locked { shared.formerReaders } }
 
     /// The last response; nil if it is too old, the link flaps, or the host keeps refusing connections.
-    var answer: ServerMonitor.Answer? {  // RENAME answer=response
+    var response: ServerMonitor.Response? {
         monitor.locked {
             let isRecent = NIODeadline.now() - shared.respondedAt < Self.timeout
             return isRecent && shared.outages.flappingSince == nil && !shared.closedPort.isLasting ? shared.response : nil
@@ -157,11 +157,10 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     }
 
     /// See ``LeaderDigest/toReport(respondedAt:at:)``.
-    var digest: UInt32? { monitor.locked { shared.digest.toReport(answeredAt: shared.respondedAt, at: .now()) } }
+    var digest: UInt32? { monitor.locked { shared.digest.toReport(respondedAt: shared.respondedAt, at: .now()) } }
 
     /// Records the leader's digest, and polls at once if it shows a change that this node has not seen.
-    // RENAME take=record
-    func take(leaderDigest digest: UInt32?) { if monitor.locked({ shared.digest.take(digest, at: .now()) }) { ask() } }
+    func record(leaderDigest digest: UInt32?) { if monitor.locked({ shared.digest.record(digest, at: .now()) }) { pollNow() } }
 
     var roles: AccountRoles { monitor.locked { shared.account.roles } }
 
@@ -175,47 +174,47 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     func setCrashTime(_ time: TimeAmount?) { monitor.locked { shared.closedPort.crashTime = time } }
 
     /// The last response, however old.
-    var lastAnswer: ServerMonitor.Answer? { monitor.locked { shared.response } }  // RENAME lastAnswer=lastResponse
+    var lastResponse: ServerMonitor.Response? { monitor.locked { shared.response } }
 
     /// Why a new login fails although the server is reachable; nil if logins work.
-    var failure: ClientError? { isSilent ? nil : monitor.locked { shared.failure } }
+    var failure: ClientError? { isUnreachable ? nil : monitor.locked { shared.failure } }
 
     /// Whether the last contact is too long ago, or the link flaps.
-    var isSilent: Bool {  // RENAME isSilent=isUnreachable
+    var isUnreachable: Bool {
         monitor.locked {
             shared.outages.flappingSince != nil
-                || NIODeadline.now() - shared.seenAt >= (shared.isLoggingIn ? Self.loginTimeout : Self.timeout)
+                || NIODeadline.now() - shared.lastContactAt >= (shared.isLoggingIn ? Self.loginTimeout : Self.timeout)
         }
     }
 
     /// Seconds since the last contact. Contacts over a flapping link do not count. Without any contact the result is a billion, so that a
     /// node that has just started does not seem to have reached the server recently.
-    var quietSeconds: Double {  // RENAME quietSeconds=secondsSinceContact
+    var secondsSinceContact: Double {
         monitor.locked {
-            shared.hasHadContact ? Double((NIODeadline.now() - (shared.outages.flappingSince ?? shared.seenAt)).nanoseconds) / 1e9 : 1e9
+            shared.hasHadContact ? Double((NIODeadline.now() - (shared.outages.flappingSince ?? shared.lastContactAt)).nanoseconds) / 1e9 : 1e9
         }
     }
 
-    func ask() {  // RENAME ask=pollNow
+    func pollNow() {
         monitor.locked {
             shared.isPollRequested = true
             monitor.changed()
         }
     }
 
-    func hurry(_ isHurried: Bool) {  // RENAME hurry=setFastPolling
+    func setFastPolling(_ isHurried: Bool) {
         monitor.locked { shared.isHurried = isHurried }
-        if isHurried { ask() }
+        if isHurried { pollNow() }
     }
 
     func pollClosely(_ isOn: Bool) {
         let wasOn = monitor.locked { exchange(&shared.isCloselyPolled, with: isOn) }
-        if isOn, !wasOn { ask() }
+        if isOn, !wasOn { pollNow() }
     }
 
     func setPrimary(_ isPrimary: Bool) {
         let wasPrimary = monitor.locked { exchange(&shared.isPrimary, with: isPrimary) }
-        if isPrimary, !wasPrimary { ask() }
+        if isPrimary, !wasPrimary { pollNow() }
     }
 
     func stop() {
@@ -233,7 +232,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         while waitForTurn(pause) {
             let hasNews: Bool
             (pause, hasNews) = turn()
-            let state = (isSilent, isPortClosed, isRefusing)
+            let state = (isUnreachable, isPortClosed, isRefusing)
             if hasNews || state != lastState { onChange() }
             lastState = state
         }
@@ -282,14 +281,14 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             let isShutdown = error.isShutdown || mayHaveStopped && reserve.reportsShutdown(mayAsk: !isPortClosed)
             let hadContact = monitor.locked {
                 if isShutdown { shared.shutdownAt = shared.shutdownAt ?? .now() }
-                if case .server = error.code { shared.see() }
-                if error.code == .unreachable { shared.outages.lost(at: .now()) }
-                if error.isPortClosed { shared.closedPort.refused(at: .now()) } else { shared.closedPort.end() }
+                if case .server = error.code { shared.recordContact() }
+                if error.code == .unreachable { shared.outages.recordOutage(at: .now()) }
+                if error.isPortClosed { shared.closedPort.recordRefusal(at: .now()) } else { shared.closedPort.reset() }
                 shared.connectedAt = nil
                 shared.isLoggingIn = !login.isDue
                 shared.digest.own = nil
-                if !wasConnected { shared.failure = shared.seenAt >= begin ? error : nil }
-                return shared.seenAt >= begin
+                if !wasConnected { shared.failure = shared.lastContactAt >= begin ? error : nil }
+                return shared.lastContactAt >= begin
             }
             if problem != error.reason, !login.stopper.isStopped {
                 logger.warning("failed to poll the MySQL server \(name): \(error)")
@@ -342,18 +341,18 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             return (facts, hasTask)
         }
         // A former primary whose logins are blocked is polled over a reserved connection. Without a response it would never be fenced.
-        if isLockedOut, !monitor.locked({ shared.isPrimary }), let response = reserve.ask() { return response }
+        if isLockedOut, !monitor.locked({ shared.isPrimary }), let response = reserve.poll() { return response }
         let (connection, facts, hasTask) = try login.connect(isForPolls: true, isUnattended: log().isUnattended, known: nil) {
             [weak self] in
             guard let self else { return }
             monitor.locked {
                 shared.isLoggingIn = true
-                shared.see()
+                shared.recordContact()
             }
         }
         isLockedOut = false
         monitor.locked {
-            shared.digest.loggedIn(.all, at: .now())
+            shared.digest.recordLogin(.all, at: .now())
             shared.account = (facts.grants, login.roles)
         }
         // At `max_connections`, this login has used the one connection that MySQL reserves for administrators. It is closed again, because
@@ -374,21 +373,21 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         if case let steady = facts.steady, steady != digested?.facts { digested = (steady, LeaderDigest.of(steady)) }
         var facts = facts
         facts.semiSyncReplicas = replicaCount.value(after: facts.semiSyncReplicas, at: queriedAt)
-        if monitor.locked({ shared.isPrimary }) { clock.record(primaryTime: facts.time, askedAt: queriedAt) }
+        if monitor.locked({ shared.isPrimary }) { clock.record(primaryTime: facts.time, queriedAt: queriedAt) }
         var log = log()
         clock.correct(&facts, &log)
-        progress.take(facts, log: log, at: .now())
+        progress.record(facts, log: log, at: .now())
         return monitor.locked {
             var last = shared.response
             last?.facts.time = facts.time
-            shared.response = ServerMonitor.Answer(facts: facts, askedAt: queriedAt, progress: progress, hasTask: hasTask)
+            shared.response = ServerMonitor.Response(facts: facts, queriedAt: queriedAt, progress: progress, hasTask: hasTask)
             shared.respondedAt = .now()
             shared.shutdownAt = nil
             // The fence kills the sessions of these readers while the server still accepts writes.
             if !facts.isReadOnly, !facts.isOffline { shared.formerReaders = facts.readers }
             shared.refusesWritesSince =
                 shared.isPrimary && (facts.isReadOnly || facts.isOffline) ? shared.refusesWritesSince ?? queriedAt : nil
-            shared.see()
+            shared.recordContact()
             shared.digest.own = session == nil ? nil : digested?.digest
             // A node that has just started has no reserved connections, so it requests a login after its first response from a primary.
             // Commits may be blocked already, and the next CREATE USER would then block the login of a bypass.
@@ -452,7 +451,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             failures = failure == nil ? 0 : failures + 1
             monitor.locked {
                 guard shared.connectedAt == connectedAt, shared.target.hasLogin(of: login.target) else { return }
-                if observed != nil { shared.digest.loggedIn(scope, at: queriedAt) }
+                if observed != nil { shared.digest.recordLogin(scope, at: queriedAt) }
                 if let observed, !shared.isOutdated, shared.account != (observed.grants, login.roles) {
                     shared.isOutdated = true
                     shared.isLoginRequested = true
@@ -463,7 +462,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
                 let mayBeTemporary = failure.map { $0.isTransient || $0.code == .tls && $0.badCertificate == nil } ?? false
                 shared.failure = mayBeTemporary && failures < 3 ? shared.failure : failure
             }
-            if wasRequested { ask() }
+            if wasRequested { pollNow() }
             if let unused, let observed, scope == .all { onLogin(name, unused, observed) }
         }
     }

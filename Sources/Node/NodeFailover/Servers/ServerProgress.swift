@@ -78,14 +78,14 @@ package struct ServerProgress: Hashable, Sendable {
     package init() {}
 
     /// Records a poll.
-    mutating func take(_ facts: ObservedServer, log: LogMoment, at now: NIODeadline) {  // RENAME take=record
+    mutating func record(_ facts: ObservedServer, log: LogMoment, at now: NIODeadline) {
         updateLag(facts, log, at: now)
         updateCommitWaits(facts, log, at: now)
         updateForgotten(facts, log)
-        syncs.take(facts, at: now)
+        syncs.record(facts, at: now)
         let missing = log.required.subtracting(facts.executed).count
         let count = log.required.count
-        catchUp.take(missing: missing, of: count, bytes: log.eventBytes, at: now)
+        catchUp.record(missing: missing, of: count, bytes: log.eventBytes, at: now)
         if facts.isReplicating, log.isCurrent { usualRate.record(missing: missing, of: count, at: now) } else { usualRate.interrupt() }
     }
 
@@ -114,7 +114,7 @@ package struct ServerProgress: Hashable, Sendable {
         guard facts.serverUUID == lastUUID, !facts.isReplicating else { return forgotten = GTIDSet() }
         // Only GTIDs that vanish from a running primary count. After a crash, the server starts read-only, and can recover lost
         // transactions.
-        if !facts.isYetToBeOpened { forgotten.formUnion(lastExecuted.subtracting(facts.executed)) }
+        if !facts.isYetToBeMadeWritable { forgotten.formUnion(lastExecuted.subtracting(facts.executed)) }
         // If this node started after the reset, it never saw the GTIDs vanish. It then finds them as the server's own transactions that
         // only the log has. Two polls must agree, because the log may be newer than one response.
         forgotten.formUnion(unknown.intersection(lastUnknown))

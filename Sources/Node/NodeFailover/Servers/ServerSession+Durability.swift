@@ -88,7 +88,7 @@ extension ServerSession {
     /// server commits in order, it has applied these transactions, and they changed nothing.
     ///
     /// - Parameter required: the transactions that every server must get.
-    func skipHoles(in required: GTIDSet) throws(ServerTaskError) {  // RENAME skipHoles=skipGaps
+    func skipGaps(in required: GTIDSet) throws(ServerTaskError) {
         let channel = try defaultChannel()
         // The nodes refuse a replica that has gaps. So if the replica is connected, its gaps come from parallel appliers, and will close.
         guard !channel.isConnected else { return }

@@ -31,7 +31,7 @@ extension ServerSession {
 
     /// Kills the sessions of a backup, and then the sessions whose lock or flush blocks the applier. If the server stays blocked, the
     /// holder is hidden, so the next group of ``Suspects`` is killed. No session is killed for an applier that is only busy.
-    func endLocks() throws(ServerTaskError) {  // RENAME endLocks=killLockHolders
+    func killLockHolders() throws(ServerTaskError) {
         do throws(ClientError) {
             let executed = try connection.query("SELECT @@GLOBAL.gtid_executed").rows
             var killed = kill(try connection.sessionIDs(Self.backups).union(WaitingFlush.sessions(at: connection)))
@@ -47,15 +47,15 @@ extension ServerSession {
 
     /// Like ``stopReplication()``, but kills all clients if a backup lock makes MySQL refuse STOP REPLICA. The holder's session is idle and
     /// has no transaction, so it looks like any other client.
-    func endBackupAndReplication() throws(ServerTaskError) {  // RENAME endBackupAndReplication=killBackupAndStopReplication
-        do throws(ServerTaskError) { return try endReplication() } catch {
+    func killBackupAndStopReplication() throws(ServerTaskError) {
+        do throws(ServerTaskError) { return try stopReplication() } catch {
             guard error.refusal == Self.lockedForBackup else { throw error }
         }
         do throws(ClientError) { kill(Set(try SessionList(ofReplica: connection).clients.map(\.id))) } catch {
             throw ServerTaskError(reason: error.reason)
         }
         _ = stopper.pause(milliseconds: Self.checks.milliseconds)
-        try endReplication()
+        try stopReplication()
     }
 
     /// Checks several times whether the server is blocked by a lock or a flush.

@@ -62,14 +62,14 @@ struct ServerSession {
     /// Logs in, and acquires the ``TaskLock``.
     init(changing target: ServerTarget) throws(ServerTaskError) {
         try self.init(at: target)
-        try takeLock()
+        try acquireLock()
     }
 
     /// Acquires the ``TaskLock``, and kills any session that holds it.
     ///
     /// - Throws: an error with ``ServerTaskError/isOutdated`` if ``ServerTarget/isCurrent`` is false, or if a bypass has marked the server
     ///   since the task was decided.
-    func takeLock() throws(ServerTaskError) {  // RENAME takeLock=acquireLock
+    func acquireLock() throws(ServerTaskError) {
         let end = ContinuousClock.now + Self.maxWait
         var seconds = 0
         while true {
@@ -149,10 +149,10 @@ struct ServerSession {
     // MARK: - The primary
 
     /// Makes the primary writable, with commits that wait for the cluster's ACK.
-    func open() throws(ServerTaskError) {  // RENAME open=makeWritable
+    func makeWritable() throws(ServerTaskError) {
         let name = try semiSyncNames()
-        try run("SET \(Self.waiting(name))")
-        try secureStart()
+        try run("SET \(Self.semiSyncAssignments(name))")
+        try persistSafeStartup()
         // Only offline_mode needs CONNECTION_ADMIN. It is set only if necessary, so that a restarted primary becomes writable even if that
         // privilege was revoked.
         if try run("SELECT @@GLOBAL.offline_mode").text(row: 0, column: 0) != "0" { try run("SET GLOBAL offline_mode = OFF") }
@@ -162,7 +162,7 @@ struct ServerSession {
     }
 
     /// Makes a primary that has restarted during a bypass writable, with semi-sync disabled.
-    func openWithoutWaiting() throws(ServerTaskError) {  // RENAME openWithoutWaiting=makeWritableWithoutWaiting
+    func makeWritableWithoutWaiting() throws(ServerTaskError) {
         try run("SET GLOBAL \(try semiSyncNames()(Requirement.semiSyncSwitch)) = OFF, GLOBAL read_only = OFF")
     }
 
@@ -182,7 +182,7 @@ struct ServerSession {
         let isReadOnly = try run("SELECT @@GLOBAL.read_only").text(row: 0, column: 0) == "1"
         let source = isReadOnly ? try run(ObservedServer.savedSwitch(name(Requirement.semiSyncSwitch))) : nil
         let hasRestarted = source?.text(row: 0, column: 0) == "1"
-        try run("SET \(Self.waiting(name))" + (hasRestarted ? "" : ", GLOBAL \(name(Requirement.semiSyncSwitch)) = ON"))
+        try run("SET \(Self.semiSyncAssignments(name))" + (hasRestarted ? "" : ", GLOBAL \(name(Requirement.semiSyncSwitch)) = ON"))
     }
 
     /// Persists the primary's startup settings again, as after a RESET PERSIST.
@@ -191,17 +191,17 @@ struct ServerSession {
         // it, a primary that an operator makes read-only would seem to have restarted.
         let name = try semiSyncNames()(Requirement.semiSyncSwitch)
         try run("SET GLOBAL \(name) = @@GLOBAL.\(name)")
-        try secureStart()
+        try persistSafeStartup()
     }
 
     /// The assignments for SET that make a commit wait for the cluster's ACK without a timeout.
-    static func waiting(_ name: (String) -> String) -> String {  // RENAME waiting=semiSyncAssignments
+    static func semiSyncAssignments(_ name: (String) -> String) -> String {
         Requirement.semiSyncSettings.map { "GLOBAL \(name($0.name)) = \($0.value)" }.joined(separator: ", ")
     }
 
     /// Makes the server start read-only, without replication and without semi-sync. At its next start, another server may be the primary,
     /// and this server may have lost its last transactions in a crash.
-    func secureStart() throws(ServerTaskError) {  // RENAME secureStart=persistSafeStartup
+    func persistSafeStartup() throws(ServerTaskError) {
         // MySQL records the time of these statements. `ObservedServer.hasReportedWithoutACK` uses it as the time since when the server may
         // have had clients.
         for statement in Requirement.readOnlyStart { try run(statement) }
@@ -213,9 +213,9 @@ struct ServerSession {
 
     /// Stops replication on the server that is chosen as the next primary. The startup settings are persisted now, because a server that
     /// cannot persist them must not be promoted. After this, the promotion only changes variables in memory.
-    func endReplication() throws(ServerTaskError) {  // RENAME endReplication=stopReplication
+    func stopReplication() throws(ServerTaskError) {
         try run("STOP REPLICA")
-        try secureStart()
+        try persistSafeStartup()
         try rotateLargeBinlog()
     }
 
@@ -286,7 +286,7 @@ struct ServerSession {
     /// Kills all other client sessions, including those of administrators and replicas. Their clients get no further response.
     ///
     /// - Parameter spared: the ids of sessions that stay.
-    func endOthers(besides spared: [UInt32] = []) throws(ServerTaskError) {  // RENAME endOthers=killOtherSessions
+    func killOtherSessions(besides spared: [UInt32] = []) throws(ServerTaskError) {
         var batch = StatementBatch()
         for other in SessionList(try run("SHOW PROCESSLIST"), ownID: id).clients where !spared.contains(other.id) {
             batch.append(Array("KILL \(other.id)".utf8).span.bytes)
@@ -342,7 +342,7 @@ struct ServerSession {
     func replicate(until required: GTIDSet, recovering lost: GTIDSet, trying caFile: String?) throws(ServerTaskError) {
         // Until it has caught up, clients would read old data from it.
         try run("SET GLOBAL offline_mode = ON")
-        try removeUndoProgress()
+        try removeRollbackProgress()
         if !lost.isEmpty { try recoverLostTransactions(lost) }
         try run("RESET PERSIST IF EXISTS skip_replica_start")
         // Start only if necessary. If an operator is correcting the password, a needless START REPLICA would wait for the operator's STOP

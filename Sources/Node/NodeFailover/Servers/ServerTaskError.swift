@@ -7,7 +7,7 @@ import MySQLWire
 struct ServerTaskError: Error, Hashable, Sendable {
     var reason: String
     /// Whether a retry is useless until an operator has acted.
-    var needsPerson = false  // RENAME needsPerson=needsOperator
+    var needsOperator = false
     /// The cause that is stored with the server if it is held for an operator.
     var holdCause = RegisteredServer.HoldCause.other
     /// Whether the leader or the epoch has changed since the task was decided. That is not a fault of the server.

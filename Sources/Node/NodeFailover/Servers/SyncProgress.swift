@@ -11,18 +11,18 @@ struct SyncProgress: Hashable, Sendable {
     /// An idle server needs this long: Linux writes its page cache back after 30 seconds.
     private static let writeBackTime = TimeAmount.seconds(60)
 
-    private(set) var coverEarlierCommits = false  // RENAME coverEarlierCommits=areEarlierCommitsOnDisk
+    private(set) var areEarlierCommitsOnDisk = false
     /// The time of the first poll with durable settings, and the transactions that had begun their commit by then.
     private var syncedSince: NIODeadline?
     private var earlier = GTIDSet()
 
-    mutating func take(_ facts: ObservedServer, at now: NIODeadline) {  // RENAME take=record
+    mutating func record(_ facts: ObservedServer, at now: NIODeadline) {
         guard !facts.isUnsynced else { return self = SyncProgress() }
         guard let syncedSince else {
             syncedSince = now
             earlier = facts.executed.union(facts.owned)
             return
         }
-        coverEarlierCommits = coverEarlierCommits || now - syncedSince >= Self.writeBackTime || !facts.executed.isSubset(of: earlier)
+        areEarlierCommitsOnDisk = areEarlierCommitsOnDisk || now - syncedSince >= Self.writeBackTime || !facts.executed.isSubset(of: earlier)
     }
 }

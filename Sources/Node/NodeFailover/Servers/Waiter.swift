@@ -5,7 +5,7 @@ final class Waiter<Value: Sendable>: @unchecked Sendable {  // `monitor` protect
     private let monitor = Monitor()
     private var value: Value?
 
-    func answer(_ result: Value) {  // RENAME answer=deliver
+    func deliver(_ result: Value) {
         monitor.locked {
             value = result
             monitor.changed()

@@ -26,7 +26,7 @@ extension LogAPI {
             return try await mysql.search(isOver: { .now >= deadline }, { try LocateAnswer(target, after: held, listing: listing, $0) })
         } catch let error as AdminError {
             throw error
-        } catch is CutSearch.Interruption {
+        } catch is RecoveryPointSearch.Interruption {
             throw AdminError(
                 .serviceUnavailable, code: .stillSearching, message: "the node is still building the time index of its log",
                 hint: "Repeat the request. The search resumes where it stopped.")
@@ -49,10 +49,10 @@ extension LocateAnswer {
     /// Searches the log. This blocks.
     ///
     /// - Throws: ``AdminError`` for a GTID that is not found, and the errors of the search.
-    init(_ target: LocateTarget, after held: GTIDSet?, listing: LocateListing? = nil, _ search: CutSearch) throws {
-        let point: Cut
+    init(_ target: LocateTarget, after held: GTIDSet?, listing: LocateListing? = nil, _ search: RecoveryPointSearch) throws {
+        let point: RecoveryPoint
         switch target {
-        case .time(let time): point = try search.cut(at: time, after: held)
+        case .time(let time): point = try search.recoveryPoint(at: time, after: held)
         case .end: point = search.end
         case .gtid(let gtid):
             guard !search.purged.contains(gtid) else {
@@ -60,7 +60,7 @@ extension LocateAnswer {
                     .gone, code: .gtidPurged, message: "\(gtid) has been purged, or predates the cluster log",
                     hint: "The cluster status shows all purged transactions.")
             }
-            guard let found = try search.cut(before: gtid) else {
+            guard let found = try search.recoveryPoint(before: gtid) else {
                 throw AdminError(
                     .notFound, code: .gtidUnknown, message: "\(gtid) is not in the cluster log",
                     hint: "The cluster status shows which transactions the log contains.")

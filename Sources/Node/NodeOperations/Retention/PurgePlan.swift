@@ -65,6 +65,6 @@ extension [LogPart] {
     /// The fewest first segments that together have this size, or all but the last.
     func count(freeing byteCount: UInt64) -> Int {
         let total = reduce(0) { $0 + $1.byteCount }
-        return surplus(beyondBytes: total - Swift.min(total, byteCount))
+        return excess(beyondBytes: total - Swift.min(total, byteCount))
     }
 }

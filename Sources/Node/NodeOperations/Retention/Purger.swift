@@ -93,7 +93,7 @@ package struct Purger: Sendable {
 
     /// How many of the first segments exceed the limits. May block.
     private func excessCount(of parts: [LogPart], _ settings: ClusterSettings) -> Int {
-        max(settings.sizeLimit.map(parts.surplus) ?? 0, settings.retainAge.map { expired(parts, age: $0) } ?? 0)
+        max(settings.sizeLimit.map(parts.excess) ?? 0, settings.retainAge.map { expired(parts, age: $0) } ?? 0)
     }
 
     /// How many of the first segments exceed the limits, and are not kept for the proved backup. May block.
@@ -162,7 +162,7 @@ package struct Purger: Sendable {
             parts in
             switch goal {
             case .gtidSet(let set): parts.covered(by: set)
-            case .bytes(let count): parts.surplus(beyondBytes: count)
+            case .bytes(let count): parts.excess(beyondBytes: count)
             case .age(let seconds): self.expired(parts, age: seconds)
             }
         }
@@ -202,7 +202,7 @@ package struct Purger: Sendable {
     /// would prevent the purge.
     private func hearMembers() async {
         let asked = NIODeadline.now()
-        while NIODeadline.now() - asked < ClusterReports.maxSilence, !Task.isCancelled {
+        while NIODeadline.now() - asked < ClusterReports.reportTimeout, !Task.isCancelled {
             let heard = observer.reports.all
             if peers.reachable.allSatisfy({ member in heard[member].map { $0.at > asked } ?? false }) { return }
             try? await Task.sleep(for: .milliseconds(20))

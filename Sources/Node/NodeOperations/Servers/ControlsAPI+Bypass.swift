@@ -34,7 +34,7 @@ extension ControlsAPI {
 
     func endBypass() async throws(AdminError) -> BypassAnswer {
         guard let primary = committed.snapshot.state.settings.failover.primary else { throw .noServers }
-        await failover.awaitNewAnswer(of: primary.server)
+        await failover.awaitNewResponse(of: primary.server)
         let view = failover.view()
         guard let newest = view.bypasses.last else { return BypassAnswer() }
         if let maintenance = view.settings.maintenanceOfPrimary(at: view.now) {
@@ -46,9 +46,9 @@ extension ControlsAPI {
         let ending = view.bypasses.map { $0.at(.ending) }
         let name = FailoverDecision(view).server(of: newest)?.name ?? primary.server
         try await proposer.change { settings in
-            settings.note(bypasses: ending)
+            settings.record(bypasses: ending)
             guard newest.step != .ending else { return }
-            settings.note(HistoryEvent(.bypass, "ending the bypass on \(name), active \(newest.summary)", subject: name))
+            settings.addEvent(HistoryEvent(.bypass, "ending the bypass on \(name), active \(newest.summary)", subject: name))
         }
         var answer = BypassAnswer()
         (answer.server, answer.changes) = (name, ["\(name): re-enable semi-sync once the cluster has caught up"])

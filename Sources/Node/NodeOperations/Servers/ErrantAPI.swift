@@ -36,7 +36,7 @@ struct ErrantAPI: ErrantBackend {
         let (server, isForced) = (try otherThanPrimary(name), request.force == true)
         var among: GTIDSet?
         if let text = request.gtidSet { among = try GTIDSet(parsing: text, of: "gtid_set") }
-        await failover.awaitNewAnswer(of: name)
+        await failover.awaitNewResponse(of: name)
         let primary = try observer.serverOverview().primaryToCover(for: server)
         let errant = try await errantTransactions(of: server, among: among, readingTime: isForced ? nil : Self.readingTime.toCover)
         if !isForced { try Self.checkHarmless(errant, at: name) }
@@ -57,7 +57,7 @@ struct ErrantAPI: ErrantBackend {
     }
 
     func adoptServer(_ name: String) async throws(AdminError) -> FailoverAnswer {
-        await failover.awaitNewAnswer(of: name)
+        await failover.awaitNewResponse(of: name)
         let view = failover.view()
         guard let server = view.settings[name], let step = view.settings.primary else { throw .unknownServer(name) }
         guard view.settings.openPrimary?.name != name else { return FailoverAnswer(epoch: step.epoch - 1) }
@@ -128,7 +128,7 @@ extension ServerOverview {
         // Its clients may take it for the primary. An adoption would then leave out the covered transactions.
         try requireReadOnly(name)
         guard let primary = settings.openPrimary, settings.primary?.step == .open, view[primary.name].facts?.isReadOnly == false,
-            view.isPulling
+            view.isReadingBinlog
         else {
             throw AdminError(
                 .conflict, code: .noPrimary, message: "no primary is available to inject the empty transactions",
@@ -143,7 +143,7 @@ extension ClusterSettings {
     mutating func noteCover(of covered: GTIDSet, at name: String, isForced: Bool, releases: Bool) {
         if !covered.isEmpty {
             let text = "empty transactions were injected for the errant GTIDs of \(name)\(isForced ? " (forced)" : ""): \(covered.brief)"
-            note(HistoryEvent(.covered, text, subject: name))
+            addEvent(HistoryEvent(.covered, text, subject: name))
         }
         guard releases, let server = failover[name], server.isHeldForOwnTransactions else { return }
         // Without a reason, newer transactions are not undone without a proof.

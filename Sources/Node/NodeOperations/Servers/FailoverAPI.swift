@@ -73,8 +73,8 @@ struct FailoverAPI: FailoverBackend {
             if isForced { failover.waiveHook(in: primary.epoch) }
             return FailoverAnswer(epoch: primary.epoch - 1)
         }
-        let closing = FailoverDecision.Change.close(
-            adopts ? .adoption : .request, target: target, lossRisk: overview.view.lossRisk, answeredAt: overview.view.answeredAt)
+        let closing = FailoverDecision.Change.stopAcknowledging(
+            adopts ? .adoption : .request, target: target, lossRisk: overview.view.lossRisk, respondedAt: overview.view.respondedAt)
         try await commitStep(overruling: overruled) { settings in
             let now = UnixTime.now.seconds
             guard settings.failover.primary?.epoch == primary.epoch else { return false }
@@ -91,7 +91,7 @@ struct FailoverAPI: FailoverBackend {
         guard committed.snapshot.state.settings.failover.policy.targetLagSeconds != nil else { return }
         let end = ContinuousClock.now + Self.catchUpTime
         // A backlog can grow by many seconds between two polls.
-        if let name = FailoverDecision(failover.view()).switchoverTarget(named: request.to) { await failover.awaitNewAnswer(of: name) }
+        if let name = FailoverDecision(failover.view()).switchoverTarget(named: request.to) { await failover.awaitNewResponse(of: name) }
         while true {
             let overview = observer.serverOverview()
             let (view, decision) = (overview.view, overview.decision)
@@ -118,11 +118,11 @@ struct FailoverAPI: FailoverBackend {
     {
         let ended = bypasses.map { $0.at(.ended) }
         try await proposer.commitStep(of: failover) { settings in
-            settings.note(bypasses: ended)
+            settings.record(bypasses: ended)
             if let last = ended.last {
                 let name = settings.failover.servers.first { $0.serverUUID == last.primaryUUID }?.name ?? last.primaryUUID
                 let gtids = "\(last.primaryUUID):\(last.firstNumber) and later ones"
-                settings.note(
+                settings.addEvent(
                     HistoryEvent(
                         .bypass, "the bypass on \(name) was overridden, and \(gtids) may be lost; it had been active \(last.summary)",
                         subject: name))
@@ -163,7 +163,7 @@ struct FailoverAPI: FailoverBackend {
 extension ServerOverview {
     /// What a failover does to a backup at the next primary; nil if none runs there. A switchover kills no session.
     func lockWarning(at name: String, isForced: Bool) -> String? {
-        guard isForced || settings.openPrimary == nil || view.isPrimarySilent, let lock = view[name].facts?.lock else { return nil }
+        guard isForced || settings.openPrimary == nil || view.isPrimaryUnreachable, let lock = view[name].facts?.lock else { return nil }
         return "\(name) has \(lock): the session that holds it would be killed, and its backup would fail"
     }
 }

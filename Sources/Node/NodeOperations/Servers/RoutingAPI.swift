@@ -26,8 +26,8 @@ final class RoutingAPI: RoutingBackend {
     func routingAnswer(to query: RoutingQuery) async -> RoutingAnswer {
         let deadline = ContinuousClock.now + RoutingAnswer.maxWait
         if let sender = query.sender {
-            observer.proxies.note(sender, epoch: query.epoch)
-            if failover.proxyDrain.note(sender.name, drained: sender.isStopping ? nil : query.drained) { failover.wake() }
+            observer.proxies.recordPoll(sender, epoch: query.epoch)
+            if failover.proxyDrain.recordPoll(sender.name, drained: sender.isStopping ? nil : query.drained) { failover.wake() }
         }
         // Usually this node is behind for a moment. If it still is with all that a majority has, the cluster was restored.
         if query.sender?.isStopping != true, isBehind(query), await catchUp(), isBehind(query) {
@@ -69,7 +69,7 @@ final class RoutingAPI: RoutingBackend {
         }
         if settings.interruptedPrimary != nil { answer.mayUseFormer = true }
         answer.drain = answer.primary.step == .leaving ? drain?.number ?? 0 : 0
-        if answer.drain != 0, drain?.cutsWaiting == true { answer.cutsWaiting = true }
+        if answer.drain != 0, drain?.closesPaused == true { answer.cutsWaiting = true }
         answer.replicas = settings.servers.compactMap { server in
             guard let lag = failover.lagSeconds(ofReadable: server.name) else { return nil }
             var replica = ReadableReplica(

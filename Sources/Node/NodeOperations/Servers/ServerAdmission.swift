@@ -108,12 +108,12 @@ struct ServerAdmission: Sendable {
         }
         // The primary's newest transactions are still on their way.
         guard known == nil, !settings.failover.servers.isEmpty else { return }
-        try checkSurplus(facts.executed.subtracting(log), at: facts)
+        try checkErrant(facts.executed.subtracting(log), at: facts)
     }
 
     /// - Parameter errant: the transactions that only this server has.
     /// - Throws: 409 unless there are none.
-    func checkSurplus(_ errant: GTIDSet, at facts: ObservedServer) throws(AdminError) {  // RENAME checkSurplus=checkErrant
+    func checkErrant(_ errant: GTIDSet, at facts: ObservedServer) throws(AdminError) {
         guard !errant.isEmpty else { return }
         let isOwn = !errant.committed(at: facts.serverUUID).isEmpty
         throw .notAdded(

@@ -87,7 +87,7 @@ extension ServersAPI {
         }
         if primary.name == name {
             let lost = state.executed.subtracting(state.lost).subtracting(state.settings.upstream.acceptedLoss).subtracting(facts.executed)
-            guard !facts.isYetToBeOpened || lost.isEmpty else {
+            guard !facts.isYetToBeMadeWritable || lost.isEmpty else {
                 throw .notGivenBack(name, "it has lost transactions: \(lost.brief)", hint: "See kingbus-ctl status.")
             }
         } else if !server.isLeaving, facts.channel?.isApplying != true {
@@ -110,7 +110,7 @@ extension ServersAPI {
         do throws(NodeError) {
             refusal =
                 isPrimary
-                ? try await failover.endWaiting(handback, at: server)
+                ? try await failover.stopWaitingForACKs(handback, at: server)
                 : try await failover.moveToPrimary(handback, at: server, password: password ?? "")
         } catch { throw .notGivenBack(server.name, "\(error)") }
         if let refusal {

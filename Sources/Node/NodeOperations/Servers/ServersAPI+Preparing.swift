@@ -70,7 +70,7 @@ extension ServersAPI: HandoverBackend {
                 try GTIDSet(parsing: text, of: "errant_gtid_set")
             }) {
                 let harmless = try await harmlessTransactions(among: errant, at: inventory.facts, admission)
-                try admission.checkSurplus(errant.subtracting(harmless), at: inventory.facts)
+                try admission.checkErrant(errant.subtracting(harmless), at: inventory.facts)
                 answer.changes += Self.covering(harmless)
             }
             answer.needsPreparation = true

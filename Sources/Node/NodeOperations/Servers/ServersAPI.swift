@@ -44,7 +44,7 @@ struct ServersAPI: ServersBackend {
     /// The `server_id` of the registered servers, by name.
     var serverIDs: [String: UInt32] {
         let settings = committed.snapshot.state.settings.failover
-        return failover.watch.lastAnswers.filter { settings[$0.key] != nil }.mapValues(\.facts.serverID)
+        return failover.monitor.lastResponses.filter { settings[$0.key] != nil }.mapValues(\.facts.serverID)
     }
 
     func addServer(_ addition: ServerAddition) async throws(AdminError) -> ServersAnswer {
@@ -74,7 +74,7 @@ struct ServersAPI: ServersBackend {
         var overview = observer.serverOverview()
         overview.view[admission.server.name].facts = facts
         overview.view[admission.server.name].serverID = facts?.serverID
-        overview.added = admission.server.name
+        overview.justRegistered = admission.server.name
         return overview.answer
     }
 
@@ -109,18 +109,18 @@ struct ServersAPI: ServersBackend {
         guard let server = committed.snapshot.state.settings.failover[name] else { throw .unknownServer(name) }
         // Its clients could commit more before the rollback than the operator has agreed to discard.
         if [.member, .held].contains(server.standing), committed.snapshot.state.settings.failover.primary?.server != name {
-            await failover.awaitNewAnswer(of: name)
+            await failover.awaitNewResponse(of: name)
             try observer.serverOverview().requireReadOnly(name)
         }
         // The attempt would only take the server away from its readers.
-        if server.standing == .held, server.isHeldForOwnTransactions, let later = await failover.transactionAfterSurplus(of: server) {
+        if server.standing == .held, server.isHeldForOwnTransactions, let later = await failover.transactionAfterErrant(of: server) {
             throw .notUndoable(server, "\(later) was committed later and may depend on them")
         }
-        if let purged = failover.watch.answers[name]?.facts.purged.intersection(server.unchecked), !purged.isEmpty {
+        if let purged = failover.monitor.responses[name]?.facts.purged.intersection(server.unchecked), !purged.isEmpty {
             throw .notUndoable(server, "its binlog no longer has \(purged.brief)")
         }
         // The log has these GTIDs, so the rejoin would roll nothing back, and the server would keep the rows.
-        if server.standing == .held, !server.isHeldForOwnTransactions, let facts = failover.watch.lastAnswers[name]?.facts,
+        if server.standing == .held, !server.isHeldForOwnTransactions, let facts = failover.monitor.lastResponses[name]?.facts,
             let reason = committed.snapshot.state.settings.failover.restoredBeforeRollback(facts)
         {
             throw .notUndoable(server, reason)

@@ -46,7 +46,7 @@ extension UpstreamAPI {
         let address = HostPort(host: url.host, port: url.port).description
         let deadline = ContinuousClock.now + Self.catchUpTime
         while true {
-            let answer = await upstream.ask(url, password: password)
+            let answer = await upstream.probeServer(url, password: password)
             if let failure = answer.failure, !failure.isAboutGTIDs { throw .notChanged([failure.naming(address)]) }
             guard state.epoch > 0 else { return nil }
             var target = SwitchTarget(address: address, facts: answer.facts, log: state.executed)
@@ -55,7 +55,7 @@ extension UpstreamAPI {
                 continue
             }
             async let source = upstream.sourceFacts()
-            if let other = await upstream.findOtherTransaction(at: url, password: password, answer.facts) {
+            if let other = await upstream.findDifferentTransaction(at: url, password: password, answer.facts) {
                 throw .notChanged([other.naming(address)])
             }
             target.source = await source

@@ -134,7 +134,7 @@ extension AdminError {
     ///
     /// - Parameter advice: how to change it all the same.
     static func notChanged(_ reasons: [UpstreamFailure], advice: String? = nil) -> AdminError {
-        var hints = reasons.filter(\.needsPerson).map(\.hint)
+        var hints = reasons.filter(\.needsOperator).map(\.hint)
         if reasons.contains(where: { $0.alert == .upstreamAccessDenied }) {
             hints.append("Specify the account's password on that server with --password-file (\"password\").")
         }

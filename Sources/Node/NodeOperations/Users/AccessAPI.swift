@@ -144,7 +144,7 @@ struct AccessAPI: AccessBackend {
         try await proposer.change { [sealer] settings in
             settings.sealedServerLogin = []
             try sealer.makeServerLogin(in: &settings)
-            settings.note(HistoryEvent(.settings, "the password that the replicas use to connect to the nodes was rotated"))
+            settings.addEvent(HistoryEvent(.settings, "the password that the replicas use to connect to the nodes was rotated"))
         }
         let view = failover.view()
         let others = settings.failover.servers.filter { $0.name != primary.name }
@@ -197,6 +197,6 @@ extension ClusterSettings {
         }
         let list = servers.map(\.name).joined(separator: ", ")
         let text = "the Kingbus account password on \(list) was rotated; if no node is reachable, a bypass requires the new password"
-        note(HistoryEvent(.settings, text))
+        addEvent(HistoryEvent(.settings, text))
     }
 }

@@ -91,7 +91,7 @@ final class DumpGroup {
 
     /// An empty buffer for packets. It is the same memory each time, unless a socket has not taken all of the last one.
     ///
-    /// - Parameter fillBytes: as ``DumpWriter/fillBytes``.
+    /// - Parameter fillBytes: as ``BinlogDumpWriter/fillBytes``.
     func takeBuffer(fillBytes: Int) -> ByteBuffer {
         var buffer = fillBytes > ReplicaStream.smallFillBytes ? largeBuffer.take() : smallBuffer.take()
         // The last event may begin just before the buffer is full.

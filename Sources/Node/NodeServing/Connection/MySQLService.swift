@@ -36,7 +36,7 @@ package final class MySQLService: Sendable {
     package typealias CatchUp = @Sendable (@escaping @Sendable (Bool) -> Void) -> Void
     private let catchUp = Mutex<CatchUp?>(nil)
     private struct Isolation {
-        var isCutOff = false  // RENAME isCutOff=isIsolated
+        var isIsolated = false
         /// How often in a row each replica was sent to another node, by its server_uuid.
         var counts: [String: Int] = [:]
     }
@@ -104,11 +104,11 @@ package final class MySQLService: Sendable {
     }
 
     /// Whether there has been no leader for a long time.
-    package var isCutOff: Bool { isolation.withLock { $0.isCutOff } }  // RENAME isCutOff=isIsolated
+    package var isIsolated: Bool { isolation.withLock { $0.isIsolated } }
 
-    package func setCutOff(_ isIsolated: Bool) {  // RENAME setCutOff=setIsolated
+    package func setIsolated(_ isIsolated: Bool) {
         // Tools make a new UUID for each connection, so their counts would stay forever.
-        isolation.withLock { $0 = Isolation(isCutOff: isIsolated, counts: isIsolated ? $0.counts : [:]) }
+        isolation.withLock { $0 = Isolation(isIsolated: isIsolated, counts: isIsolated ? $0.counts : [:]) }
     }
 
     /// Whether a replica should ask another node: this one is isolated, and has nothing that the replica lacks.
@@ -118,7 +118,7 @@ package final class MySQLService: Sendable {
     /// once for each request.
     func sendsOn(_ request: ReplicaRequest) -> Bool {
         guard case .gtids(let held) = request.start, !request.replicaUUID.isEmpty else { return false }
-        let isUseless = isCutOff && committed.snapshot.state.executed.isSubset(of: held)
+        let isUseless = isIsolated && committed.snapshot.state.executed.isSubset(of: held)
         return isolation.withLock { isolation in
             let count = isolation.counts[request.replicaUUID, default: 0]
             guard isUseless, count < Self.maxSentOn, isolation.counts.count < ServingBudget.maxConnections else {
@@ -148,7 +148,7 @@ package final class MySQLService: Sendable {
     /// - Parameter isOver: whether the search is to be interrupted.
     /// - Throws: what `body` throws. An error from the archive is an `ArchiveError`.
     package func search<Value: Sendable>(
-        isOver: @escaping @Sendable () -> Bool, _ body: @escaping @Sendable (CutSearch) throws -> Value
+        isOver: @escaping @Sendable () -> Bool, _ body: @escaping @Sendable (RecoveryPointSearch) throws -> Value
     ) async throws -> Value {
         try await withCheckedThrowingContinuation { continuation in
             workers.search { [self] in continuation.resume(with: Result { try search(in: committed.snapshot, isOver: isOver, body) }) }
@@ -157,26 +157,26 @@ package final class MySQLService: Sendable {
 
     /// As ``search(isOver:_:)``, in a given snapshot and on this thread. Blocks.
     func search<Value>(
-        in snapshot: CommittedLog.Snapshot, isOver: @escaping @Sendable () -> Bool, _ body: (CutSearch) throws -> Value
+        in snapshot: CommittedLog.Snapshot, isOver: @escaping @Sendable () -> Bool, _ body: (RecoveryPointSearch) throws -> Value
     ) throws -> Value {
         let search = recoveryPointSearch(in: snapshot, isOver: isOver)
         do { return try body(search) } catch { throw search.cause(of: error) }
     }
 
-    private func recoveryPointSearch(in snapshot: CommittedLog.Snapshot, isOver: @escaping @Sendable () -> Bool) -> CutSearch {
+    private func recoveryPointSearch(in snapshot: CommittedLog.Snapshot, isOver: @escaping @Sendable () -> Bool) -> RecoveryPointSearch {
         guard let archive, let settings = snapshot.state.settings.archive else {
-            return CutSearch(catalog, snapshot, indexes, isOver: isOver)
+            return RecoveryPointSearch(catalog, snapshot, indexes, isOver: isOver)
         }
         // A client of the API waits for ten seconds, and should learn that the store does not answer.
         let limits = StoreLimits(idleMilliseconds: 4000, retryMilliseconds: 3000)
-        return CutSearch(catalog, snapshot, indexes, archive: { try archive.open(settings, limits: limits) }, isOver: isOver)
+        return RecoveryPointSearch(catalog, snapshot, indexes, archive: { try archive.open(settings, limits: limits) }, isOver: isOver)
     }
 
     /// Whether a server was the primary and has not been brought back yet. It must not get new events before its errant transactions are
     /// rolled back. If it is chosen after that, it must catch up although no primary has covered these GTIDs.
     ///
     /// - Parameter held: the server's transactions.
-    func hasSurplus(_ serverUUID: String, _ held: GTIDSet) -> Bool {  // RENAME hasSurplus=hasErrantTransactions
+    func hasErrantTransactions(_ serverUUID: String, _ held: GTIDSet) -> Bool {
         let failover = committed.snapshot.state.settings.failover
         guard let server = failover.servers.first(where: { $0.serverUUID == serverUUID }), server.standing != .member else { return false }
         let isChosen = failover.primary?.step == .chosen && failover.primary?.server == server.name

@@ -54,7 +54,7 @@ extension ReplicaConnection {
     }
 
     private func beginDump(_ request: ReplicaRequest, _ context: ChannelHandlerContext) {
-        if service.sendsOn(request) { return refuse(request, .cutOff, context) }
+        if service.sendsOn(request) { return refuse(request, .isolated, context) }
         checkPlace(of: request, context)
     }
 
@@ -74,7 +74,7 @@ extension ReplicaConnection {
             return refuse(request, failure, context)
         }
         if let held = request.held, request.bounds == nil, !service.committed.contains(held) {
-            if service.hasSurplus(request.replicaUUID, held) { return refuse(request, .hasSurplus, context) }
+            if service.hasErrantTransactions(request.replicaUUID, held) { return refuse(request, .hasErrantTransactions, context) }
             service.replicaIsAhead(held, address: client.address)
         }
         // A wrong sequence number in an ACK must not end the dump.

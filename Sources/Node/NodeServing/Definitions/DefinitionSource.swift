@@ -21,8 +21,7 @@ package struct DefinitionSource: Equatable, Sendable {
     /// - Parameters:
     ///   - isRead: whether the leader reads from the upstream now. If that changes, the source is another one, and is tried at once.
     ///   - isIsolated: whether this node has had no leader for a long time. The others may have replaced the primary since.
-    // RENAME isCutOff:=isIsolated:
-    package init(_ settings: ClusterSettings, isRead: Bool, isCutOff isIsolated: Bool, _ sealer: Sealer) throws(Absence) {
+    package init(_ settings: ClusterSettings, isRead: Bool, isIsolated: Bool, _ sealer: Sealer) throws(Absence) {
         guard !isIsolated else { throw Absence(reason: "this node has no leader, so the current upstream is unknown") }
         let upstream = settings.upstream
         guard !upstream.urls.isEmpty, let url = try? MySQLURL(parsing: upstream.urls[upstream.candidate ?? 0]),

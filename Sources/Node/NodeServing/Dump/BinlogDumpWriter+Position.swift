@@ -6,7 +6,7 @@ import NIOCore
 import NodeBase
 
 /// Corrects the reader's count of its position, with events that are not in the log.
-extension DumpWriter {
+extension BinlogDumpWriter {
     /// Corrects the reader's position and checksum before the next event, as far as they are wrong.
     func correctPosition(nextIsFormat: Bool, into output: inout ByteBuffer) throws {
         let isSameFile = hasBegun && cursor.position.file == replica.file

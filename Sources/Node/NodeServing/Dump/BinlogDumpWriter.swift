@@ -5,7 +5,7 @@ import NIOCore
 import NodeBase
 
 /// The part of a dump that writes: the selected events as packets, and the events that keep the reader's position right.
-final class DumpWriter {  // RENAME DumpWriter=BinlogDumpWriter
+final class BinlogDumpWriter {
     let request: ReplicaRequest
     let cursor: LogCursor
     let selection: EventSelection

@@ -15,7 +15,7 @@ struct DumpBounds: Hashable, Sendable {
     /// The transactions that a search has found to be before the recovery point at ``since``.
     var earlier = GTIDSet()
     /// The transaction that a search has found at the recovery point at ``until``.
-    var untilCut: GTID?  // RENAME untilCut=untilGTID
+    var untilGTID: GTID?
 
     enum Verdict {
         case beforeBeginning
@@ -36,5 +36,5 @@ struct DumpBounds: Hashable, Sendable {
     }
 
     /// The transaction before which the dump ends, if it is known and one of `gtids`.
-    func end(in gtids: GTIDSet) -> GTID? { [before, untilCut].compactMap(\.self).first(where: gtids.contains) }
+    func end(in gtids: GTIDSet) -> GTID? { [before, untilGTID].compactMap(\.self).first(where: gtids.contains) }
 }

@@ -10,12 +10,11 @@ extension ReplicaRequest {
     ///
     /// - Parameter snapshot: the one that `search` reads. The dump itself finds a recovery point that is not in it yet.
     /// - Throws: the errors of the search.
-    // RENAME withCuts=withRecoveryPoints
-    func withCuts(of search: CutSearch, in snapshot: CommittedLog.Snapshot) throws -> ReplicaRequest {
+    func withRecoveryPoints(of search: RecoveryPointSearch, in snapshot: CommittedLog.Snapshot) throws -> ReplicaRequest {
         var request = self
-        if let until = bounds?.until { request.bounds?.untilCut = try search.cut(at: until).transaction?.gtid }
+        if let until = bounds?.until { request.bounds?.untilGTID = try search.recoveryPoint(at: until).transaction?.gtid }
         guard let since = bounds?.since else { return request }
-        let point = try search.cut(at: since)
+        let point = try search.recoveryPoint(at: since)
         if point.transaction != nil { request.bounds?.since = nil }
         // No transaction is known to be earlier, so purged ones may be later. The reader must have them, as without a bound.
         if point.executed.isSubset(of: snapshot.purged) { return request }

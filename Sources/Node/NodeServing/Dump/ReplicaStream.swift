@@ -14,7 +14,7 @@ import NodeConsensus
 /// (``ServedNames``). The stream adds the events that a MySQL source makes for each of its readers: ROTATE, FORMAT_DESCRIPTION if the
 /// reader does not begin with one, and heartbeats (``ReplicaPosition``).
 ///
-/// It drives three parts: ``LogCursor`` reads, ``EventSelection`` selects, and ``DumpWriter`` writes.
+/// It drives three parts: ``LogCursor`` reads, ``EventSelection`` selects, and ``BinlogDumpWriter`` writes.
 final class ReplicaStream {
     /// Bytes of packets that one call of ``fill(_:)`` aims for, with large buffers. It must not be more than a segment's reader holds.
     static let fillBytes = 256 << 10
@@ -38,7 +38,7 @@ final class ReplicaStream {
     let request: ReplicaRequest
     let cursor: LogCursor
     let selection: EventSelection
-    let writer: DumpWriter
+    let writer: BinlogDumpWriter
 
     /// Whether the reader gets events of the current entry.
     private var isInEvents = false
@@ -68,7 +68,7 @@ final class ReplicaStream {
         self.request = request
         cursor = LogCursor(at: start, committed: committed, checkpoints: checkpoints)
         selection = EventSelection(request, awaiting: start.awaited, at: cursor)
-        writer = DumpWriter(request, serverID: committed.snapshot.state.serverID, cursor: cursor, selection: selection)
+        writer = BinlogDumpWriter(request, serverID: committed.snapshot.state.serverID, cursor: cursor, selection: selection)
     }
 
     /// Whether the reader asked for a place that this node had not applied, and still waits for the events there.

@@ -77,7 +77,7 @@ struct DumpFailure: Error, CustomStringConvertible {
         "binlog truncated in the middle of event; the requested position is not the start of an event")
     /// A replica stops at this error. Otherwise two replicas with the same identity would end each other's dumps forever.
     static let replaced = fatal("A replica with the same server_uuid/server_id as this replica has connected to the source")
-    static let hasSurplus = fatal(  // RENAME hasSurplus=hasErrantTransactions
+    static let hasErrantTransactions = fatal(
         "This former primary has transactions that the cluster does not have. They must be rolled back before it can replicate.")
     static let hasCoveredRows = fatal("This server has transactions that were rolled back on another server. See kingbus-ctl status.")
     /// The leader ends this within seconds if the replica lacks the original transactions.
@@ -97,7 +97,7 @@ struct DumpFailure: Error, CustomStringConvertible {
     static let behind = elsewhere(
         "This node does not have the requested position yet, and cannot verify that it exists; connect to another node.")
     static let unreadable = elsewhere("This node cannot read its log at that position; connect to another node, or try again.")
-    static let cutOff = elsewhere(  // RENAME cutOff=isolated
+    static let isolated = elsewhere(
         "This node cannot reach a cluster leader, and has no new events for the replica; connect to another node.")
     static let tooManyArchiveDumps = elsewhere(
         "This node already serves \(ArchiveDumpLimiter.maxDumps) binlog dumps from the archive; connect to another node, or try again.")

@@ -5,7 +5,7 @@ import LogStore
 import NodeConsensus
 
 /// A place in the log between two transactions, at which a recovery or a bounded dump can end.
-package struct Cut: Sendable {  // RENAME Cut=RecoveryPoint
+package struct RecoveryPoint: Sendable {
     /// The first transaction after the recovery point; nil at the log's end.
     package let transaction: FoundTransaction?
     /// Every transaction before the recovery point, also the purged ones.
@@ -21,7 +21,7 @@ package struct Cut: Sendable {  // RENAME Cut=RecoveryPoint
 ///
 /// Commit times are not ordered. The recovery point at a time is before the first transaction, in the order of the log, with this time or a
 /// later one. The indexes only show which parts cannot have it, so they never change a result.
-package struct CutSearch: Sendable {  // RENAME CutSearch=RecoveryPointSearch
+package struct RecoveryPointSearch: Sendable {
     /// The caller has ended the search. The indexes that were made so far are kept for the next one.
     package struct Interruption: Error {}
 
@@ -59,7 +59,7 @@ package struct CutSearch: Sendable {  // RENAME CutSearch=RecoveryPointSearch
     }
 
     /// The recovery point after the last transaction.
-    package var end: Cut { Cut(transaction: nil, executed: snapshot.state.executed, place: nil) }
+    package var end: RecoveryPoint { RecoveryPoint(transaction: nil, executed: snapshot.state.executed, place: nil) }
 
     /// The recovery point at a time; ``end`` if all transactions are earlier.
     ///
@@ -67,18 +67,18 @@ package struct CutSearch: Sendable {  // RENAME CutSearch=RecoveryPointSearch
     ///   - time: in microseconds since 1970.
     ///   - held: the search begins in the segment in which a dump for this set would begin; nil for the first segment.
     /// - Throws: ``LogError`` or ``ArchiveError`` if a segment cannot be read or is damaged; ``Interruption``.
-    package func cut(at time: UInt64, after held: GTIDSet? = nil) throws -> Cut {  // RENAME cut=recoveryPoint
+    package func recoveryPoint(at time: UInt64, after held: GTIDSet? = nil) throws -> RecoveryPoint {
         let first = held.flatMap { held in segments.lastIndex { $0.executedBefore.isSubset(of: held) } }
         if first == nil, let catalog = try archiveCatalog() {
             var from = try held.flatMap { held in try catalog.lastSegment { $0.executed.isSubset(of: held) } }?.name.firstIndex ?? 0
             while let archived = try catalog.firstSegment(reaching: time, from: from) {
-                if let point = try cut(at: time, in: open(archived)) { return point }
+                if let point = try recoveryPoint(at: time, in: open(archived)) { return point }
                 from = archived.end.index + 1
             }
         }
         for segment in segments.dropFirst(first ?? 0) where !indexes.isKnown(segment, toEndBefore: time) {
             let indexed = try open(segment)
-            if let point = try cut(at: time, in: indexed) { return point }
+            if let point = try recoveryPoint(at: time, in: indexed) { return point }
             guard segment.firstIndex < snapshot.state.segment.firstIndex else { continue }
             // Reading the index files of thousands of segments takes longer than a client waits. The next search skips this one.
             indexes.noteTimes(of: indexed.index)
@@ -90,7 +90,7 @@ package struct CutSearch: Sendable {  // RENAME CutSearch=RecoveryPointSearch
     /// The recovery point before a transaction; nil if it is purged, or not in the log.
     ///
     /// - Throws: as ``recoveryPoint(at:after:)``.
-    package func cut(before gtid: GTID) throws -> Cut? {  // RENAME cut=recoveryPoint
+    package func recoveryPoint(before gtid: GTID) throws -> RecoveryPoint? {
         guard snapshot.state.executed.contains(gtid), !purged.contains(gtid) else { return nil }
         let local = try segments.last { !$0.executedBefore.contains(gtid) }.map(open)
         guard let segment = try local ?? archiveCatalog()?.lastSegment(whereStart: { !$0.executed.contains(gtid) }).map(open) else {
@@ -98,7 +98,7 @@ package struct CutSearch: Sendable {  // RENAME CutSearch=RecoveryPointSearch
         }
         let marks = segment.index.marks
         guard let mark = marks.firstIndex(where: { $0.gtids.contains(gtid) }) ?? marks.indices.last else { return nil }
-        return try cut(in: segment, mark: mark) { $0.gtid == gtid }
+        return try recoveryPoint(in: segment, mark: mark) { $0.gtid == gtid }
     }
 
     /// The commit time of the first of some transactions in the node's own log, in microseconds since 1970; nil if it has none of them. If some
@@ -110,7 +110,7 @@ package struct CutSearch: Sendable {  // RENAME CutSearch=RecoveryPointSearch
         for segment in segments.dropFirst(first ?? 0) {
             let indexed = try open(segment)
             for (number, mark) in indexed.index.marks.enumerated() where first == nil || !mark.gtids.intersection(gtids).isEmpty {
-                let point = try cut(in: indexed, mark: number) { first == nil || gtids.contains($0.gtid) }
+                let point = try recoveryPoint(in: indexed, mark: number) { first == nil || gtids.contains($0.gtid) }
                 if let time = point?.transaction?.time { return time }
             }
         }
@@ -120,7 +120,7 @@ package struct CutSearch: Sendable {  // RENAME CutSearch=RecoveryPointSearch
     /// The last transactions before a recovery point of this search, in the order of the log; fewer if the log begins there.
     ///
     /// - Throws: as ``recoveryPoint(at:after:)``.
-    package func transactions(_ count: Int, before point: Cut) throws -> [FoundTransaction] {
+    package func transactions(_ count: Int, before point: RecoveryPoint) throws -> [FoundTransaction] {
         var found: [FoundTransaction] = []
         try forEachMark(before: point) { segment, mark in
             var last: ArraySlice<FoundTransaction> = []
@@ -139,7 +139,7 @@ package struct CutSearch: Sendable {  // RENAME CutSearch=RecoveryPointSearch
     /// The first transactions after a recovery point of this search; fewer if the log ends there.
     ///
     /// - Throws: as ``recoveryPoint(at:after:)``.
-    package func transactions(_ count: Int, after point: Cut) throws -> [FoundTransaction] {
+    package func transactions(_ count: Int, after point: RecoveryPoint) throws -> [FoundTransaction] {
         var found: [FoundTransaction] = []
         var next = point.place
         while let (segment, first) = next {
@@ -166,7 +166,7 @@ package struct CutSearch: Sendable {  // RENAME CutSearch=RecoveryPointSearch
     ///   the log.
     /// - Throws: as ``recoveryPoint(at:after:)``, if it has not searched any transaction.
     package func forEachChange(
-        of table: WantedTable, before point: Cut, maxSegments: UInt64, _ body: (FoundTransaction, WantedTable.Change) -> Bool
+        of table: WantedTable, before point: RecoveryPoint, maxSegments: UInt64, _ body: (FoundTransaction, WantedTable.Change) -> Bool
     ) throws -> (oldest: FoundTransaction, segments: UInt64)? {
         var oldest: FoundTransaction?
         var passedSegments: UInt64 = 0
@@ -197,7 +197,7 @@ package struct CutSearch: Sendable {  // RENAME CutSearch=RecoveryPointSearch
     ///
     /// - Returns: whether it has reached the beginning of the log.
     @discardableResult
-    private func forEachMark(before point: Cut, _ body: (IndexedSegment, Int) throws -> Bool) throws -> Bool {
+    private func forEachMark(before point: RecoveryPoint, _ body: (IndexedSegment, Int) throws -> Bool) throws -> Bool {
         guard !point.executed.isSubset(of: purged) else { return true }
         var next = try point.place?.segment ?? segments.last.map(open)
         var markCount = point.place.map { $0.mark + 1 } ?? .max
@@ -217,22 +217,21 @@ package struct CutSearch: Sendable {  // RENAME CutSearch=RecoveryPointSearch
         return ArchiveError(.temporary, cause.object, "this node cannot find this object or the archive's timeline")
     }
 
-    private func cut(at time: UInt64, in segment: IndexedSegment) throws(LogError) -> Cut? {  // RENAME cut=recoveryPoint
+    private func recoveryPoint(at time: UInt64, in segment: IndexedSegment) throws(LogError) -> RecoveryPoint? {
         for (number, mark) in segment.index.marks.enumerated() where mark.mayHave(since: time, until: nil) {
-            if let point = try cut(in: segment, mark: number, where: { $0.time >= time }) { return point }
+            if let point = try recoveryPoint(in: segment, mark: number, where: { $0.time >= time }) { return point }
         }
         return nil
     }
 
-    // RENAME cut=recoveryPoint
-    private func cut(in segment: IndexedSegment, mark: Int, where isAtPoint: (FoundTransaction) -> Bool) throws(LogError) -> Cut? {
+    private func recoveryPoint(in segment: IndexedSegment, mark: Int, where isAtPoint: (FoundTransaction) -> Bool) throws(LogError) -> RecoveryPoint? {
         var executed = segment.index.state(atMark: mark, after: segment.segment.startState).executed
         var found: FoundTransaction?
         try segment.forEachTransaction(ofMark: mark) { transaction in
             if isAtPoint(transaction) { found = transaction } else { executed.insert(transaction.gtid) }
             return found == nil
         }
-        return found.map { Cut(transaction: $0, executed: executed, place: (segment, mark)) }
+        return found.map { RecoveryPoint(transaction: $0, executed: executed, place: (segment, mark)) }
     }
 
     // MARK: - Segments

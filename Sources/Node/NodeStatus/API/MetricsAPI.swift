@@ -170,7 +170,7 @@ package struct MetricsAPI: MetricsBackend {
 
     private func writeServers(_ state: LogState, _ metrics: inout MetricsWriter) {
         let registered = state.settings.failover
-        let responses = failover.watch.answers
+        let responses = failover.monitor.responses
         let now = UnixTime.now.seconds
         if let primary = registered.primary {
             metrics.gauge("kingbus_primary_epoch", "Increases with each failover or switchover.", primary.epoch)

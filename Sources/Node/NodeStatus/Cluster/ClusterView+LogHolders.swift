@@ -64,6 +64,6 @@ extension ClusterView {
 
     /// The report of this node, and the recent reports of other members.
     var freshReports: [ClusterReport] {
-        [own] + membership.members.compactMap { member in heard[memberID(member)].flatMap { $0.isFresh(now) ? $0.report : nil } }
+        [own] + membership.members.compactMap { member in received[memberID(member)].flatMap { $0.isFresh(now) ? $0.report : nil } }
     }
 }

@@ -9,13 +9,13 @@ import Raft
 package enum SharedFile: String, CaseIterable, Sendable {
     case token
     case readToken = "read-token"
-    case authority = "ca"  // RENAME authority=caFile
+    case caFile = "ca"
 
     fileprivate var noun: String {
         switch self {
         case .token: "admin token"
         case .readToken: "read token"
-        case .authority: "CA file"
+        case .caFile: "CA file"
         }
     }
 }
@@ -28,7 +28,7 @@ extension ClusterView {
     /// The report of a member; nil if the member is unreachable, or may have restarted since it reported.
     private func currentReport(_ member: LogFormat.Member) -> ClusterReport? {
         if member.name == own.name, member.incarnation == own.incarnation { return own }
-        guard let last = heard[memberID(member)], last.isConnected, last.isFresh(now) else { return nil }
+        guard let last = received[memberID(member)], last.isConnected, last.isFresh(now) else { return nil }
         return last.report
     }
 

@@ -15,24 +15,24 @@ extension ClusterView: PrimaryWitnesses {
     ///
     /// A member that cannot decrypt the server's password does not count. If this node is such a member, the result is false: as the
     /// leader, it would not know whether commits can be lost.
-    package func isSilent(_ server: String) -> Bool {
+    package func isUnreachable(_ server: String) -> Bool {
         let voters = membership.members.filter { $0.role != .learner }
-        let reaching = voters.filter { isReachable($0) && report(of: $0)?.cannotAsk(server) != true && !isUnreachable(server, from: $0) }
-        return !own.cannotAsk(server) && isSilentForMost(server) && !reaching.contains(where: couldLead)
+        let reaching = voters.filter { isReachable($0) && report(of: $0)?.cannotPoll(server) != true && !isUnreachable(server, from: $0) }
+        return !own.cannotPoll(server) && isUnreachableForQuorum(server) && !reaching.contains(where: couldLead)
     }
 
     /// Whether the server's host refuses the connections of a quorum of the voters, and the remaining voters that poll it cannot reach it
     /// either. That is how a crash of MySQL looks, so the failover can start sooner.
     package func isRefusing(_ server: String) -> Bool {
         let voters = membership.members.filter { $0.role != .learner }
-        let polling = voters.filter { isReachable($0) && report(of: $0)?.cannotAsk(server) != true }
+        let polling = voters.filter { isReachable($0) && report(of: $0)?.cannotPoll(server) != true }
         let others = polling.filter { report(of: $0)?.failover.refusing.contains(server) != true }
-        return !own.cannotAsk(server) && 2 * (polling.count - others.count) > voters.count
+        return !own.cannotPoll(server) && 2 * (polling.count - others.count) > voters.count
             && others.allSatisfy { isUnreachable(server, from: $0) }
     }
 
     /// Whether a quorum of the voters reports that it cannot reach a server.
-    func isSilentForMost(_ server: String) -> Bool {  // RENAME isSilentForMost=isUnreachableForQuorum
+    func isUnreachableForQuorum(_ server: String) -> Bool {
         let voters = membership.members.filter { $0.role != .learner }
         return 2 * voters.count { isReachable($0) && isUnreachable(server, from: $0) } > voters.count
     }
@@ -42,7 +42,7 @@ extension ClusterView: PrimaryWitnesses {
     }
 
     /// Whether a member's reports have been on time for some seconds. Leadership is transferred only to such a member.
-    private func isSteady(_ member: Member) -> Bool { heard[memberID(member)]?.isSteady(now) ?? false }
+    private func isSteady(_ member: Member) -> Bool { received[memberID(member)]?.isSteady(now) ?? false }
 
     /// Whether a member could store events, and this node could transfer leadership to it, at the latest once it ``isSteady(_:)`` again.
     ///
@@ -50,7 +50,7 @@ extension ClusterView: PrimaryWitnesses {
     /// must not prevent the failover.
     private func couldLead(_ member: Member) -> Bool {
         isSelf(member)
-            || isSound(member) && heard[memberID(member)]?.isFlapping(now) == false && !unreached.contains(memberID(member))
+            || isSound(member) && received[memberID(member)]?.isFlapping(now) == false && !unreached.contains(memberID(member))
                 && report(of: member)?.needs.isDiskLow == false
     }
 
@@ -64,7 +64,7 @@ extension ClusterView: PrimaryWitnesses {
         var lost: Set<HostPort> = []
         for member in membership.members.filter(isSelf) + membership.members.filter({ !isSelf($0) }) {
             guard let address = HostPort(parsing: report(of: member)?.mysql ?? member.mysqlAddress) else { continue }
-            if unreached.contains(memberID(member)) || silentSeconds(member) ?? 0 > Self.lostSeconds {
+            if unreached.contains(memberID(member)) || reportAgeSeconds(member) ?? 0 > Self.lostSeconds {
                 lost.insert(address)
             } else if isReachable(member) {
                 serving.append(address)
@@ -80,7 +80,7 @@ extension ClusterView: PrimaryWitnesses {
     /// that could not lead does not count.
     package func quietSeconds(of server: String) -> Double {
         membership.members.filter { $0.role != .learner && (!isReachable($0) || couldLead($0)) }.compactMap { member in
-            report(of: member)?.failover.quietSeconds[server].map { $0 + (silentSeconds(member) ?? 0) }
+            report(of: member)?.failover.quietSeconds[server].map { $0 + (reportAgeSeconds(member) ?? 0) }
         }.min() ?? 0
     }
 
@@ -88,8 +88,8 @@ extension ClusterView: PrimaryWitnesses {
     private func lastResponses(of primary: String) -> [FailoverReport.Primary] {
         membership.members.compactMap { member in
             guard var seen = report(of: member)?.failover.primary, seen.name == primary else { return nil }
-            seen.ageSeconds += silentSeconds(member) ?? 0
-            seen.shutdown?.ageSeconds += silentSeconds(member) ?? 0
+            seen.ageSeconds += reportAgeSeconds(member) ?? 0
+            seen.shutdown?.ageSeconds += reportAgeSeconds(member) ?? 0
             seen.isWritable = seen.isWritable && isReachable(member)
             return seen
         }.sorted { $0.ageSeconds < $1.ageSeconds }
@@ -122,7 +122,7 @@ extension ClusterView: PrimaryWitnesses {
         return isShutDown && !isAcknowledged ? FailoverReport.Shutdown.risk : nil
     }
 
-    package func timeOfLastAnswer(of primary: String) -> UInt64? { lastResponses(of: primary).compactMap(\.answeredAt).first }
+    package func timeOfLastResponse(of primary: String) -> UInt64? { lastResponses(of: primary).compactMap(\.answeredAt).first }
 
     /// Whether a member has just seen that clients can commit on the primary.
     package func isWritable(_ primary: String) -> Bool { lastResponses(of: primary).contains(where: \.isWritable) }
@@ -131,7 +131,7 @@ extension ClusterView: PrimaryWitnesses {
     func members(reaching server: String) -> [String] {
         membership.members.filter { member in
             guard isReachable(member), let report = report(of: member) else { return false }
-            return !report.failover.silent.contains(server) && !report.cannotAsk(server)
+            return !report.failover.silent.contains(server) && !report.cannotPoll(server)
         }.map(\.name)
     }
 
@@ -143,7 +143,7 @@ extension ClusterView: PrimaryWitnesses {
     package func voters(reaching server: String) -> [Member] {
         guard let own = own.failover.quietSeconds[server] else { return [] }
         let voters = membership.members.filter { member in
-            guard member.role == .voter, !isSelf(member), couldLead(member), isSteady(member), let last = heard[memberID(member)],
+            guard member.role == .voter, !isSelf(member), couldLead(member), isSteady(member), let last = received[memberID(member)],
                 !last.report.failover.silent.contains(server), let quiet = last.report.failover.quietSeconds[server]
             else { return false }
             return quiet + Double((now - last.at).nanoseconds) / 1e9 < own - Self.maxContactDifference
@@ -166,7 +166,7 @@ extension ClusterView: PrimaryWitnesses {
     // MARK: - The preferred leader
 
     /// The other voters that could replicate from a semi-sync primary immediately if they became the leader.
-    package var pullers: [Member] {  // RENAME pullers=votersWithStandby
+    package var votersWithStandby: [Member] {
         membership.members.filter { $0.role == .voter && !isSelf($0) && isSound($0) && isSteady($0) && report(of: $0)?.canPull == true }
     }
 

@@ -21,7 +21,7 @@ package struct ClusterView: Sendable {
     /// Nil if no leader is known.
     var leader: String?
     /// The last report of each other member.
-    var heard: [MemberID: ClusterReports.Heard]  // RENAME heard=received
+    var received: [MemberID: ClusterReports.Received]
     /// Members that refuse this node's connections, and why.
     var refusals: [(name: String, code: String, message: String)]
     var now: NIODeadline
@@ -38,7 +38,7 @@ package struct ClusterView: Sendable {
                 name: member.name, role: role(of: member), reachable: isReachable(member), matchIndex: matches[member.name],
                 appliedIndex: report?.appliedIndex, peer: report?.peer ?? member.peerAddress, mysql: report?.mysql ?? member.mysqlAddress,
                 admin: report?.admin ?? member.adminAddress, diskFreeBytes: report?.diskFreeBytes, version: report?.version,
-                featureLevel: report?.featureLevel, silentSeconds: silentSeconds(member),
+                featureLevel: report?.featureLevel, silentSeconds: reportAgeSeconds(member),
                 diskStalledSeconds: report?.diskStalledSeconds)
             status.zone = report?.zone
             return status
@@ -46,8 +46,8 @@ package struct ClusterView: Sendable {
     }
 
     /// The age of a member's last report; nil if it has sent none.
-    func silentSeconds(_ member: Member) -> Double? {  // RENAME silentSeconds=reportAgeSeconds
-        isSelf(member) ? 0 : heard[memberID(member)].map { Double((now - $0.at).nanoseconds / 1_000_000) / 1000 }
+    func reportAgeSeconds(_ member: Member) -> Double? {
+        isSelf(member) ? 0 : received[memberID(member)].map { Double((now - $0.at).nanoseconds / 1_000_000) / 1000 }
     }
 
     package var membersAnswer: MembersAnswer { MembersAnswer(members: members, featureLevel: featureLevel.rawValue) }
@@ -60,7 +60,7 @@ package struct ClusterView: Sendable {
         }
     }
 
-    package func isReachable(_ member: Member) -> Bool { isSelf(member) || heard[memberID(member)]?.isFresh(now) ?? false }
+    package func isReachable(_ member: Member) -> Bool { isSelf(member) || received[memberID(member)]?.isFresh(now) ?? false }
 
     /// Whether a member is reachable and has not reported any damage to its log.
     package func isSound(_ member: Member) -> Bool {
@@ -70,7 +70,7 @@ package struct ClusterView: Sendable {
     func isSelf(_ member: Member) -> Bool { member.name == own.name && member.incarnation == own.incarnation }
 
     /// The last report, even if it is old: the member's addresses and its last entry are still useful.
-    func report(of member: Member) -> ClusterReport? { isSelf(member) ? own : heard[memberID(member)]?.report }
+    func report(of member: Member) -> ClusterReport? { isSelf(member) ? own : received[memberID(member)]?.report }
 
     private func role(of member: Member) -> MemberStatus.Role {
         if member.name == leader { return .leader }
@@ -133,9 +133,9 @@ package struct ClusterView: Sendable {
         /// The primary has restarted, or was replaced. A bypass makes a restarted primary writable.
         case readOnly
         /// The primary accepts writes, and no blocked commit was seen.
-        case open  // RENAME open=writable
+        case writable
         /// Commits are blocked, because they wait for an ACK.
-        case waiting  // RENAME waiting=blocked
+        case blocked
         case bypassed
 
         /// The last sentences of the hint, with a leading space.
@@ -147,8 +147,8 @@ package struct ClusterView: Sendable {
             case .unregistered, .bypassed: ""
             case .unknown: caution
             case .readOnly: "\(caution) If no server is writable and commits must resume now, run \(AlertAnswer.bypassCommand)."
-            case .open: "\(caution) If commits are blocked and must resume now, run \(AlertAnswer.bypassCommand)."
-            case .waiting: " \(AlertAnswer.bypassHint)"
+            case .writable: "\(caution) If commits are blocked and must resume now, run \(AlertAnswer.bypassCommand)."
+            case .blocked: " \(AlertAnswer.bypassHint)"
             }
         }
     }
@@ -174,7 +174,7 @@ package struct ClusterView: Sendable {
         // Without registered servers, this node does not poll the primary. A standby connection proves that the primary uses semi-sync,
         // because a node keeps one only then. A node without that connection may not know yet, so its message is conditional.
         let likely = own.canPull ? "the primary" : needed > 0 ? "a semi-synchronous primary" : nil
-        let primary = state == .waiting ? "the primary" : state == .unregistered ? likely : nil
+        let primary = state == .blocked ? "the primary" : state == .unregistered ? likely : nil
         let effect = primary.map { ", so commits on \($0) block until a quorum of nodes is running" } ?? ""
         return [
             AlertAnswer(code: .noLeader, subject: AlertSubject.cluster, message: "there is no leader" + effect, hint: hint + state.advice)
@@ -194,7 +194,7 @@ package struct ClusterView: Sendable {
             ]
         }
         guard isReachable(member) else {
-            let silence = heard[memberID(member)].map { " for \((now - $0.at).nanoseconds / 1_000_000_000) s" } ?? " yet"
+            let silence = received[memberID(member)].map { " for \((now - $0.at).nanoseconds / 1_000_000_000) s" } ?? " yet"
             return [
                 AlertAnswer(
                     code: .memberUnreachable, subject: member.name,
@@ -215,8 +215,8 @@ package struct ClusterView: Sendable {
         // The other members need a moment to notice that a member has started or stopped. So only members count whose last report is on
         // time, and that have reported for a while without a pause.
         let steady = membership.members.filter { member in
-            guard !isSelf(member), let last = heard[memberID(member)] else { return false }
-            return now - last.at < .milliseconds(1500) && last.since.map { now - $0 > ClusterReports.maxSilence * 2 } != false
+            guard !isSelf(member), let last = received[memberID(member)] else { return false }
+            return now - last.at < .milliseconds(1500) && last.since.map { now - $0 > ClusterReports.reportTimeout * 2 } != false
         }
         return steady.flatMap { member in
             steady.filter { report(of: member)?.unheard.contains($0.name) == true }.map { other in

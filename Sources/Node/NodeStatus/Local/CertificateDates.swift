@@ -31,12 +31,12 @@ package struct CertificateDates: Hashable, Sendable {
             guard now < dates.end else {
                 throw NodeError("the certificate \(dates.file) (--\(dates.option)) expired on \(dates.endText)")
             }
-            if let earliness = dates.earliness(at: now) { throw NodeError(earliness) }
+            if let earliness = dates.notYetValidMessage(at: now) { throw NodeError(earliness) }
         }
     }
 
     /// The message for a certificate that is not valid yet; nil if its validity period has begun.
-    package func earliness(at now: Int64) -> String? {  // RENAME earliness=notYetValidMessage
+    package func notYetValidMessage(at now: Int64) -> String? {
         now < begin ? "the certificate \(file) (--\(option)) is not valid before \(Self.text(begin))" : nil
     }
 

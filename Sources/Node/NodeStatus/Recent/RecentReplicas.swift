@@ -33,7 +33,7 @@ struct RecentReplicas {
     /// Records the replicas that are connected now.
     ///
     /// - Parameter time: seconds since 1970.
-    mutating func note(_ connected: [ReplicaStatus], at time: UInt64) {  // RENAME note=record
+    mutating func record(_ connected: [ReplicaStatus], at time: UInt64) {
         let gone = contacts(without: connected).filter { time < $0.value.time + Self.maxAgeSeconds }
         seen = Dictionary(uniqueKeysWithValues: gone.prefix(Self.maxGone).map { ($0.key, $0.value) })
         for replica in connected {

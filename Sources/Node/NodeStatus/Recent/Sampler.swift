@@ -28,12 +28,12 @@ package final class Sampler: Sendable {
     }
 
     /// Records a sample, and which replicas are connected. Call it once a second.
-    package func rememberSecond() {  // RENAME rememberSecond=recordSample
+    package func recordSample() {
         let state = committed.snapshot.state
         let view = observer.clusterView()
         let time = UnixTime.now.seconds
         let replicas = view.replicas
-        recentReplicas.withLock { $0.note(replicas, at: time) }
+        recentReplicas.withLock { $0.record(replicas, at: time) }
 
         var sample = LoadSample(time: time)
         sample.upstreamLagSeconds = view.upstream.lagSeconds
@@ -53,7 +53,7 @@ package final class Sampler: Sendable {
     /// The lag of each registered replica. A delayed replica is left out, because it would always be the slowest and hide the others.
     private func appliedLags(_ state: LogState) -> [(name: String, seconds: Double)] {
         let settings = state.settings.failover
-        let responses = failover.watch.answers
+        let responses = failover.monitor.responses
         return settings.servers.compactMap { server in
             guard server.standing == .member, server.name != settings.primary?.server, let response = responses[server.name],
                 response.facts.channel?.delaySeconds == 0

@@ -68,11 +68,10 @@ package struct ClusterReport: Codable, Hashable, Sendable {
     var unheard: [String] = []
     /// The node's rows of SHOW REPLICAS.
     var registered: [ReplicaFacts] = []
-    package var proxies: [KnownProxies.Sighting] = []
+    package var proxies: [KnownProxies.Contact] = []
 
     /// Whether the node cannot poll a registered server, because its secret file lacks the secret that decrypts the server's password.
-    // RENAME cannotAsk=cannotPoll
-    func cannotAsk(_ server: String) -> Bool { secret.isWrong && failover.quietSeconds[server] == nil }
+    func cannotPoll(_ server: String) -> Bool { secret.isWrong && failover.quietSeconds[server] == nil }
 
     /// The highest level that both the node and this build support.
     package var supportedLevel: FeatureLevel {

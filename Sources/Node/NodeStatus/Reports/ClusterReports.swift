@@ -11,7 +11,7 @@ import Synchronization
 /// The arrival times are kept, too. They show whether a member is reachable, whether its link flaps, and how current this node's log is.
 package final class ClusterReports: Sendable {
     /// A member that has not reported for this time counts as unreachable.
-    package static let maxSilence = TimeAmount.seconds(3)  // RENAME maxSilence=reportTimeout
+    package static let reportTimeout = TimeAmount.seconds(3)
     /// Older reports are deleted. Their senders may not be members any more.
     private static let maxAge = TimeAmount.hours(1)
     /// Limits ``Received/earlier``. If this node's log lags by more reports, ``ageSeconds(at:in:applied:hasLeader:now:)`` overestimates its
@@ -25,7 +25,7 @@ package final class ClusterReports: Sendable {
     private static let steadyTime = TimeAmount.seconds(5)
 
     /// A member's last report, and the timing of its reports. A *pause* is a time in which the member counted as unreachable.
-    package struct Heard: Sendable {  // RENAME Heard=Received
+    package struct Received: Sendable {
         package var report: ClusterReport
         package var at: NIODeadline
         /// Whether the process that sent the report still runs, as far as is known: its connections have not been closed since.
@@ -41,7 +41,7 @@ package final class ClusterReports: Sendable {
         /// The member's earlier reports, oldest first. The list begins with the last report whose entries this node has applied.
         var earlier: [(appliedIndex: UInt64, at: NIODeadline)] = []
 
-        func isFresh(_ now: NIODeadline) -> Bool { now - at <= ClusterReports.maxSilence }
+        func isFresh(_ now: NIODeadline) -> Bool { now - at <= ClusterReports.reportTimeout }
 
         /// False for some seconds after a late report, and so all the time while the link flaps.
         func isSteady(_ now: NIODeadline) -> Bool { lateAt.map { now - $0 >= ClusterReports.steadyTime } ?? true }
@@ -66,7 +66,7 @@ package final class ClusterReports: Sendable {
         }
     }
 
-    private let reports = Mutex<[MemberID: Heard]>([:])
+    private let reports = Mutex<[MemberID: Received]>([:])
 
     package init() {}
 
@@ -75,8 +75,7 @@ package final class ClusterReports: Sendable {
     /// - Parameter applied: the last entry that this node has applied.
     /// - Returns: the report, if it was stored.
     @discardableResult
-    // RENAME take=record
-    package func take(_ bytes: [UInt8], from member: MemberID, applied: UInt64 = 0, at now: NIODeadline = .now()) -> ClusterReport? {
+    package func record(_ bytes: [UInt8], from member: MemberID, applied: UInt64 = 0, at now: NIODeadline = .now()) -> ClusterReport? {
         guard let report = ClusterReport(decoding: bytes), MemberID(name: report.name, incarnation: report.incarnation) == member else {
             return nil
         }
@@ -90,14 +89,14 @@ package final class ClusterReports: Sendable {
                 wasLateBefore = !last.isSteady(last.at)
             }
             let resumedAt = last?.isFresh(now) == false ? now : last?.resumedAt
-            reports[member] = Heard(
+            reports[member] = Received(
                 report: report, at: now, since: last?.isFresh(now) == true ? last?.since : now, resumedAt: resumedAt, lateAt: lateAt,
                 wasLateBefore: wasLateBefore, earlier: last?.history(with: applied) ?? [])
         }
         return report
     }
 
-    package var all: [MemberID: Heard] { reports.withLock { $0 } }
+    package var all: [MemberID: Received] { reports.withLock { $0 } }
 
     /// How out of date this node's log may be: the seconds since it last had every entry that a quorum of the voters had applied.
     ///
@@ -131,7 +130,7 @@ package final class ClusterReports: Sendable {
     package func levelSupport(term: UInt64, leader: MemberID, at now: NIODeadline = .now()) -> LevelSupport {
         var support = LevelSupport(term: term, leader: leader)
         for (member, received) in all where received.isConnected && received.isFresh(now) {
-            support.note(received.report.supportedLevel, of: member, in: received.report.term)
+            support.record(received.report.supportedLevel, of: member, in: received.report.term)
         }
         return support
     }

@@ -13,7 +13,7 @@ import Synchronization
 /// restart. The list is not in the cluster log, because a client with only a read token must not make the log grow.
 package final class KnownProxies: Sendable {
     /// A proxy's last poll, in a member's report.
-    package struct Sighting: Codable, Hashable, Sendable {  // RENAME Sighting=Contact
+    package struct Contact: Codable, Hashable, Sendable {
         var sender: RoutingQuery.Sender
         var epoch: UInt64
         var ageMilliseconds: UInt32
@@ -29,7 +29,7 @@ package final class KnownProxies: Sendable {
     }
 
     /// A proxy counts as lost after this time without a poll. It polls each node every two seconds, with a timeout of five.
-    static let maxSilence = TimeAmount.seconds(15)  // RENAME maxSilence=pollTimeout
+    static let pollTimeout = TimeAmount.seconds(15)
     /// A proxy is forgotten after this time. Its host may be gone permanently.
     static let maxAge = TimeAmount.hours(1)
     /// Beyond this number, stopped proxies are forgotten first, and then the proxies with the oldest polls.
@@ -38,12 +38,12 @@ package final class KnownProxies: Sendable {
     private let entries = Mutex<[String: Entry]>([:])
 
     /// Records a proxy's poll of this node.
-    package func note(_ sender: RoutingQuery.Sender, epoch: UInt64, at now: NIODeadline = .now()) {  // RENAME note=recordPoll
+    package func recordPoll(_ sender: RoutingQuery.Sender, epoch: UInt64, at now: NIODeadline = .now()) {
         merge([Entry(sender: sender, epoch: epoch, at: now)])
     }
 
     /// Records the polls that another member has reported.
-    package func take(_ contacts: [Sighting], at now: NIODeadline = .now()) {  // RENAME take=recordReported
+    package func recordReported(_ contacts: [Contact], at now: NIODeadline = .now()) {
         guard !contacts.isEmpty else { return }
         merge(contacts.map { Entry(sender: $0.sender, epoch: $0.epoch, at: now - .milliseconds(Int64($0.ageMilliseconds))) })
     }
@@ -63,9 +63,9 @@ package final class KnownProxies: Sendable {
 
     /// The list for this node's report. It includes stopped proxies, because another member may have missed the poll that announced the
     /// stop.
-    func sightings(at now: NIODeadline = .now()) -> [Sighting] {  // RENAME sightings=contacts
+    func contacts(at now: NIODeadline = .now()) -> [Contact] {
         recent(at: now).map {
-            Sighting(sender: $0.sender, epoch: $0.epoch, ageMilliseconds: UInt32(clamping: (now - $0.at).nanoseconds / 1_000_000))
+            Contact(sender: $0.sender, epoch: $0.epoch, ageMilliseconds: UInt32(clamping: (now - $0.at).nanoseconds / 1_000_000))
         }
     }
 
@@ -74,7 +74,7 @@ package final class KnownProxies: Sendable {
         recent(at: now).filter { !$0.sender.isStopping }.map {
             ProxyStatus(
                 name: $0.sender.name, epoch: $0.epoch, silentSeconds: UInt64(clamping: (now - $0.at).nanoseconds / 1_000_000_000),
-                following: now - $0.at < Self.maxSilence)
+                following: now - $0.at < Self.pollTimeout)
         }
     }
 
@@ -82,7 +82,7 @@ package final class KnownProxies: Sendable {
 
     /// An alert for each proxy to which a server sends an error instead of a greeting, or which has no open file left for a client.
     private func refusalAlerts(at now: NIODeadline) -> [AlertAnswer] {
-        recent(at: now).filter { !$0.sender.isStopping && now - $0.at < Self.maxSilence }.compactMap { entry in
+        recent(at: now).filter { !$0.sender.isStopping && now - $0.at < Self.pollTimeout }.compactMap { entry in
             guard let refusals = entry.sender.refusals?.sorted(by: { $0.key < $1.key }), !refusals.isEmpty else { return nil }
             let causes = refusals.map { Self.cause(of: ErrorCode(rawValue: $0.value), at: $0.key) }
             return AlertAnswer(

@@ -12,14 +12,14 @@ extension ServerOverview {
     private static let hookAlertSeconds: UInt64 = 3600
 
     /// The alert if scheduled events that ran on a former primary do not run on this primary.
-    func stoppedEvents(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {  // RENAME stoppedEvents=stoppedEventsAlert
+    func stoppedEventsAlert(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         guard case let events = decision.stoppedEvents, !events.isEmpty else { return nil }
         let grant = grantForEvents(facts).map { "Run on the primary: \($0). " } ?? ""
         let isEnabling = settings.policy.enablesEvents
         return ServerAlert(
             code: .eventsDisabled,
             predicate: "is the primary, but scheduled events that ran on a former primary are disabled: \(events.brief)"
-                + (isEnabling ? failure(at: server) : ""),
+                + (isEnabling ? failureSuffix(at: server) : ""),
             hint: grant + (isEnabling ? "Kingbus is trying to enable them. " : "Run kingbus-ctl failover settings --enable-events. ")
                 + "Or enable each event on the primary with ALTER DEFINER = … EVENT … ENABLE, and switch its event scheduler on. "
                 + "Disable unneeded events with ALTER EVENT.")
@@ -27,8 +27,7 @@ extension ServerOverview {
 
     /// Warns before a failover that Kingbus could not enable the scheduled events on this server. A cluster without scheduled events does
     /// not need these privileges.
-    // RENAME eventPrivileges=eventPrivilegesAlert
-    func eventPrivileges(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
+    func eventPrivilegesAlert(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         guard settings.policy.enablesEvents, !settings.scheduledEvents.names.isEmpty, role(of: server) == .primary,
             let grant = grantForEvents(facts)
         else { return nil }

@@ -15,8 +15,8 @@ extension ServerOverview {
         guard let primary = settings.primary else { return replicaServerIDAlerts }
         let servers = settings.servers.filter(isPrimary) + settings.servers.filter { !isPrimary($0) }
         let ofServers: [AlertAnswer] = servers.flatMap { server in alerts(about: server).map { $0.answer(about: server.name) } }
-        let ofFailover = [flowControl, pausedFailover ?? noSuccessorAlert].compactMap(\.self)
-        return [noPrimaryAlert(primary), bypass].compactMap(\.self) + ofServers + ofFailover + replicaServerIDAlerts + directReplicas
+        let ofFailover = [flowControlAlert, pausedFailoverAlert ?? noSuccessorAlert].compactMap(\.self)
+        return [noPrimaryAlert(primary), bypassAlert].compactMap(\.self) + ofServers + ofFailover + replicaServerIDAlerts + directReplicaAlerts
             + hookAlerts
     }
 
@@ -27,7 +27,7 @@ extension ServerOverview {
             return [
                 ServerAlert(
                     code: .serverOther, predicate: "is not being managed by Kingbus: a clone to this server has not finished",
-                    hint: "If the command is no longer running, run it again: \(Self.clone(server))")
+                    hint: "If the command is no longer running, run it again: \(Self.cloneCommand(server))")
             ]
         }
         return detectAlerts(at: server).map { alert in
@@ -37,7 +37,7 @@ extension ServerOverview {
                     "This node may have missed a failover. Before you change \(server.name), check the status on the leader. "
                     + "If there is no leader, check read_only on all servers."
             } else if !isPrimary(server), alert.needsCopy || alert.code == .serverHeld, hasDonor(for: server) {
-                alert.hint += " To re-clone \(server.name) and resume its replication in one step, run \(Self.clone(server))."
+                alert.hint += " To re-clone \(server.name) and resume its replication in one step, run \(Self.cloneCommand(server))."
             }
             return alert
         }
@@ -46,7 +46,7 @@ extension ServerOverview {
     /// Whether another server could be the donor of a clone. A clone also needs a primary, because the copy replicates before it is
     /// registered.
     private func hasDonor(for server: RegisteredServer) -> Bool {
-        guard let primary = settings.openPrimary, !view.isPrimarySilent else { return false }
+        guard let primary = settings.openPrimary, !view.isPrimaryUnreachable else { return false }
         return settings.servers.contains { other in
             other.name != server.name && other.standing == .member && !other.mayLackRows(view[other.name].facts)
                 && (other.name == primary.name || view[other.name].facts != nil)
@@ -59,12 +59,12 @@ extension ServerOverview {
     /// primary writable, and to make the new primary a replica again.
     private func mayBeOutdated(_ alert: ServerAlert, about server: RegisteredServer) -> Bool {
         guard !alert.hint.isEmpty, cluster.mayHaveMissedChange(from: settings.openPrimary?.name) else { return false }
-        let rivals = openedServers
+        let rivals = apparentPrimaries
         return isPrimary(server) ? alert.code == .primaryClosed || !rivals.isEmpty : rivals.contains { $0.name == server.name }
     }
 
     /// The servers that are not the primary in this node's log, but look like a new primary: they are writable and do not replicate.
-    var openedServers: [RegisteredServer] {  // RENAME openedServers=apparentPrimaries
+    var apparentPrimaries: [RegisteredServer] {
         settings.servers.filter { other in
             !isPrimary(other) && [.member, .held].contains(other.standing)
                 && view[other.name].facts.map { !$0.isReadOnly && !$0.isReplicating } == true
@@ -72,7 +72,7 @@ extension ServerOverview {
     }
 
     /// The command that re-clones a server.
-    static func clone(_ server: RegisteredServer) -> String {  // RENAME clone=cloneCommand
+    static func cloneCommand(_ server: RegisteredServer) -> String {
         "kingbus-ctl servers add \(server.name) \(ShellText.word(server.url)) --clone"
     }
 
@@ -86,16 +86,16 @@ extension ServerOverview {
     /// Runs the checks that apply to the server's role and state.
     private func detectAlerts(at server: RegisteredServer) -> [ServerAlert] {
         guard view.maintenance(of: server.name) == nil else {
-            return (alertsInMaintenance(about: server) + [isolationAlert(server), suspect(server)]).compactMap(\.self)
+            return (alertsInMaintenance(about: server) + [isolationAlert(server), suspectAlert(server)]).compactMap(\.self)
         }
         var alerts = [
-            heldAlert(server), loginAlert(server), refusal(server), isolationAlert(server), weakLink(server, view[server.name].facts),
+            heldAlert(server), loginAlert(server), primaryLoginAlert(server), isolationAlert(server), weakLinkAlert(server, view[server.name].facts),
         ]
-        guard let facts = view[server.name].facts else { return (alerts + [noResponseAlert(server), suspect(server)]).compactMap(\.self) }
+        guard let facts = view[server.name].facts else { return (alerts + [noResponseAlert(server), suspectAlert(server)]).compactMap(\.self) }
         if let alert = unmanagedAlert(server, facts) { return [alert] }
-        alerts.append(expiringCertificate(server, facts))
+        alerts.append(certificateAlert(server, facts))
         // A suspect server must be re-cloned or accepted first. Hints about its transactions and its replication would not help.
-        if let alert = suspect(server) {
+        if let alert = suspectAlert(server) {
             if isPrimary(server), facts.isReadOnly {
                 alerts.append(
                     ServerAlert(
@@ -111,12 +111,12 @@ extension ServerOverview {
         }
         alerts +=
             isPrimary(server)
-            ? [blockedWritesAlert(server, facts), semiSyncAlert(server, facts), purged(server, facts), stoppedEvents(server, facts)]
+            ? [blockedWritesAlert(server, facts), semiSyncAlert(server, facts), purgedAlert(server, facts), stoppedEventsAlert(server, facts)]
             : [writableAlert(server, facts)]
         alerts += [
-            serverIDAlert(server, facts), settingsAlert(server, facts), missingChannelAlert(server, facts), eventPrivileges(server, facts),
+            serverIDAlert(server, facts), settingsAlert(server, facts), missingChannelAlert(server, facts), eventPrivilegesAlert(server, facts),
         ]
-        alerts.append(waitingPackage(server, facts))
+        alerts.append(packageUpdateAlert(server, facts))
         if isChosen(server) {
             alerts.append(catchUpAlert(server, facts))
         } else if !isPrimary(server) {
@@ -140,11 +140,11 @@ extension ServerOverview {
         guard let facts = view[server.name].facts else { return isPrimary(server) ? [loginAlert(server), noResponseAlert(server)] : [] }
         if let alert = unmanagedAlert(server, facts) { return isPrimary(server) ? [alert] : [] }
         let ofRole = isPrimary(server) ? [blockedWritesAlert(server, facts), semiSyncAlert(server, facts)] : [writableAlert(server, facts)]
-        return ofRole + [waitingPackage(server, facts)]
+        return ofRole + [packageUpdateAlert(server, facts)]
     }
 
     /// Why the leader's last task on a server failed, as the end of a message; empty if no task has failed.
-    func failure(at server: RegisteredServer) -> String {  // RENAME failure=failureSuffix
-        server.name == added ? "" : cluster.failover.problems[server.name].map { "; Kingbus's last attempt: \($0)" } ?? ""
+    func failureSuffix(at server: RegisteredServer) -> String {
+        server.name == justRegistered ? "" : cluster.failover.problems[server.name].map { "; Kingbus's last attempt: \($0)" } ?? ""
     }
 }

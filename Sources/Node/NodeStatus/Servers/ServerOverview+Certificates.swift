@@ -8,8 +8,7 @@ import NodeFailover
 /// Alerts about the TLS certificates of the registered servers. Open connections outlive a certificate, so without a warning its expiry
 /// would show only at the next login, possibly during a failover.
 extension ServerOverview {
-    // RENAME expiringCertificate=certificateAlert
-    func expiringCertificate(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
+    func certificateAlert(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         guard let certificate = facts.certificate,
             let expiry = CertificateDates.expiry(from: certificate.begin, to: certificate.end, at: Int64(clamping: view.now))
         else { return nil }
@@ -22,7 +21,7 @@ extension ServerOverview {
 
     /// The alert if a replica cannot connect to the nodes because of a TLS error. MySQL reports the same error for a missing file, an
     /// unknown CA and an expired certificate, so the hint names each file that the channel uses.
-    func failingTLS(_ channel: ReplicationChannel) -> ServerAlert? {  // RENAME failingTLS=replicationTLSAlert
+    func replicationTLSAlert(_ channel: ReplicationChannel) -> ServerAlert? {
         guard channel.hasTLSError, !channel.isConnected, channel.applierError.isEmpty else { return nil }
         let link = channel.tls.link
         let checks = [

@@ -16,13 +16,13 @@ extension ServerOverview {
     }
 
     /// The server that would become the primary if no operator names one.
-    var next: String? { expectedFailover?.server ?? firstChoice }  // RENAME next=nextPrimary
+    var nextPrimary: String? { expectedFailover?.server ?? firstChoice }
 
     /// The server that a failover would choose first; nil if the best candidate is a former primary that has not rejoined. Another server
     /// replaces the first choice if it catches up too slowly.
     var firstChoice: String? {
         let best = settings.isAutomatic && settings.openPrimary != nil ? decision.automaticCandidates.first : successors.first
-        return best.flatMap { settings[$0] }.flatMap { decision.isReturning($0) ? nil : $0.name }
+        return best.flatMap { settings[$0] }.flatMap { decision.isRejoining($0) ? nil : $0.name }
     }
 
     /// The explanation for the two servers concerned if a faster server would replace the first choice; otherwise nil.
@@ -34,7 +34,7 @@ extension ServerOverview {
 
     /// The explanation for a candidate if the best one is in a zone that an automatic failover may not enter; otherwise nil.
     func zoneChoice(of server: RegisteredServer) -> String? {
-        guard firstChoice != successors.first, !decision.isReturning(server), successors.contains(server.name) else { return nil }
+        guard firstChoice != successors.first, !decision.isRejoining(server), successors.contains(server.name) else { return nil }
         return decision.zoneToStayIn(server)
             ?? firstChoice.map { $0 == server.name ? "it is the best candidate in zone \(server.zone)" : "\($0) is preferred" }
     }
@@ -68,7 +68,7 @@ extension ServerOverview {
         let next = refusal == nil ? request.to ?? best : nil
         let isForced = request.force == true || settings.openPrimary == nil
         let servers = settings.servers.filter { !isPrimary($0) }.map { server in
-            let obstacle = reason(not: server, isForced: isForced, isNamed: request.to == server.name)
+            let obstacle = reason(notToPromote: server, isForced: isForced, isNamed: request.to == server.name)
             let text =
                 if request.to != nil {
                     obstacle ?? (server.name == request.to ? "it was requested" : "it was not requested")
@@ -80,7 +80,7 @@ extension ServerOverview {
             return ServerChoice(name: server.name, reason: text)
         }
         // A switchover loses nothing: it waits until the cluster has all of the primary's transactions. That needs a reachable primary.
-        let lossRisk = settings.openPrimary != nil && (isForced || view.isPrimarySilent) ? view.lossRisk : nil
+        let lossRisk = settings.openPrimary != nil && (isForced || view.isPrimaryUnreachable) ? view.lossRisk : nil
         var warnings = lossRisk.map { ["commits that the primary confirmed to clients can be lost: \($0)"] } ?? []
         if let next, settings[next].map(decision.needsReset) == true { warnings.append("the binlog files of \(next) would be deleted") }
         if let next, !isForced, decision.mustCatchUp(next) {

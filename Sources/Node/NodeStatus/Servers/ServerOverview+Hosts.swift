@@ -7,7 +7,7 @@ import NodeFailover
 extension ServerOverview {
     /// The alert if Kingbus's connection to the server, or the server's replication channel, has weaker TLS than the cluster's settings
     /// require.
-    func weakLink(_ server: RegisteredServer, _ facts: ObservedServer?) -> ServerAlert? {  // RENAME weakLink=weakLinkAlert
+    func weakLinkAlert(_ server: RegisteredServer, _ facts: ObservedServer?) -> ServerAlert? {
         var links: [String] = []
         if let wanted = tls.servers, let link = LinkTLS(ofURL: server.url), link.isWeaker(than: wanted) {
             links.append("Kingbus connects to it with \(link) instead of \(wanted)")
@@ -24,7 +24,7 @@ extension ServerOverview {
     }
 
     /// The alert if a package's install script has started MySQL temporarily, and waits for it to shut down.
-    func waitingPackage(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {  // RENAME waitingPackage=packageUpdateAlert
+    func packageUpdateAlert(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         guard facts.isStartedByPackage else { return nil }
         return ServerAlert(
             code: .packageUpdate, predicate: "was started by a MySQL package upgrade, which is waiting for the server to shut down",

@@ -27,7 +27,7 @@ extension ServerOverview {
     package func lagCause(at name: String) -> LagCause? { cluster.failover.lagCauses?[name] }
 
     /// The alert if the candidate has exceeded the target lag for too long, or if commits have been delayed for too long.
-    var flowControl: AlertAnswer? {  // RENAME flowControl=flowControlAlert
+    var flowControlAlert: AlertAnswer? {
         guard let target = settings.policy.targetLagSeconds else { return nil }
         let missed = cluster.failover.missedTarget.flatMap { $0.seconds >= Self.overshootSeconds ? $0 : nil }
         if let missed, let clause = missed.reason.explanation {

@@ -13,7 +13,7 @@ extension ServerOverview {
     /// The alert if Kingbus cannot log in to the server, or if the server would refuse clients.
     func loginAlert(_ server: RegisteredServer) -> ServerAlert? {
         let name = server.name
-        guard name != added, let error = loginFailures[name] else {
+        guard name != justRegistered, let error = loginFailures[name] else {
             // Only for replicas: Kingbus itself sets `offline_mode` on a former primary, and the primary has `primary_closed`.
             if server.standing == .member, settings.primary?.server != name, view[name].facts?.isOffline == true {
                 return ServerAlert(
@@ -85,7 +85,7 @@ extension ServerOverview {
     /// The alert about a server that has not responded to this node. It depends on whether other nodes reach the server.
     func noResponseAlert(_ server: RegisteredServer) -> ServerAlert? {
         let name = server.name
-        if isPrimary(server), view.isPrimarySilent { return primaryGoneAlert(server) }
+        if isPrimary(server), view.isPrimaryUnreachable { return primaryGoneAlert(server) }
         guard loginFailures[name] == nil else { return nil }
         guard cluster.members(reaching: name).isEmpty else {
             return ServerAlert(
@@ -120,8 +120,8 @@ extension ServerOverview {
 
     /// The alert if the primary refuses new logins of Kingbus for a lasting reason. It comes in addition to `server_login`, and has its own
     /// code so that monitoring can distinguish it from a refusal by a replica, which blocks no commits.
-    func refusal(_ server: RegisteredServer) -> ServerAlert? {  // RENAME refusal=primaryLoginAlert
-        guard isPrimary(server), server.name != added, let error = loginFailures[server.name] else { return nil }
+    func primaryLoginAlert(_ server: RegisteredServer) -> ServerAlert? {
+        guard isPrimary(server), server.name != justRegistered, let error = loginFailures[server.name] else { return nil }
         if error.badCertificate != nil {
             return ServerAlert(
                 code: .primaryLogin,
@@ -138,6 +138,6 @@ extension ServerOverview {
 
     /// The hint for a server that was reinstalled, or is to be.
     private static func replacementHint(_ server: RegisteredServer) -> String {
-        "To replace it with an empty server, run \(clone(server)) --login ADMIN."
+        "To replace it with an empty server, run \(cloneCommand(server)) --login ADMIN."
     }
 }

@@ -48,7 +48,7 @@ extension ServerOverview {
         let leadersReason = showsLeader ? "the leader \(cluster.leader ?? "") is waiting for \(waitsFor)" : nil
         let reason =
             decision.reasonOfLoss ?? decision.reasonNotToReplace ?? leadersReason
-            ?? (decision.automaticCandidates.isEmpty ? Self.noCandidate(decision) : nil)
+            ?? (decision.automaticCandidates.isEmpty ? Self.reasonForNoCandidate(decision) : nil)
         let other = view.lossRisk == nil ? "Or promote" : "If you accept that confirmed commits may be lost, promote"
         let command = failoverCommand(isForced: view.lossRisk != nil)
         // A running server that blocks all logins also looks unreachable. The leader's `upstream_silent` has the hint for that case.
@@ -66,7 +66,7 @@ extension ServerOverview {
     }
 
     /// Why an automatic failover has no candidate, as a clause.
-    static func noCandidate(_ decision: FailoverDecision) -> String {  // RENAME noCandidate=reasonForNoCandidate
+    static func reasonForNoCandidate(_ decision: FailoverDecision) -> String {
         decision.candidates(besides: decision.primaryName).isEmpty
             ? "no other server can be promoted" : "no other server in the primary's zone can be promoted"
     }
@@ -75,7 +75,7 @@ extension ServerOverview {
     /// prevents a failover, although most clients may not reach the primary either.
     func isolationAlert(_ server: RegisteredServer) -> ServerAlert? {
         let name = server.name
-        guard isPrimary(server), !view.isPrimarySilent, cluster.isSilentForMost(name), cluster.quietSeconds(of: name) < 2 else {
+        guard isPrimary(server), !view.isPrimaryUnreachable, cluster.isUnreachableForQuorum(name), cluster.quietSeconds(of: name) < 2 else {
             return nil
         }
         return ServerAlert(
@@ -97,21 +97,21 @@ extension ServerOverview {
         // A healthy primary commits a transaction only after the cluster has stored it, so a poll can miss the newest ones. They count as
         // lost only if the leader has barred the primary for that reason, or if the primary has not been writable since its start.
         let lost = view.required.subtracting(facts.executed)
-        if view.isBarred || facts.isYetToBeOpened, !lost.isEmpty {
+        if view.isBarred || facts.isYetToBeMadeWritable, !lost.isEmpty {
             return ServerAlert(
-                code: .primaryClosed, predicate: "has lost transactions: \(lost.brief)\(failure(at: server))",
+                code: .primaryClosed, predicate: "has lost transactions: \(lost.brief)\(failureSuffix(at: server))",
                 hint: "If it does not recover them automatically, promote another server with \(failoverCommand(isForced: true))")
         }
         // The primary has restarted and waits for Kingbus to make it writable, or a switchover has made it read-only.
-        if facts.isYetToBeOpened || facts.isReadOnly && settings.primary?.step == .leaving {
+        if facts.isYetToBeMadeWritable || facts.isReadOnly && settings.primary?.step == .leaving {
             let waitsFor = cluster.failover.waitsFor
             return ServerAlert(
                 code: .primaryClosed,
                 predicate:
-                    "is the primary, but is not writable\(waitsFor.isEmpty ? "" : ": waiting for \(waitsFor)")\(failure(at: server))",
+                    "is the primary, but is not writable\(waitsFor.isEmpty ? "" : ": waiting for \(waitsFor)")\(failureSuffix(at: server))",
                 hint: settings.maintenanceOfPrimary(at: view.now).flatMap { maintenance in
                     let command = "kingbus-ctl maintenance off" + (maintenance.server.isEmpty ? "" : " \(maintenance.server)")
-                    return facts.isYetToBeOpened ? "Kingbus makes it writable when maintenance ends. End maintenance with \(command)." : nil
+                    return facts.isYetToBeMadeWritable ? "Kingbus makes it writable when maintenance ends. End maintenance with \(command)." : nil
                 } ?? missingGrant(server, facts)?.hint(at: name) ?? "")
         }
         // An operator has set this, so Kingbus does not change it.
@@ -122,13 +122,13 @@ extension ServerOverview {
                 code: .primaryClosed, predicate: "is the primary, and \(state)",
                 hint: Remedy(["SET GLOBAL \(variable) = OFF"]).hint(at: name), isReadOnlyPrimary: facts.isReadOnly)
         }
-        return stall(server, facts)
+        return stuckAlert(server, facts)
     }
 
     /// The statements that grant Kingbus the privileges to make the primary writable; nil unless that task has failed for a missing
     /// privilege. `super_read_only` refuses a GRANT, too, so the statements switch it off for a moment.
     private func missingGrant(_ server: RegisteredServer, _ facts: ObservedServer) -> Remedy? {
-        guard facts.isYetToBeOpened, cluster.failover.isDenied(at: server.name),
+        guard facts.isYetToBeMadeWritable, cluster.failover.isDenied(at: server.name),
             let grant = facts.grants?.statement(for: ["SYSTEM_VARIABLES_ADMIN", "PERSIST_RO_VARIABLES_ADMIN", "CONNECTION_ADMIN"])
         else { return nil }
         return Remedy(
@@ -139,11 +139,11 @@ extension ServerOverview {
     /// The alert if the primary can confirm commits without the cluster's ACK. A bypass has its own alert.
     func semiSyncAlert(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         // Kingbus enables semi-sync right after the server was registered.
-        guard server.name != added, view.bypasses.isEmpty, case let weaknesses = facts.weaknesses, !weaknesses.isEmpty else { return nil }
+        guard server.name != justRegistered, view.bypasses.isEmpty, case let weaknesses = facts.weaknesses, !weaknesses.isEmpty else { return nil }
         return ServerAlert(
             code: .primarySemiSync,
             predicate:
-                "is the primary, and its confirmed commits can be lost: \(weaknesses.joined(separator: "; "))\(failure(at: server))",
+                "is the primary, and its confirmed commits can be lost: \(weaknesses.joined(separator: "; "))\(failureSuffix(at: server))",
             hint: facts.semiSyncReplicas > 1
                 ? "Set rpl_semi_sync_replica_enabled = OFF on all other replicas of the primary."
                 : settings.maintenanceOfPrimary(at: view.now) != nil
@@ -154,7 +154,7 @@ extension ServerOverview {
     /// Why a primary that responds now would not be replaced within seconds if it failed: `--max-per-hour` is reached, or each other server
     /// is unsuitable or lags.
     var noSuccessorAlert: AlertAnswer? {
-        guard let primary = settings.openPrimary, !view.isPrimarySilent, !isFailoverInMaintenance else { return nil }
+        guard let primary = settings.openPrimary, !view.isPrimaryUnreachable, !isFailoverInMaintenance else { return nil }
         if settings.isAutomatic, !settings.mayChangeAutomatically(at: view.now),
             let first = settings.automaticChanges.suffix(Int(settings.policy.maxPerHour)).min()
         {

@@ -47,7 +47,7 @@ extension ServerOverview {
         }
     }
 
-    var directReplicas: [AlertAnswer] {  // RENAME directReplicas=directReplicaAlerts
+    var directReplicaAlerts: [AlertAnswer] {
         directReaders.filter(\.isAtRisk).map {
             AlertAnswer(code: .directReplica, subject: $0.reader.serverUUID, message: $0.text, hint: $0.reader.advice)
         }

@@ -17,7 +17,7 @@ extension ServerOverview {
     func writableAlert(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         guard !facts.isReadOnly, [.member, .held].contains(server.standing) else { return nil }
         // Kingbus makes a replica read-only right after it was registered.
-        guard server.name != added || !facts.isReplicating else { return nil }
+        guard server.name != justRegistered || !facts.isReplicating else { return nil }
         let name = server.name
         let canBeAdopted = decision.isPromotedByHand(name) && decision.reasonNotToChoose(server, isNamed: true) == nil
         // No other alert reports why a failover waits for the server that it has chosen.
@@ -37,13 +37,13 @@ extension ServerOverview {
         guard errant.isEmpty else {
             return ServerAlert(
                 code: .serverUnsuitable,
-                predicate: "has errant transactions: \(errant.brief)\(failure(at: server))",
+                predicate: "has errant transactions: \(errant.brief)\(failureSuffix(at: server))",
                 hint: "Kingbus inspects them automatically, except during maintenance. List them with kingbus-ctl servers errant \(name).")
         }
         if let reason = server.reasonToCheck(facts) {
             return ServerAlert(
-                code: .serverUnsuitable, predicate: "is not used until Kingbus has checked its binlog; \(reason)\(failure(at: server))",
-                hint: "Kingbus checks it automatically, and retries after a failure.", needsCopy: !failure(at: server).isEmpty)
+                code: .serverUnsuitable, predicate: "is not used until Kingbus has checked its binlog; \(reason)\(failureSuffix(at: server))",
+                hint: "Kingbus checks it automatically, and retries after a failure.", needsCopy: !failureSuffix(at: server).isEmpty)
         }
         guard let channel = facts.channel else { return nil }
         if !channel.sourceUUID.isEmpty, channel.sourceUUID != clusterUUID {
@@ -61,10 +61,10 @@ extension ServerOverview {
                     + " If it already has their rows, run on \(name): SET GLOBAL gtid_purged = '+\(skipped)'; START REPLICA.",
                 needsCopy: true)
         }
-        if let alert = failingTLS(channel) { return alert }
+        if let alert = replicationTLSAlert(channel) { return alert }
         if decision.canRefetchRelayLog(facts) {
             return ServerAlert(
-                code: .serverReplication, predicate: "cannot read its relay log: \(channel.error)\(failure(at: server))",
+                code: .serverReplication, predicate: "cannot read its relay log: \(channel.error)\(failureSuffix(at: server))",
                 hint: "Kingbus makes the server fetch the relay log's transactions again, except during maintenance. "
                     + "If the error persists, fix the cause and run START REPLICA on that server.")
         }
@@ -101,7 +101,7 @@ extension ServerOverview {
     /// The alert about a former primary that has not rejoined. Its hint depends on what keeps Kingbus from rejoining the server.
     func formerPrimaryAlert(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         guard server.standing != .held else { return nil }
-        let failure = failure(at: server)
+        let failure = failureSuffix(at: server)
         // Some privileges are normally only advice. If a task has failed for a missing privilege, the hint grants them.
         let isDenied = !failure.isEmpty && cluster.failover.isDenied(at: server.name)
         let privileges = isDenied ? facts.findings(for: .primary, .advice).filter(\.remedy.isForPrimary) : []
@@ -117,7 +117,7 @@ extension ServerOverview {
                 Remedy(needsCopy: true).hint(at: server.name)
             } else if mayBeCured {
                 Remedy(["START REPLICA SQL_THREAD"]).hint(at: server.name) + " If the applier stops again, re-clone the server."
-            } else if let alert = facts.channel.flatMap(failingTLS) {
+            } else if let alert = facts.channel.flatMap(replicationTLSAlert) {
                 alert.hint
             } else if facts.channel?.isRefused == true {
                 Self.attachHint(server)
@@ -143,7 +143,7 @@ extension ServerOverview {
         if server.isHeldForOwnTransactions {
             steps.insert("List the errant transactions with kingbus-ctl servers errant \(name).", at: 0)
         }
-        if server.isHeldForOwnTransactions, settings.openPrimary != nil, !view.isPrimarySilent {
+        if server.isHeldForOwnTransactions, settings.openPrimary != nil, !view.isPrimaryUnreachable {
             steps.append(
                 "Alternatively, to keep the errant transactions on \(name) only, run kingbus-ctl servers errant \(name) --cover --force. "
                     + "This injects empty transactions on the primary, and needs no re-clone or rollback.")

@@ -24,7 +24,7 @@ extension ServerOverview {
                 hint: "kingbus-ctl servers list shows what it is waiting for. To promote a different server, specify it with --to.")
         }
         try checkBypass(request)
-        if let name = settings.openPrimary?.name, request.force != true, view.isPrimarySilent, let risk = view.lossRisk {
+        if let name = settings.openPrimary?.name, request.force != true, view.isPrimaryUnreachable, let risk = view.lossRisk {
             throw AdminError(
                 .conflict, code: .lacksTransactions, message: "\(name) may have commits that no other server has: \(risk)",
                 hint: "Start \(name) again. Or accept their loss with --force.")
@@ -34,7 +34,7 @@ extension ServerOverview {
                 .conflict, code: .changeInProgress, message: "a primary change to \(target) is already in progress",
                 hint: "kingbus-ctl history shows who requested it. Try again when it has finished.")
         }
-        if settings.openPrimary != nil, request.force != true, !view.isPrimarySilent, cannotMakeReadOnly(primary.server) {
+        if settings.openPrimary != nil, request.force != true, !view.isPrimaryUnreachable, cannotMakeReadOnly(primary.server) {
             throw AdminError(
                 .conflict, code: .serverRefuses, message: "Kingbus cannot make \(primary.server) read-only",
                 hint: "kingbus-ctl servers list shows why. kingbus-ctl failover --force proceeds without making it read-only.")
@@ -60,7 +60,7 @@ extension ServerOverview {
             wanted = [server]
         }
         let reasons = wanted.compactMap { server in
-            reason(not: server, isForced: request.force == true || settings.openPrimary == nil, isNamed: request.to != nil).map {
+            reason(notToPromote: server, isForced: request.force == true || settings.openPrimary == nil, isNamed: request.to != nil).map {
                 "\(server.name): \($0)"
             }
         }
@@ -97,14 +97,13 @@ extension ServerOverview {
     /// - Parameters:
     ///   - isForced: whether the request has `--force`, or there is no current primary.
     ///   - isNamed: whether the request names this server with `--to`.
-    // RENAME not:=notToPromote:
-    func reason(not server: RegisteredServer, isForced: Bool, isNamed: Bool) -> String? {
+    func reason(notToPromote server: RegisteredServer, isForced: Bool, isNamed: Bool) -> String? {
         let decision = decision
         if let reason = decision.reasonNotToChoose(server, isNamed: isForced && isNamed) { return reason }
         guard let primary = settings.openPrimary else { return nil }
         // A forced request accepts any lag. Lag does not matter either if the primary does not respond, because its clients are waiting
         // anyway.
-        guard !isForced, view[primary.name].facts != nil else { return decision.obstacleToOpening(server.name) }
+        guard !isForced, view[primary.name].facts != nil else { return decision.obstacleToPromotion(server.name) }
         if let reason = decision.reasonNotToSwitch(to: server) { return reason }
         // With flow control, the switchover first slows the writers until the server has caught up.
         guard !decision.canCatchUp(server.name) else { return nil }

@@ -22,14 +22,14 @@ extension ServerOverview {
     func settingsAlert(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         let role = role(of: server)
         // Kingbus changes some variables itself during a rollback, and keeps their previous values in a comment in `init_connect`.
-        guard server.standing != .undoing, facts["init_connect"].flatMap(ExclusiveWrites.Note.find) == nil else { return nil }
+        guard server.standing != .undoing, facts["init_connect"].flatMap(ExclusiveWrites.SavedValues.find) == nil else { return nil }
         var findings = facts.findings(for: role, .obstacle).filter { server.standing != .held || !$0.remedy.needsCopy }
         let hasObstacles = !findings.isEmpty
         findings += facts.findings(for: role, .warning)
         // The semi-sync settings are left to `primary_semi_sync`.
-        if server.name != added { findings += facts.findings(for: role, .restored).filter { !facts.wrongSemiSyncSettings.contains($0) } }
+        if server.name != justRegistered { findings += facts.findings(for: role, .restored).filter { !facts.wrongSemiSyncSettings.contains($0) } }
         // A replica that has semi-sync enabled as a source waits for ACKs, and the cluster sends them only to the primary.
-        if !isPrimary(server), server.standing == .member, server.name != added, facts.waitsForACK, facts.isReplicating {
+        if !isPrimary(server), server.standing == .member, server.name != justRegistered, facts.waitsForACK, facts.isReplicating {
             let name = facts.name(of: Requirement.semiSyncSwitch)
             findings.append(
                 Finding(name, "its applier waits for a semi-sync ACK on each transaction", Remedy(["SET PERSIST \(name) = OFF"])))

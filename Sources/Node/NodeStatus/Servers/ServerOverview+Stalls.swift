@@ -11,13 +11,13 @@ extension ServerOverview {
     /// What this node's own polls show about the primary. The alert `no_leader` uses it to advise for or against a bypass.
     var primaryState: ClusterView.PrimaryState {
         guard settings.primary != nil else { return .unregistered }
-        guard let primary = settings.openPrimary, let facts = view[primary.name].facts, openedServers.isEmpty else { return .unknown }
+        guard let primary = settings.openPrimary, let facts = view[primary.name].facts, apparentPrimaries.isEmpty else { return .unknown }
         // A primary that restarts during a bypass is read-only, and `kingbus-ctl bypass` makes it writable again.
         if facts.isReadOnly { return .readOnly }
         guard view.bypasses.isEmpty else { return .bypassed }
         let progress = view[primary.name].progress
         let waits = progress.reasonForWaiting != nil || progress.awaitingSeconds >= ServerProgress.stuckSeconds
-        return waits && facts.waitsForACK && !progress.waitsForDisk ? .waiting : .open
+        return waits && facts.waitsForACK && !progress.waitsForDisk ? .blocked : .writable
     }
 
     /// `SHOW PROCESSLIST` does not show which session holds a global read lock.
@@ -26,7 +26,7 @@ extension ServerOverview {
         + "ON thread_id = owner_thread_id WHERE object_type = 'GLOBAL' AND lock_type = 'SHARED'"
 
     /// Why commits are blocked on a writable primary: the cluster sends no ACKs, the primary's disk hangs, or a session holds a lock.
-    func stall(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {  // RENAME stall=stuckAlert
+    func stuckAlert(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         let progress = view[server.name].progress
         let lockOut = facts.waitingAccountChange.map { "; a waiting \($0) statement also blocks all logins" } ?? ""
         func stuck(_ reason: String, _ hint: String) -> ServerAlert {
@@ -59,7 +59,7 @@ extension ServerOverview {
                 + "To fail over automatically in this case, set kingbus-ctl failover settings --stuck-after."
         }
         let reason =
-            decision.reasonNotToReplace ?? (decision.automaticCandidates.isEmpty ? Self.noCandidate(decision) : nil)
+            decision.reasonNotToReplace ?? (decision.automaticCandidates.isEmpty ? Self.reasonForNoCandidate(decision) : nil)
         return reason.map { "\(check). Kingbus will not fail over: \($0)." } ?? "Kingbus fails over once this has lasted \(limit) s."
     }
 
@@ -85,8 +85,8 @@ extension ServerOverview {
     }
 
     /// The alert if the primary has GTIDs without binlog events, as after the import of an SQL dump.
-    func purged(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {  // RENAME purged=purgedAlert
-        guard server.name != added, !view.log.isEmpty, case let missing = missingEvents(facts), !missing.isEmpty else { return nil }
+    func purgedAlert(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
+        guard server.name != justRegistered, !view.log.isEmpty, case let missing = missingEvents(facts), !missing.isEmpty else { return nil }
         return ServerAlert(
             code: .primaryPurged,
             predicate:
@@ -105,8 +105,8 @@ extension ServerOverview {
 
     /// The alert if automatic failover is enabled, but would not run if the primary failed now. A bypass, maintenance and `--max-per-hour`
     /// are left out, because they have their own messages.
-    var pausedFailover: AlertAnswer? {  // RENAME pausedFailover=pausedFailoverAlert
-        guard settings.isAutomatic, let primary = settings.openPrimary, let facts = view[primary.name].facts, primary.name != added,
+    var pausedFailoverAlert: AlertAnswer? {
+        guard settings.isAutomatic, let primary = settings.openPrimary, let facts = view[primary.name].facts, primary.name != justRegistered,
             view.bypasses.isEmpty, !isFailoverInMaintenance, settings.mayChangeAutomatically(at: view.now)
         else { return nil }
         var view = view
@@ -121,7 +121,7 @@ extension ServerOverview {
     }
 
     /// The alert during a bypass. Its hint states when the bypass ends.
-    var bypass: AlertAnswer? {  // RENAME bypass=bypassAlert
+    var bypassAlert: AlertAnswer? {
         guard let bypass = view.bypasses.last, let server = decision.server(of: bypass) else { return nil }
         let now = view[server.name].facts?.time ?? view.now
         let end =

@@ -6,13 +6,13 @@ import NodeFailover
 /// until an operator re-clones or accepts it.
 extension ServerOverview {
     /// The alert about a suspect server, or about a restarted one whose last run the leader has not checked yet.
-    func suspect(_ server: RegisteredServer) -> ServerAlert? {  // RENAME suspect=suspectAlert
+    func suspectAlert(_ server: RegisteredServer) -> ServerAlert? {
         guard server.mayLackRows(view[server.name].facts) else { return nil }
         guard server.durability == .suspect else {
             return ServerAlert(
                 code: .serverSuspect,
                 predicate: "restarted after running with non-durable settings, and is not used until Kingbus verifies that it did not crash"
-                    + failure(at: server), hint: "")
+                    + failureSuffix(at: server), hint: "")
         }
         let accept = "If you accept that rows may be missing, run kingbus-ctl servers rejoin \(server.name)."
         let hasCandidate = !decision.candidates(besides: [settings.openPrimary?.name ?? "", server.name]).isEmpty
@@ -20,8 +20,8 @@ extension ServerOverview {
         if isPrimary(server) {
             hint =
                 hasCandidate
-                ? "Promote another server with kingbus-ctl failover. Then run \(Self.clone(server)). \(accept)"
-                : "No other server can be promoted now, so you cannot re-clone it with \(Self.clone(server)) yet. \(accept)"
+                ? "Promote another server with kingbus-ctl failover. Then run \(Self.cloneCommand(server)). \(accept)"
+                : "No other server can be promoted now, so you cannot re-clone it with \(Self.cloneCommand(server)) yet. \(accept)"
         } else {
             // A suspect server cannot be a donor. If the primary is suspect, too, and there is no candidate, the clone has to wait.
             let primary = settings.openPrimary.flatMap { $0.durability == .suspect && !hasCandidate ? $0.name : nil }
@@ -29,7 +29,7 @@ extension ServerOverview {
             hint =
                 (primary.map { "First resolve the suspect primary \($0), because there is no server to clone from. " } ?? "")
                 + (delay > 0 ? "Stop replication on this server, and set SOURCE_DELAY = 0 until it is re-cloned. " : "")
-                + "Run \(Self.clone(server)). \(accept)"
+                + "Run \(Self.cloneCommand(server)). \(accept)"
         }
         return ServerAlert(code: .serverSuspect, predicate: "is suspect: \(Durability.suspicion)", hint: hint)
     }

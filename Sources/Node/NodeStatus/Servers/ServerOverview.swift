@@ -20,7 +20,7 @@ package struct ServerOverview: Sendable {
     var withPrivilegedRoles: Set<String> = []
     /// The server that `servers add` has just registered. Its last response is from before Kingbus changed its settings, so these raise no
     /// alert.
-    package var added: String?  // RENAME added=justRegistered
+    package var justRegistered: String?
     var history = History()
     /// Whether Kingbus has a login with which it can make a server replicate from the nodes.
     var hasServerLogin = false
@@ -40,7 +40,7 @@ package struct ServerOverview: Sendable {
         let waitsFor = cluster.failover.waitsFor
         let successors = successors
         let first = firstChoice
-        let next = next
+        let next = nextPrimary
         let servers = settings.servers.map { server in
             var status = status(server)
             status.zone = server.zone.isEmpty ? nil : server.zone
@@ -114,7 +114,7 @@ package struct ServerOverview: Sendable {
     /// What `servers list` shows under a server: its alerts, the last failed task unless an alert already has it, and advice.
     private func problems(of server: RegisteredServer) -> [ServerProblem] {
         var problems = alerts(about: server).map(\.problem)
-        if server.name != added, let failure = cluster.failover.problems[server.name],
+        if server.name != justRegistered, let failure = cluster.failover.problems[server.name],
             !problems.contains(where: { $0.text.contains(failure) })
         {
             problems.append(ServerProblem(.taskFailed, failure))

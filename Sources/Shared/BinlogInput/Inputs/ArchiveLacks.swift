@@ -7,7 +7,7 @@ import LogStore
 struct ArchiveLacks {
     private(set) var lines: [String] = []
     /// Whether `--since` or `--gtid` may select transactions from before the first segment.
-    private(set) var cutsSelection = false  // RENAME cutsSelection=truncatesSelection
+    private(set) var truncatesSelection = false
 
     /// - Parameters:
     ///   - objects: the closed segments.
@@ -43,7 +43,7 @@ struct ArchiveLacks {
         let wanted = filter.included?.intersection(start.executed) ?? start.executed
         if !wanted.isEmpty, filter.since != nil || filter.included != nil {
             lines.append("the selection may start before the archive, which does not contain \(wanted)")
-            cutsSelection = true
+            truncatesSelection = true
         }
         return wanted
     }

@@ -213,8 +213,8 @@ package final class InputFiles {
         let place = server.firstFile(of: names, selectedBy: selection)
         guard place == 0 else { return names[place] }
         guard let beginning = LogBeginning(of: server, firstFile: oldest) else { return "" }
-        guard beginning.cuts(selection) else { return oldest }
-        if options.warnsOfBeginning, let earliest = LogBeginning(of: server), earliest.cuts(selection) { options.logLine("\(earliest)") }
+        guard beginning.truncates(selection) else { return oldest }
+        if options.warnsOfBeginning, let earliest = LogBeginning(of: server), earliest.truncates(selection) { options.logLine("\(earliest)") }
         return ""
     }
 

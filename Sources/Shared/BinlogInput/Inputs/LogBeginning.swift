@@ -73,7 +73,7 @@ package struct LogBeginning: CustomStringConvertible {
     }
 
     /// Whether a filter may select transactions before the input. One without `--since` and `--gtid` asks only for what is there.
-    package func cuts(_ filter: TransactionFilter) -> Bool {  // RENAME cuts=truncates
+    package func truncates(_ filter: TransactionFilter) -> Bool {
         if let included = filter.included { return !included.intersection(missing).isEmpty }
         return filter.includedMariaDB == nil && filter.since.map { $0 / 1_000_000 <= time } == true
     }

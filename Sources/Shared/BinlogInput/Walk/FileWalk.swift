@@ -200,7 +200,7 @@ package struct FileWalk: ~Copyable {
     ///
     /// - Throws: `truncated` if the file ends inside the event; `unsupported` if the event is too large or the file cannot be read.
     package mutating func loadWhole() throws(CodecError) {
-        do { try reader.loadWhole() } catch { throw CodecError(reader.isCut ? .truncated : .unsupported, at: 0, error.reason) }
+        do { try reader.loadWhole() } catch { throw CodecError(reader.isTruncated ? .truncated : .unsupported, at: 0, error.reason) }
     }
 
     /// Loads a whole statement.

@@ -21,7 +21,7 @@ package struct RecoveredLog: Sendable {
     /// The highest commit index that a valid record or the hard state names, at most ``lastIndex``.
     package var commitIndex: UInt64
     /// Why the end of the log was removed after a crash, as text for the node's own log; nil if it was not.
-    package var cutOff: String?  // RENAME cutOff=truncation
+    package var truncation: String?
     /// The members of clusters that this node has left, also itself with its former incarnations. Empty if it never left one: see
     /// ``Log/forceNewCluster(incarnation:)``.
     package var formerMembers: [Member] = []

@@ -19,7 +19,7 @@ struct Recovery {
     private var removed: (index: UInt64, path: String, error: LogError)?
     /// Files that the log gave up when it began again from a snapshot, or the snapshot's file if a crash left it incomplete.
     private var givenUp: [String] = []
-    private var cutOff: LogError?  // RENAME cutOff=truncation
+    private var truncation: LogError?
 
     /// - Parameters:
     ///   - mode: ``FileMode/read`` if nothing is to be carried out.
@@ -120,7 +120,7 @@ struct Recovery {
     ) throws(LogError) -> RecoveryDecision {
         let decision = RecoveryDecision(flaw, in: place, isDurable: index <= durableMark)
         switch decision {
-        case .keep, .cutOff, .removeFile: return decision
+        case .keep, .truncate, .removeFile: return decision
         case .refuseCorruption:
             let error = error()
             throw .corruption(file: error.file, offset: error.offset, index: error.index ?? index, error.reason)
@@ -181,7 +181,7 @@ struct Recovery {
         if let removed, tail.state.index != removed.index - 1 {
             throw .corruption(file: last.segment.path, index: tail.state.index, "the entries extend past the start of the next segment")
         }
-        if decision == .cutOff { cutOff = tail.error }
+        if decision == .truncate { truncation = tail.error }
         if let first = segments.first, first.firstIndex > max(1, tail.state.purgeFloor, hardState.beginning) {
             throw .corruption(
                 file: directory.segments, index: first.firstIndex - 1, "the segments up to this entry are missing, but were not purged")
@@ -235,7 +235,7 @@ struct Recovery {
         return RecoveredLog(
             identity: identity, hardState: hardState, state: tail?.state, committedState: try committedState(commitIndex),
             firstIndex: segments.first?.firstIndex ?? 1, lastIndex: lastIndex, termRuns: termRuns, commitIndex: commitIndex,
-            cutOff: (cutOff ?? removed?.error)?.description)
+            truncation: (truncation ?? removed?.error)?.description)
     }
 
     private var termRuns: [TermRun] {

@@ -14,7 +14,7 @@ enum RecoveryPlace: Hashable, Sendable, CaseIterable {
 enum RecoveryDecision: Hashable, Sendable {
     case keep
     /// Shortens the file to the intact entries.
-    case cutOff  // RENAME cutOff=truncate
+    case truncate
     /// Removes the file: a crash came while it was being made.
     case removeFile
     case refuseCorruption
@@ -34,7 +34,7 @@ enum RecoveryDecision: Hashable, Sendable {
             case (.damage, .earlierFile, _): .refuseCorruption
             case (.damage, _, true): .refuseCorruption
             case (.damage, .beginningOfLastFile, false): .removeFile
-            case (.damage, .entriesOfLastFile, false): .cutOff
+            case (.damage, .entriesOfLastFile, false): .truncate
             // The last file ends before an entry that was durable.
             case (nil, .entriesOfLastFile, true): .refuseCorruption
             case (nil, _, _): .keep

@@ -42,8 +42,7 @@ struct ConnectionAction: LogVisitor {
     /// - Parameters:
     ///   - accident: the first statement after the recovery point; `BEGIN` for a transaction with row events.
     ///   - beforePoint: the transactions that the restore applies.
-    // RENAME beforeCut:=beforePoint:
-    init(around accident: ScannedStatement, _ selection: TableSelection, beforeCut beforePoint: GTIDSet, ignoresLetterCase: Bool) {
+    init(around accident: ScannedStatement, _ selection: TableSelection, beforePoint: GTIDSet, ignoresLetterCase: Bool) {
         (self.accident, self.selection, self.beforePoint) = (accident, selection, beforePoint)
         tracker = HarmTracker(ignoresLetterCase: ignoresLetterCase)
     }
@@ -125,16 +124,16 @@ extension RestoreLog {
     ///
     /// - Parameter backup: these transactions are not read.
     /// - Returns: nil at the end of the log.
-    func action(at point: Cut, _ selection: TableSelection, after backup: GTIDSet) async throws(ToolError) -> ConnectionAction? {
+    func action(at point: RecoveryPoint, _ selection: TableSelection, after backup: GTIDSet) async throws(ToolError) -> ConnectionAction? {
         guard let next = point.next else { return nil }
         var passed = point.goal
         passed.insert(next)
-        let afterNext = try await self.cut(after: passed)
+        let afterNext = try await self.recoveryPoint(after: passed)
         guard let accident = try scan(after: point.goal, to: afterNext, with: FirstStatement()).found else { return nil }
         let (time, reach) = (accident.microseconds, ConnectionAction.reachMicroseconds)
-        let start = try await self.cut(at: .time(time - min(time, reach)), after: backup)
-        let end = try await self.cut(at: .time(time + reach), after: passed)
-        let action = ConnectionAction(around: accident, selection, beforeCut: point.goal, ignoresLetterCase: ignoresLetterCase)
+        let start = try await self.recoveryPoint(at: .time(time - min(time, reach)), after: backup)
+        let end = try await self.recoveryPoint(at: .time(time + reach), after: passed)
+        let action = ConnectionAction(around: accident, selection, beforePoint: point.goal, ignoresLetterCase: ignoresLetterCase)
         // Commit times are not ordered, so the end may be before the accident.
         return try scan(after: start.goal.union(backup), to: end.goal.contains(next) ? end : afterNext, with: action)
     }

@@ -98,7 +98,7 @@ enum BackupFormat {
     /// - Parameter database: that of a dump that names none.
     func open(_ path: String, database: String?, ignoresLetterCase: Bool) throws(ToolError) -> (any Backup)? {
         switch self {
-        case .dumpFile: try DumpFile(path, database: database, ignoresLetterCase: ignoresLetterCase)
+        case .dumpFile: try SQLDumpFile(path, database: database, ignoresLetterCase: ignoresLetterCase)
         case .dumperFolder: try DumperFolder(path, ignoresLetterCase: ignoresLetterCase)
         case .shellDump: try ShellDump(path, ignoresLetterCase: ignoresLetterCase)
         case .dataDirectory: nil

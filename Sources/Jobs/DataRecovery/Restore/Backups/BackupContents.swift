@@ -60,7 +60,7 @@ struct BackupContents {
     }
 
     /// Notes what a statement of a dump defines.
-    mutating func take(_ statement: DumpStatement, of reader: DumpReader) {
+    mutating func take(_ statement: SQLDumpStatement, of reader: SQLDumpReader) {
         switch statement {
         case .createDatabase(let name): databases.insert(name)
         case .createTable(let name):

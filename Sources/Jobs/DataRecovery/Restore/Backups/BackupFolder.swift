@@ -22,7 +22,7 @@ enum BackupFolder {
             }
             // A dump that has failed counts. Otherwise a drill would prove an older one.
             if case .failure = backup, format == .dumpFile, !entry.contains(/\.sql(\.(gz|zst|xz|bz2|lz4|zip))?$/) { continue }
-            let head = (try? backup.get() as? DumpFile)?.head
+            let head = (try? backup.get() as? SQLDumpFile)?.head
             // With --databases, the head names only the first one.
             let isOther = head.map { !$0.database.isEmpty && databases?.contains($0.database) == false } ?? false
             if isOther, head?.isOfOneDatabase == true { continue }

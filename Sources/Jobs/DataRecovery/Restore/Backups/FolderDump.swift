@@ -17,7 +17,7 @@ struct FolderDump {
 
     let path: String
     let ignoresLetterCase: Bool
-    /// See ``DumpReader/keepsSpaces``.
+    /// See ``SQLDumpReader/keepsSpaces``.
     let keepsSpaces: Bool
     /// These come before the rows: databases, and then tables.
     var definitions: [Script] = []
@@ -26,8 +26,8 @@ struct FolderDump {
 
     func folded(_ name: TableName) -> TableName { ignoresLetterCase ? name.lowercased : name }
 
-    func reader(of script: Script) throws(ToolError) -> DumpReader {
-        let reader = try DumpReader(try PackedFile.open("\(path)/\(script.name)"), ignoresLetterCase: ignoresLetterCase)
+    func reader(of script: Script) throws(ToolError) -> SQLDumpReader {
+        let reader = try SQLDumpReader(try PackedFile.open("\(path)/\(script.name)"), ignoresLetterCase: ignoresLetterCase)
         (reader.database, reader.keepsSpaces) = (script.database, keepsSpaces)
         return reader
     }
@@ -35,7 +35,7 @@ struct FolderDump {
     /// Reads a file, and gives `take` each statement until it returns false.
     ///
     /// - Throws: also if it ends inside a statement.
-    func read(_ script: Script, _ take: (DumpStatement, DumpReader) -> Bool) throws(ToolError) {
+    func read(_ script: Script, _ take: (SQLDumpStatement, SQLDumpReader) -> Bool) throws(ToolError) {
         do throws(ToolError) {
             let reader = try reader(of: script)
             while let piece = try reader.next() { if case .statement(let statement) = piece, !take(statement, reader) { return } }
@@ -68,27 +68,27 @@ struct FolderDump {
     /// - Parameter loadRows: loads one of `rows`. Several threads call it at once.
     func load<Rows>(
         _ part: BackupPart, into server: PrivateServer, _ tally: LoadTally, rows: [Rows],
-        _ loadRows: @escaping (Rows, inout DumpLoad) throws(ToolError) -> Void
+        _ loadRows: @escaping (Rows, inout SQLDumpLoad) throws(ToolError) -> Void
     ) throws(ToolError) {
         let databases = part.databases
-        var views: [DumpLoad.View] = []
+        var views: [SQLDumpLoad.View] = []
         func run(_ scripts: [Script]) throws(ToolError) {
             for script in scripts where script.table.map(part.tables.contains) ?? databases.contains(script.database) {
                 // A file does not take its settings back.
-                var load = try DumpLoad(of: part, from: path, into: server, tally)
+                var load = try SQLDumpLoad(of: part, from: path, into: server, tally)
                 try load.run(try reader(of: script))
                 views += load.views
             }
         }
         try run(definitions)
         let queue = Queue(count: rows.count) { [path] index throws(ToolError) in
-            var load = try DumpLoad(of: part, from: path, into: server, tally)
+            var load = try SQLDumpLoad(of: part, from: path, into: server, tally)
             try loadRows(rows[index], &load)
         }
         for thread in (0..<ProcessInfo.processInfo.activeProcessorCount).map({ _ in WorkerThread { queue.work() } }) { thread.join() }
         if let failure = queue.state.withLock({ $0.failure }) { throw failure }
         try run(objects)
-        try DumpLoad(of: part, from: path, into: server, tally).create(views)
+        try SQLDumpLoad(of: part, from: path, into: server, tally).create(views)
     }
 
     private final class Queue: @unchecked Sendable {  // Each call of `load` has its own session, and only reads what the calls share.

@@ -7,7 +7,7 @@ import MySQLClient
 import Terminal
 
 /// A file of mysqldump or mariadb-dump. It is read twice: for what it has, and for the rows that are needed.
-final class DumpFile: Backup {  // RENAME DumpFile=SQLDumpFile
+final class SQLDumpFile: Backup {
     static let command: String = "mysqldump --single-transaction --source-data --routines --events --set-gtid-purged=ON --all-databases"
     private static let lastLine = "Dump completed"
     /// Without comments, a dump ends with one of these settings.
@@ -15,15 +15,15 @@ final class DumpFile: Backup {  // RENAME DumpFile=SQLDumpFile
 
     let kind: String = "a mysqldump"
     let isSQL: Bool = true
-    let head: DumpHead
+    let head: SQLDumpHead
 
     private let path: String
     private let ignoresLetterCase: Bool
     /// Nil for a pipe.
     private let file: FileState?
     /// The reader of a pipe, after the head.
-    private var pipe: DumpReader?
-    private var spool: (statements: DumpSpool, databases: Set<String>?)?
+    private var pipe: SQLDumpReader?
+    private var spool: (statements: SQLDumpSpool, databases: Set<String>?)?
     /// The last line of each table and of each database.
     private var lastLines: [TableName: Int] = [:]
 
@@ -43,8 +43,8 @@ final class DumpFile: Backup {  // RENAME DumpFile=SQLDumpFile
             path, ignoresLetterCase, path == "-" ? nil : FileState(path).flatMap { $0.isRegular ? $0 : nil }
         )
         do throws(ToolError) {
-            let reader = try DumpReader(try PackedFile.open(path), ignoresLetterCase: ignoresLetterCase)
-            head = try DumpHead(from: reader, of: path, database: database)
+            let reader = try SQLDumpReader(try PackedFile.open(path), ignoresLetterCase: ignoresLetterCase)
+            head = try SQLDumpHead(from: reader, of: path, database: database)
             pipe = file == nil ? reader : nil
             // A pipe cannot give the skipped bytes again.
             guard reader.skippedCount == 0 else { throw ToolError(.damaged, file: path, "it has rows before the first table") }
@@ -59,7 +59,7 @@ final class DumpFile: Backup {  // RENAME DumpFile=SQLDumpFile
         let meter = ProgressMeter("kingbus-ctl: reading the backup", of: byteCount)
         defer { meter?.end() }
         if pipe != nil {
-            spool = (try DumpSpool(in: folder), databases)
+            spool = (try SQLDumpSpool(in: folder), databases)
             for setting in head.settings.map({ Array($0.utf8) }) { try spool?.statements.append(setting.span.bytes) }
         }
         var survey = Survey(head)
@@ -71,7 +71,7 @@ final class DumpFile: Backup {  // RENAME DumpFile=SQLDumpFile
                     if spools(reader.database) { try spool.statements.write(part) }
                 }
             }
-            var piece = file == nil ? head.first.map { DumpReader.Piece.statement($0) } : try reader.next()
+            var piece = file == nil ? head.first.map { SQLDumpReader.Piece.statement($0) } : try reader.next()
             while let current = piece {
                 try take(current, of: reader, &survey)
                 piece = try reader.next()
@@ -94,7 +94,7 @@ final class DumpFile: Backup {  // RENAME DumpFile=SQLDumpFile
     func load(_ part: BackupPart, into server: PrivateServer, _ tally: LoadTally) throws(ToolError) {
         let meter = ProgressMeter("kingbus-ctl: loading", of: byteCount)
         defer { meter?.end() }
-        var load = try DumpLoad(of: part, from: path, into: server, tally)
+        var load = try SQLDumpLoad(of: part, from: path, into: server, tally)
         // A table of MySQL 5.7 does not name its collation if that is the default.
         if head.release?.major == 5, load.session.release.major > 5 {
             try load.session.rows("SET default_collation_for_utf8mb4 = utf8mb4_general_ci")
@@ -102,7 +102,7 @@ final class DumpFile: Backup {  // RENAME DumpFile=SQLDumpFile
         if let spool {
             var input = ByteInput(path: path, source: spool.statements)
             input.meter = meter
-            let reader = try DumpReader(input, ignoresLetterCase: ignoresLetterCase)
+            let reader = try SQLDumpReader(input, ignoresLetterCase: ignoresLetterCase)
             reader.database = head.database
             try load.run(reader)
         } else {
@@ -116,21 +116,21 @@ final class DumpFile: Backup {  // RENAME DumpFile=SQLDumpFile
         try load.create(load.views)
     }
 
-    private func reader(_ meter: ProgressMeter?) throws(ToolError) -> DumpReader {
+    private func reader(_ meter: ProgressMeter?) throws(ToolError) -> SQLDumpReader {
         if let pipe = pipe.take() { return pipe }
-        let reader = try DumpReader(try PackedFile.open(path, meter: meter), ignoresLetterCase: ignoresLetterCase)
+        let reader = try SQLDumpReader(try PackedFile.open(path, meter: meter), ignoresLetterCase: ignoresLetterCase)
         reader.database = head.database
         return reader
     }
 
-    private func take(_ piece: DumpReader.Piece, of reader: DumpReader, _ survey: inout Survey) throws(ToolError) {
+    private func take(_ piece: SQLDumpReader.Piece, of reader: SQLDumpReader, _ survey: inout Survey) throws(ToolError) {
         var position: BinlogPosition?
         var gtids = head.gtids
-        if case .comment(let text) = piece { position = DumpHead.position(in: text) }
+        if case .comment(let text) = piece { position = SQLDumpHead.position(in: text) }
         if piece == .statement(.ignored), survey.hasTable {
-            position = DumpHead.position(in: reader.head(1000))
+            position = SQLDumpHead.position(in: reader.head(1000))
             // Late releases of mysqldump 5.7 note GTIDs only at the end, where they include later transactions.
-            if gtids != nil { gtids = try DumpHead.gtids(in: reader, of: path) ?? gtids }
+            if gtids != nil { gtids = try SQLDumpHead.gtids(in: reader, of: path) ?? gtids }
         }
         guard gtids == head.gtids, gtids != nil || !survey.hasTable || position ?? head.position == head.position else {
             throw .unusable(
@@ -173,7 +173,7 @@ final class DumpFile: Backup {  // RENAME DumpFile=SQLDumpFile
 
         var hasTable: Bool { current != nil }
 
-        init(_ head: DumpHead) {
+        init(_ head: SQLDumpHead) {
             hasComments = head.hasComments
             contents.omitted = [.procedure, .function, .event]
             contents.hasZone = head.settings.contains { $0.contains("SET TIME_ZONE=") }
@@ -183,7 +183,7 @@ final class DumpFile: Backup {  // RENAME DumpFile=SQLDumpFile
         }
 
         mutating func take(comment text: String) {
-            isComplete = text.hasPrefix(DumpFile.lastLine) || isComplete && text.isEmpty
+            isComplete = text.hasPrefix(SQLDumpFile.lastLine) || isComplete && text.isEmpty
             if let current, text.hasPrefix("Dumping data for table") { contents.tables[current]?.hasAllRows = true }
             if let current, text.hasPrefix("WHERE: ") { partial.insert(current) }
             if text.hasPrefix("Dumping routines") { contents.omitted.subtract([.procedure, .function]) }
@@ -194,10 +194,10 @@ final class DumpFile: Backup {  // RENAME DumpFile=SQLDumpFile
         }
 
         /// - Returns: the table or the database that the statement belongs to.
-        mutating func take(_ statement: DumpStatement, of reader: DumpReader) -> TableName? {
+        mutating func take(_ statement: SQLDumpStatement, of reader: SQLDumpReader) -> TableName? {
             contents.take(statement, of: reader)
             isComplete =
-                !hasComments && statement != .other && !statement.isRows && DumpFile.lastSettings.contains(where: reader.head().contains)
+                !hasComments && statement != .other && !statement.isRows && SQLDumpFile.lastSettings.contains(where: reader.head().contains)
             switch statement {
             case .createDatabase(let name), .use(let name): return TableName(database: name, table: "")
             case .createTable(let table):
@@ -228,6 +228,6 @@ final class DumpFile: Backup {  // RENAME DumpFile=SQLDumpFile
     }
 }
 
-extension DumpStatement {
+extension SQLDumpStatement {
     fileprivate var isRows: Bool { if case .rows = self { true } else { false } }
 }

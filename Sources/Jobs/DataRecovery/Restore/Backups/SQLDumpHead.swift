@@ -2,7 +2,7 @@ import Common
 import MySQLClient
 
 /// What a file of mysqldump has before its first database or table.
-struct DumpHead: Hashable {  // RENAME DumpHead=SQLDumpHead
+struct SQLDumpHead: Hashable {
     private(set) var gtids: GTIDSet?
     /// mysqldump locks all tables while it reads this and the GTIDs, and begins its snapshot.
     private(set) var position: BinlogPosition?
@@ -14,12 +14,12 @@ struct DumpHead: Hashable {  // RENAME DumpHead=SQLDumpHead
     /// False after `--skip-comments`.
     private(set) var hasComments: Bool = false
     /// The first statement after the head; nil if the file ends before it.
-    private(set) var first: DumpStatement?
+    private(set) var first: SQLDumpStatement?
 
     /// Reads up to and with ``first``.
     ///
     /// - Parameter database: that of a dump that names none.
-    init(from reader: DumpReader, of path: String, database: String?) throws(ToolError) {
+    init(from reader: SQLDumpReader, of path: String, database: String?) throws(ToolError) {
         try Self.checkBeginning(reader.beginning, of: path)
         self.database = reader.folded(TableName(database: database ?? "", table: "")).database
         reader.database = self.database
@@ -43,7 +43,7 @@ struct DumpHead: Hashable {  // RENAME DumpHead=SQLDumpHead
         }
     }
 
-    private mutating func take(comment text: String, _ reader: DumpReader) {
+    private mutating func take(comment text: String, _ reader: SQLDumpReader) {
         if text.hasPrefix("MySQL dump") || text.hasPrefix("MariaDB dump") { hasComments = true }
         if let host = text.wholeMatch(of: /Host: .*?    Database: (.*)/) {
             database = reader.folded(TableName(database: String(host.1), table: "")).database
@@ -62,7 +62,7 @@ struct DumpHead: Hashable {  // RENAME DumpHead=SQLDumpHead
     }
 
     /// The set of a statement that sets `gtid_purged`; nil for another one.
-    static func gtids(in reader: DumpReader, of path: String) throws(ToolError) -> GTIDSet? {
+    static func gtids(in reader: SQLDumpReader, of path: String) throws(ToolError) -> GTIDSet? {
         guard reader.begins(with: "SET @@GLOBAL.GTID_PURGED") || reader.begins(with: "/* SET @@GLOBAL.GTID_PURGED") else { return nil }
         let text = reader.head(16 << 20).split(separator: "'", omittingEmptySubsequences: false).dropLast().last ?? ""
         do { return try GTIDSet(parsing: text.drop { $0 == "+" }) } catch {

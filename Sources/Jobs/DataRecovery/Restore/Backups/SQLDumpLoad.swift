@@ -6,7 +6,7 @@ import MySQLWire
 import Terminal
 
 /// Executes those statements of a dump that belong to a part of it, in one session.
-struct DumpLoad {  // RENAME DumpLoad=SQLDumpLoad
+struct SQLDumpLoad {
     /// A view that is created after everything else, because it may read any table, function or other view.
     struct View {
         let name: TableName
@@ -46,7 +46,7 @@ struct DumpLoad {  // RENAME DumpLoad=SQLDumpLoad
     /// - Parameters:
     ///   - lastLine: nothing after this line is needed.
     ///   - file: returns the path of a file that a LOAD DATA names; nil if the backup has none.
-    mutating func run(_ reader: DumpReader, upTo lastLine: Int = .max, file: (String) -> String? = { _ in nil }) throws(ToolError) {
+    mutating func run(_ reader: SQLDumpReader, upTo lastLine: Int = .max, file: (String) -> String? = { _ in nil }) throws(ToolError) {
         reader.holdsLongStatements = true
         do throws(ToolError) {
             while let piece = try reader.next(), reader.line <= lastLine {
@@ -100,7 +100,7 @@ struct DumpLoad {  // RENAME DumpLoad=SQLDumpLoad
         for name in waiting.keys { try session.rows("CREATE VIEW \(name.quoted) AS SELECT '\(StoredObjects.missingView)'") }
     }
 
-    private mutating func take(_ statement: DumpStatement, of reader: DumpReader, _ file: (String) -> String?) throws(ToolError) {
+    private mutating func take(_ statement: SQLDumpStatement, of reader: SQLDumpReader, _ file: (String) -> String?) throws(ToolError) {
         switch statement {
         case .setting:
             hasModes = hasModes && !["SQL_MODE", "SQL_NOTES"].contains(where: reader.head().uppercased().contains)
@@ -151,7 +151,7 @@ struct DumpLoad {  // RENAME DumpLoad=SQLDumpLoad
         }
     }
 
-    private mutating func insert(_ reader: DumpReader, into table: TableName) throws(ToolError) {
+    private mutating func insert(_ reader: SQLDumpReader, into table: TableName) throws(ToolError) {
         let text = reader.statement.unsafeBytes
         if lastHead.map({ text.starts(with: $0.text) }) != true {
             lastHead = RowsHead(reader.text(upTo: RowsHead.maxBytes), in: table.database)
@@ -165,7 +165,7 @@ struct DumpLoad {  // RENAME DumpLoad=SQLDumpLoad
     }
 
     /// mariadb-dump also writes the values of generated columns. A temporary table with plain columns takes them in the table's place.
-    private mutating func insertWithGeneratedValues(_ reader: DumpReader, into table: TableName) throws(ToolError) {
+    private mutating func insertWithGeneratedValues(_ reader: SQLDumpReader, into table: TableName) throws(ToolError) {
         let plain = TableName(database: table.database, table: "kingbus_plain").quoted
         let columns = try TableShape(of: table, in: session).columnList
         try session.rows("CREATE TEMPORARY TABLE \(plain) SELECT * FROM \(table.quoted) LIMIT 0")
@@ -207,7 +207,7 @@ struct DumpLoad {  // RENAME DumpLoad=SQLDumpLoad
         }
     }
 
-    private func execute(_ reader: DumpReader, about subject: @autoclosure () -> String) throws(ToolError) {
+    private func execute(_ reader: SQLDumpReader, about subject: @autoclosure () -> String) throws(ToolError) {
         let text = reader.statement.unsafeBytes
         try execute(text.bytes, about: subject())
     }

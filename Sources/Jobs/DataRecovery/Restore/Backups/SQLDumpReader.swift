@@ -5,12 +5,12 @@ import Glibc
 /// Splits a file of a dump into comments and statements. Its memory is bounded, unless ``holdsLongStatements`` is set.
 ///
 /// Dumps end each statement at the end of a line, and escape the line ends in values. So no quotes have to be followed.
-final class DumpReader {  // RENAME DumpReader=SQLDumpReader
+final class SQLDumpReader {
     enum Piece: Hashable {
         /// A line without its `--`.
         case comment(String)
-        /// The text is in ``DumpReader/statement``.
-        case statement(DumpStatement)
+        /// The text is in ``SQLDumpReader/statement``.
+        case statement(SQLDumpStatement)
     }
 
     /// MySQL's limit for a packet.
@@ -95,7 +95,7 @@ final class DumpReader {  // RENAME DumpReader=SQLDumpReader
         } while try isRemark()
         // --set-gtid-purged=COMMENTED
         try appendLines(upTo: begins(with: "/* SET @@GLOBAL.GTID_PURGED") ? Array("*/".utf8) : delimiter)
-        let kind = DumpStatement(text(upTo: Self.headBytes), in: database, folded: folded)
+        let kind = SQLDumpStatement(text(upTo: Self.headBytes), in: database, folded: folded)
         if case .use(let name) = kind { database = name }
         if case .rows(let table) = kind, let end = text(upTo: Self.headBytes).firstRange(of: "\(SQLText.identifier(table.table)) ".utf8) {
             lastInsert = (text(upTo: end.upperBound), .statement(kind))

@@ -6,7 +6,7 @@ import Terminal
 /// Keeps statements of a dump that comes through a pipe, until it is known which of them are loaded.
 ///
 /// It has many files, and each is deleted when it is read. So the dump and the loaded tables do not need their space at the same time.
-final class DumpSpool: ByteSource {  // RENAME DumpSpool=SQLDumpSpool
+final class SQLDumpSpool: ByteSource {
     private static let fileBytes: UInt64 = 64 << 20
     /// No line of a routine ends like this.
     private static let delimiter = Array(";;;;;;;\n".utf8)
@@ -14,7 +14,7 @@ final class DumpSpool: ByteSource {  // RENAME DumpSpool=SQLDumpSpool
     private let folder: String
     private var descriptor: Int32 = -1
     /// In the last file.
-    private var byteCount = DumpSpool.fileBytes
+    private var byteCount = SQLDumpSpool.fileBytes
     private var fileCount = 0
     /// Nil while it is written.
     private var readCount: Int?

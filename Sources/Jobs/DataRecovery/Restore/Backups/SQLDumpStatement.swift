@@ -1,7 +1,7 @@
 import Common
 
 /// What a statement of a dump is about.
-enum DumpStatement: Hashable {  // RENAME DumpStatement=SQLDumpStatement
+enum SQLDumpStatement: Hashable {
     /// It changes only the session.
     case setting
     /// A new server does not need it, or must not get it: DROP, locks, accounts, replication.

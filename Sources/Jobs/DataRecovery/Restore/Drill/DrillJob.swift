@@ -67,13 +67,13 @@ struct DrillJob: PlannedJob {
     let zone: Zone
     private let backup: BackupReport
     /// The end of the log at the beginning of the job.
-    private let firstEnd: RestoreLog.Cut
+    private let firstEnd: RestoreLog.RecoveryPoint
     private let start: ContinuousClock.Instant
 
     /// - Parameter start: when the command began to open the backup.
     /// - Throws: if the log does not lead from the backup to its end.
     init(_ replay: BackupReplay, compared: Credentials?, zone: Zone, since start: ContinuousClock.Instant) async throws(ToolError) {
-        firstEnd = try await replay.log.cut(at: .end)
+        firstEnd = try await replay.log.recoveryPoint(at: .end)
         try replay.check(firstEnd)
         backup = try await BackupReport(replay)
         (self.replay, self.compared, self.zone, self.start) = (replay, compared, zone, start)
@@ -102,7 +102,7 @@ struct DrillJob: PlannedJob {
             if let snapshot { try await waitForLog(toHave: snapshot) }
             comparing += .now - began
         }
-        let end = try await log.cut(at: .end)
+        let end = try await log.recoveryPoint(at: .end)
         let analysis = try replay.analysis(to: end)
         try replay.startServer(for: analysis)
         let plan = try plan(for: analysis)
@@ -116,7 +116,7 @@ struct DrillJob: PlannedJob {
         var missing = snapshot?.objects ?? []
         let session = try replay.server.connect()
         if let snapshot {
-            let point = try await log.cut(after: snapshot.least)
+            let point = try await log.recoveryPoint(after: snapshot.least)
             skipped = try await replay.bring(loaded, to: point)
             let began = ContinuousClock.now
             missing.subtract(try StoredObjects(in: session).all())
@@ -149,12 +149,12 @@ struct DrillJob: PlannedJob {
         return plan
     }
 
-    private var noTables: ToolError { .unusable(replay.path, "has no tables", "take backups with: \(DumpFile.command)") }
+    private var noTables: ToolError { .unusable(replay.path, "has no tables", "take backups with: \(SQLDumpFile.command)") }
 
     /// The primary, or a replica of it, can be ahead of the log. Its own transactions never arrive there.
     private func waitForLog(toHave snapshot: ReplicaSnapshot) async throws(ToolError) {
         let deadline = Deadline(after: Self.logTimeout)
-        while case let log = try await replay.log.cut(at: .end).goal,
+        while case let log = try await replay.log.recoveryPoint(at: .end).goal,
             snapshot.final.subtracting(log).entries.contains(where: { entry in log.entries.contains { $0.tsid == entry.tsid } })
         {
             guard await deadline.pause() else {
@@ -171,10 +171,10 @@ struct DrillJob: PlannedJob {
     /// - Parameter first: the private server is at this recovery point.
     /// - Returns: the tables that cannot be compared.
     private func compare(
-        _ snapshot: ReplicaSnapshot, _ loaded: LoadedBackup, from first: RestoreLog.Cut, skipped: inout [SkippedStatement]
+        _ snapshot: ReplicaSnapshot, _ loaded: LoadedBackup, from first: RestoreLog.RecoveryPoint, skipped: inout [SkippedStatement]
     ) async throws(ToolError) -> [TableName] {
         let log = replay.log
-        let meanwhile = try log.scan(after: first.goal, to: try await log.cut(after: snapshot.final), with: ChangedMeanwhile())
+        let meanwhile = try log.scan(after: first.goal, to: try await log.recoveryPoint(after: snapshot.final), with: ChangedMeanwhile())
         func isUnstable(_ table: TableName) -> Bool {
             let hasSnapshots = snapshot.engines[table] ?? "InnoDB" == "InnoDB"
             return loaded.volatile.contains(table) || meanwhile.hasAltered(table)
@@ -186,12 +186,12 @@ struct DrillJob: PlannedJob {
             throw ToolError(.failure, "no table could be compared, because all changed during the drill", hint: "run the drill again")
         }
         var (point, different) = (first, try differences(of: all.filter { !isUnstable($0) }, snapshot, session))
-        let last = try await log.cut(after: snapshot.most)
+        let last = try await log.recoveryPoint(after: snapshot.most)
         while !different.isEmpty, !last.goal.isSubset(of: point.goal) {
             // At the end of the log, the recovery point has no next transaction yet.
             var passed = point.goal
-            if let next = try await log.cut(after: passed).next { passed.insert(next) }
-            point = try await log.cut(after: passed)
+            if let next = try await log.recoveryPoint(after: passed).next { passed.insert(next) }
+            point = try await log.recoveryPoint(after: passed)
             skipped += try await replay.bring(loaded, to: point)
             different = try differences(of: Set(different.keys), snapshot, session)
         }

@@ -6,7 +6,7 @@ import MySQLClient
 ///
 /// It has its own settings, so it does not depend on those of the server or the client. It destroys no row: a table that is replaced gets
 /// another name, and a merge leaves the present rows as they are.
-struct WayBack {  // RENAME WayBack=RecoveryScript
+struct RecoveryScript {
     /// Zero dates as defaults, ids of 0, and parents that come later all need these.
     private static let settings =
         "SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES,NO_ENGINE_SUBSTITUTION', time_zone = DEFAULT, foreign_key_checks = 0,"

@@ -2,8 +2,8 @@ import Common
 import Job
 import MySQLClient
 
-/// What production will still lack after the script of a ``WayBack``, or may get wrong. Each finding is a line for the user.
-struct WayBackGaps {  // RENAME WayBackGaps=RecoveryScriptGaps
+/// What production will still lack after the script of a ``RecoveryScript``, or may get wrong. Each finding is a line for the user.
+struct RecoveryScriptGaps {
     /// What a foreign key does to its child after a DELETE in its parent.
     struct DeleteAction {
         let child: TableName
@@ -11,7 +11,7 @@ struct WayBackGaps {  // RENAME WayBackGaps=RecoveryScriptGaps
         let action: ForeignKey.Action
     }
 
-    let way: WayBack  // RENAME way=script
+    let script: RecoveryScript
     /// Nil without `--into`. A query that its user may not run gives no line.
     let production: MySQLSession?
     /// The name of each table's copy.
@@ -19,7 +19,7 @@ struct WayBackGaps {  // RENAME WayBackGaps=RecoveryScriptGaps
 
     /// A line for each foreign key whose parents were deleted after the recovery point. The script does not check keys, and deletes no row.
     func orphans() -> [String] {
-        let changed = way.tables.filter(\.isChanged)
+        let changed = script.tables.filter(\.isChanged)
         return changed.flatMap { table in
             table.restored.keys.filter { key in !changed.contains { $0.name == key.parent } }.compactMap { key in
                 let pairs = zip(key.columns.map(SQLText.identifier), key.parentColumns.map(SQLText.identifier))
@@ -36,7 +36,7 @@ struct WayBackGaps {  // RENAME WayBackGaps=RecoveryScriptGaps
 
     /// A line for each table whose rows are merged without some columns, because those were renamed or dropped after the accident.
     func unmergedColumns() -> [String] {
-        way.tables.compactMap { table in
+        script.tables.compactMap { table in
             guard case .merge = table.way, let present = table.present?.shape.parts.filter(\.isColumn).map(\.name) else { return nil }
             let gone = table.restored.columns.filter { !present.contains($0) && !table.lostColumns.contains($0) }
             guard !gone.isEmpty else { return nil }
@@ -48,7 +48,7 @@ struct WayBackGaps {  // RENAME WayBackGaps=RecoveryScriptGaps
 
     /// Lines about the rows that get no value for a dropped column, or perhaps that of another row. Only a key connects them with the copy.
     func mismatchedRows() -> [String] {
-        way.tables.flatMap { table -> [String] in
+        script.tables.flatMap { table -> [String] in
             guard let present = table.present, !table.lostColumns.isEmpty else { return [] }
             let shared = table.restored.shape.columns.filter { present.columns.contains($0.name) && !table.lostColumns.contains($0.name) }
             guard let key = table.restored.uniqueKeys.first(where: { Set($0).isSubset(of: shared.map(\.name)) }) else { return [] }
@@ -81,7 +81,7 @@ struct WayBackGaps {  // RENAME WayBackGaps=RecoveryScriptGaps
     ///   - next: the first transaction after the recovery point; nil if there is none.
     /// - Returns: a line about the keys that were set to NULL, and one about the tables that lack rows, with the command that adds them.
     func cascadedTables(_ keys: [DeleteAction], _ request: RestoreRequest, before next: GTID?) -> [String] {
-        let parents = way.tables.filter(\.mergesDeletedRows).map(\.name)
+        let parents = script.tables.filter(\.mergesDeletedRows).map(\.name)
         var reached = Set(parents)
         while let key = keys.first(where: { $0.action == .cascade && reached.contains($0.parent) && !reached.contains($0.child) }) {
             reached.insert(key.child)
@@ -94,7 +94,7 @@ struct WayBackGaps {  // RENAME WayBackGaps=RecoveryScriptGaps
         }
         let excluded = TableSelection(names: [], excluded: request.excluded)
         let children = reached.subtracting(parents).filter { child in
-            !excluded.excludes(child) && !way.tables.contains { $0.name == child && ($0.isChanged || request.tables.contains(child)) }
+            !excluded.excludes(child) && !script.tables.contains { $0.name == child && ($0.isChanged || request.tables.contains(child)) }
         }.sorted()
         guard !children.isEmpty else { return lines }
         return lines + [

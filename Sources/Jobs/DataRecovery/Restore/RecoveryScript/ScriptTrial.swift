@@ -2,7 +2,7 @@ import Common
 import MySQLClient
 import MySQLWire
 
-/// Runs the script of a ``WayBack`` on the private server, which it first makes like production. That destroys the restored tables there.
+/// Runs the script of a ``RecoveryScript`` on the private server, which it first makes like production. That destroys the restored tables there.
 struct ScriptTrial {
     enum Outcome: Hashable {
         case passed
@@ -15,10 +15,10 @@ struct ScriptTrial {
     /// So many rows of each table show the errors that depend on values, without doubling the time of the restore.
     private static let sampleRows = 1000
 
-    private let script: WayBack
+    private let script: RecoveryScript
     private let server: PrivateServer
 
-    init(of script: WayBack, on server: PrivateServer) { (self.script, self.server) = (script, server) }
+    init(of script: RecoveryScript, on server: PrivateServer) { (self.script, self.server) = (script, server) }
 
     /// - Parameter copy: gives the name of a table's copy.
     func run(copy: (TableName) -> TableName) throws(ToolError) -> Outcome {

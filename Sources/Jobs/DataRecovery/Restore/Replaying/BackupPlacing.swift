@@ -52,10 +52,10 @@ struct BackupPlacing {
         guard let position else {
             throw .unusable(
                 path, "has no GTID set and no binlog position in its header, so Kingbus cannot tell which transactions it contains",
-                "if you know its GTID set, specify it with --backup-gtid-set; for future backups, use: \(DumpFile.command)")
+                "if you know its GTID set, specify it with --backup-gtid-set; for future backups, use: \(SQLDumpFile.command)")
         }
-        let point: RestoreLog.Cut
-        do throws(ToolError) { point = try await log.cut(at: position) } catch {
+        let point: RestoreLog.RecoveryPoint
+        do throws(ToolError) { point = try await log.recoveryPoint(at: position) } catch {
             guard error.code == .failure else { throw error }
             throw .unusable(
                 path, "records only the binlog position \(position.text), and no transaction in the cluster log starts there",
@@ -102,17 +102,17 @@ struct BackupPlacing {
             reach.insert(source: entry.source, tag: entry.tag, range: 1...last)
         }
         // The last statements of a former primary are gaps, too.
-        let later = gtids.subtracting(try await log.cut(after: reach.union(log.facts.purged)).goal)
+        let later = gtids.subtracting(try await log.recoveryPoint(after: reach.union(log.facts.purged)).goal)
         for entry in later.entries {
             guard let last = later.lastNumber(source: entry.source, tag: entry.tag).flatMap({ GTID(tsid: entry.tsid, number: $0) }) else {
                 continue
             }
-            reach.formUnion(try await log.cut(at: .gtid(last)).goal)
+            reach.formUnion(try await log.recoveryPoint(at: .gtid(last)).goal)
         }
         let gaps = reach.intersection(try log.executed()).subtracting(gtids)
         guard !gaps.isEmpty else { return }
         // Without binlog_order_commits, a later transaction can be in InnoDB before an earlier one.
-        let end = try await log.cut(after: reach.union(log.facts.purged))
+        let end = try await log.recoveryPoint(after: reach.union(log.facts.purged))
         let hasRows = try log.scan(after: end.goal.subtracting(gaps).union(log.facts.purged), to: end, with: RowSearch()).hasFound
         if hasRows || gaps.entries.contains(where: { "\($0.source)" != uuid }) {
             try claims.require(

@@ -37,7 +37,7 @@ struct BackupReplay {
     }
 
     /// Refuses a recovery point to which the log does not lead from the backup.
-    func check(_ point: RestoreLog.Cut) throws(ToolError) {
+    func check(_ point: RestoreLog.RecoveryPoint) throws(ToolError) {
         let later = gtids.subtracting(point.goal)
         guard later.isEmpty else {
             throw .unusable(
@@ -54,7 +54,7 @@ struct BackupReplay {
     }
 
     /// Reads the log from the backup to the recovery point, and refuses what cannot be replayed exactly.
-    func analysis(to point: RestoreLog.Cut) throws(ToolError) -> LogAnalysis {
+    func analysis(to point: RestoreLog.RecoveryPoint) throws(ToolError) -> LogAnalysis {
         try check(point)
         var empty = LogAnalysis(ignoresLetterCase: log.ignoresLetterCase)
         empty.concerns = selection.contains
@@ -118,7 +118,7 @@ struct BackupReplay {
     /// Applies the log up to a recovery point. This can be repeated with later recovery points.
     ///
     /// - Returns: the statements that have failed and were left out, because no table depends on them.
-    func bring(_ loaded: LoadedBackup, to point: RestoreLog.Cut) async throws(ToolError) -> [SkippedStatement] {
+    func bring(_ loaded: LoadedBackup, to point: RestoreLog.RecoveryPoint) async throws(ToolError) -> [SkippedStatement] {
         let skipped = try await log.replay(on: server, to: point, for: loaded, workers: choices.workers)
         try loaded.checkCascades(in: try server.connect())
         return skipped

@@ -36,7 +36,7 @@ struct BackupReport: Codable, Hashable {
     }
 
     init(_ replay: BackupReplay) async throws(ToolError) {
-        let point = try await replay.log.cut(after: replay.gtids.union(replay.log.facts.purged)).answer
+        let point = try await replay.log.recoveryPoint(after: replay.gtids.union(replay.log.facts.purged)).answer
         (path, kind, gtidSet) = (replay.path, replay.backup.kind, replay.gtids.compactText)
         _microseconds = Nullable(wrappedValue: (point.previous ?? point.transaction)?.microseconds)
         placing = replay.placing.note

@@ -23,7 +23,7 @@ struct SkippedStatement: Codable, Hashable {
 /// The log as a restore reads it: its recovery points, its statements, and its replay on the private server.
 struct RestoreLog {
     /// A place in the log.
-    struct Cut {  // RENAME Cut=RecoveryPoint
+    struct RecoveryPoint {
         let answer: LocateAnswer
         /// All transactions before it.
         let goal: GTIDSet
@@ -63,46 +63,46 @@ struct RestoreLog {
     func executed() throws(ToolError) -> GTIDSet { try retrying(nodes.log).executed }
 
     /// - Parameter after: a time is not searched in log files that have only these transactions.
-    func cut(at target: LocateTarget, after: GTIDSet? = nil) async throws(ToolError) -> Cut {  // RENAME cut=recoveryPoint
+    func recoveryPoint(at target: LocateTarget, after: GTIDSet? = nil) async throws(ToolError) -> RecoveryPoint {
         let answer: LocateAnswer
         do throws(ToolError) { answer = try await source.client.locate(target, after: after).decoded() } catch {
             guard error.has(.archiveUnreadable) else { throw error }
             let hint = "run kingbus-ctl archive verify; a newer backup needs less of the cluster log"
             throw ToolError(.damaged, error.message, hint: source.isCluster ? hint : nil)
         }
-        return Cut(
+        return RecoveryPoint(
             answer: answer, goal: try status.set(answer.gtidSetBefore), next: answer.transaction.flatMap { try? GTID(parsing: $0.gtid) })
     }
 
     /// The recovery point at a position in the nodes' files.
-    func cut(at position: BinlogPosition) async throws(ToolError) -> Cut {  // RENAME cut=recoveryPoint
+    func recoveryPoint(at position: BinlogPosition) async throws(ToolError) -> RecoveryPoint {
         while true {
-            let end = try await cut(at: .end)
-            if let next = try nodes.transaction(after: position) { return try await cut(at: .gtid(next)) }
+            let end = try await recoveryPoint(at: .end)
+            if let next = try nodes.transaction(after: position) { return try await recoveryPoint(at: .gtid(next)) }
             // The position may be that of a transaction which has come meanwhile.
-            if try await cut(at: .end).goal == end.goal { return end }
+            if try await recoveryPoint(at: .end).goal == end.goal { return end }
         }
     }
 
     /// The recovery point before the first transaction that is not in a set.
-    func cut(after held: GTIDSet) async throws(ToolError) -> Cut {  // RENAME cut=recoveryPoint
-        let end = try await cut(at: .end)
+    func recoveryPoint(after held: GTIDSet) async throws(ToolError) -> RecoveryPoint {
+        let end = try await recoveryPoint(at: .end)
         // Each source's transactions are in the log in the order of their numbers.
         let firsts = end.goal.subtracting(held).entries.compactMap { entry in
             entry.ranges.first.flatMap { GTID(tsid: entry.tsid, number: $0.lowerBound) }
         }
         var earliest = end
-        for gtid in firsts where earliest.goal.contains(gtid) { earliest = try await cut(at: .gtid(gtid)) }
+        for gtid in firsts where earliest.goal.contains(gtid) { earliest = try await recoveryPoint(at: .gtid(gtid)) }
         return earliest
     }
 
     /// Refuses a replay that an archive cannot serve.
-    func checkReplay(after held: GTIDSet, to point: Cut) throws(ToolError) { try source.checkReplay(after: held, to: point.answer) }
+    func checkReplay(after held: GTIDSet, to point: RecoveryPoint) throws(ToolError) { try source.checkReplay(after: held, to: point.answer) }
 
     /// Reads the transactions that are not in `held`, up to a recovery point or to the end.
     ///
     /// - Throws: also if the node has not sent all that is before the recovery point.
-    func scan<Visitor: LogVisitor>(after held: GTIDSet, to point: Cut, with visitor: Visitor) throws(ToolError) -> Visitor {
+    func scan<Visitor: LogVisitor>(after held: GTIDSet, to point: RecoveryPoint, with visitor: Visitor) throws(ToolError) -> Visitor {
         let wanted = point.goal.subtracting(held)
         guard !wanted.isEmpty else { return visitor }
         var errors: [ToolError] = []
@@ -130,10 +130,10 @@ struct RestoreLog {
     }
 
     /// Repeats the request as ``retrying(_:)`` does.
-    private func waitForRecoveryPoint(before gtid: GTID) async throws(ToolError) -> Cut {
+    private func waitForRecoveryPoint(before gtid: GTID) async throws(ToolError) -> RecoveryPoint {
         let deadline = ContinuousClock.now + PitrWatch.giveUpTime
         while true {
-            do throws(ToolError) { return try await cut(at: .gtid(gtid)) } catch {
+            do throws(ToolError) { return try await recoveryPoint(at: .gtid(gtid)) } catch {
                 guard error.isTemporary, .now < deadline, await Deadline.pause(for: .seconds(1)) else { throw error }
             }
         }
@@ -142,7 +142,7 @@ struct RestoreLog {
     /// Brings the private server exactly to a recovery point.
     ///
     /// - Returns: the statements that were left out.
-    func replay(on target: PrivateServer, to point: Cut, for loaded: LoadedBackup, workers: Int) async throws(ToolError)
+    func replay(on target: PrivateServer, to point: RecoveryPoint, for loaded: LoadedBackup, workers: Int) async throws(ToolError)
         -> [SkippedStatement]
     {
         guard point.next == nil, let last = point.answer.previous.flatMap({ try? GTID(parsing: $0.gtid) }),
@@ -156,7 +156,7 @@ struct RestoreLog {
         return skipped + (try await apply(on: target, to: point, for: loaded, workers: workers))
     }
 
-    private func apply(on target: PrivateServer, to point: Cut, for loaded: LoadedBackup, workers: Int) async throws(ToolError)
+    private func apply(on target: PrivateServer, to point: RecoveryPoint, for loaded: LoadedBackup, workers: Int) async throws(ToolError)
         -> [SkippedStatement]
     {
         let (session, tls) = (try target.connect(), try target.withOwnFiles(nodes.tls))

@@ -2,7 +2,7 @@ import ClusterAPI
 import Common
 import MySQLClient
 
-/// What became of a restored table in production, and both ways to bring its rows back there, for `--output json`. ``WayBack`` chooses
+/// What became of a restored table in production, and both ways to bring its rows back there, for `--output json`. ``RecoveryScript`` chooses
 /// one of them for its script.
 struct NextSteps: Encodable {
     /// The table in production.

@@ -4,7 +4,7 @@ import Terminal
 
 /// The file of `--dump`: the statements that `--into` would run. It has no DROP, so it cannot replace a table. The recovery script is at
 /// its end, as comments.
-enum SQLDump {  // RENAME SQLDump=SQLDumpWriter
+enum SQLDumpWriter {
     /// The command that prints the recovery script of a file, without the file's name.
     static let scriptCommand: String = "sed -n 's/^--   //p'"
 

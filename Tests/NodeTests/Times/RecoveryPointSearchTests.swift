@@ -42,7 +42,7 @@ final class OpenedLog {
         var snapshot = committed.snapshot
         snapshot.state.settings.archive = archive?.settings
         let store = archive?.store
-        let search = CutSearch(log.catalog, snapshot, indexes, archive: { try #require(store) }, isOver: { isOver })
+        let search = RecoveryPointSearch(log.catalog, snapshot, indexes, archive: { try #require(store) }, isOver: { isOver })
         return try LocateAnswer(target, after: held, listing: listing, search)
     }
 
@@ -84,7 +84,7 @@ final class OpenedLog {
     }
 }
 
-@Suite struct CutSearchTests {
+@Suite struct RecoveryPointSearchTests {
     @Test(.enabled(if: runsAllTests), arguments: UnorderedLog.Indexes.allCases, [UnorderedLog.markDistance, 1 << 30])
     func `the cut at a time is before the first transaction that is not earlier`(files: UnorderedLog.Indexes, distance: UInt64) throws {
         let opened = try OpenedLog(seed: 1, files, markDistance: distance)
@@ -165,7 +165,7 @@ final class OpenedLog {
             return [SourceEvent(bytes: bytes, file: Array("binlog.000001".utf8), position: 4)]
         }
         func number(at seconds: UInt64, isOver: Bool = false) throws -> UInt64? {
-            try CutSearch(fixture.log.catalog, fixture.committed.snapshot, indexes, isOver: { isOver }).cut(at: seconds * 1_000_000)
+            try RecoveryPointSearch(fixture.log.catalog, fixture.committed.snapshot, indexes, isOver: { isOver }).recoveryPoint(at: seconds * 1_000_000)
                 .transaction?
                 .gtid.number
         }
@@ -173,7 +173,7 @@ final class OpenedLog {
         #expect(try number(at: 1) == 1 && number(at: 2) == nil)
         // A search that is interrupted after each step comes to its end, too.
         try fixture.append(transaction(2, rowBytes: SegmentIndexCache.stepBytes * 5 / 2))
-        for _ in 0..<2 { #expect(throws: CutSearch.Interruption.self) { try number(at: 2, isOver: true) } }
+        for _ in 0..<2 { #expect(throws: RecoveryPointSearch.Interruption.self) { try number(at: 2, isOver: true) } }
         #expect(try number(at: 2, isOver: true) == 2)
         try fixture.appendUncommitted(transaction(3))
         #expect(try number(at: 3) == nil)
@@ -182,7 +182,7 @@ final class OpenedLog {
     @Test func `a search for a time can end after each segment, and the next one does not read that segment's index again`() throws {
         let opened = try OpenedLog(seed: 5)
         for _ in opened.log.catalog.segments().dropLast() {
-            #expect(throws: CutSearch.Interruption.self) { try opened.locate(.time(.max), isOver: true) }
+            #expect(throws: RecoveryPointSearch.Interruption.self) { try opened.locate(.time(.max), isOver: true) }
         }
         try FileManager.default.removeItem(atPath: "\(opened.log.directory)/index")
         try opened.log.catalog.segments()[0].damage(at: 3000)

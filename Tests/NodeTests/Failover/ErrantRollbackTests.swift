@@ -5,7 +5,7 @@ import Testing
 
 @testable import NodeFailover
 
-@Suite struct SurplusUndoingTests {
+@Suite struct ErrantRollbackTests {
     private static let envelope = EventEnvelope(serverID: 1, checksum: .crc32)
 
     /// A file with one transaction for each list of statements. `rows` stands for a large row event.
@@ -20,7 +20,7 @@ import Testing
         return bytes
     }
 
-    private static func outline(_ bytes: [UInt8]) throws -> SurplusOutline {
+    private static func outline(_ bytes: [UInt8]) throws -> ErrantOutline {
         var rest = bytes[...]
         let reader = OutlineReader { buffer in
             let piece = rest.prefix(min(buffer.count, 1000))
@@ -28,9 +28,9 @@ import Testing
             rest = rest.dropFirst(piece.count)
             return piece.count
         }
-        var outline = SurplusOutline()
+        var outline = ErrantOutline()
         try reader.forEach { transaction in
-            outline.take(transaction, in: "binlog.000007")
+            outline.add(transaction, in: "binlog.000007")
             return true
         }
         return outline
@@ -65,9 +65,9 @@ import Testing
 
     @Test("the note of the former values is found only at the beginning of init_connect")
     func note() {
-        let note = ExclusiveWrites.Note(eventScheduler: "DISABLED", isTransactionReadOnly: true)
-        #expect(ExclusiveWrites.Note.find(in: note.text + "SET NAMES utf8mb4") == note)
-        #expect(ExclusiveWrites.Note.find(in: "SET NAMES utf8mb4 " + note.text) == nil)
+        let note = ExclusiveWrites.SavedValues(eventScheduler: "DISABLED", isTransactionReadOnly: true)
+        #expect(ExclusiveWrites.SavedValues.find(in: note.text + "SET NAMES utf8mb4") == note)
+        #expect(ExclusiveWrites.SavedValues.find(in: "SET NAMES utf8mb4 " + note.text) == nil)
     }
 
     @Test("a refusal of flashback holds the server with its whole reason and with what to do", arguments: RewindRefusal.Kind.allCases)
@@ -75,7 +75,7 @@ import Testing
         let reason = String(repeating: "long ", count: 100) + "end"
         let refusal = try #require(RewindRefusal(lines: [RewindRefusal(kind, reason).record[...], "flashback: any wording"]))
         let error = HoldReason(server: "db1").refused(refusal, savedAt: "here")
-        #expect(error.needsPerson && error.reason.contains(reason) && error.reason.contains("kingbus-ctl servers rejoin db1"))
+        #expect(error.needsOperator && error.reason.contains(reason) && error.reason.contains("kingbus-ctl servers rejoin db1"))
         #expect(error.reason.contains("Re-clone db1 from another server") == (kind != .privilege))
         #expect(error.reason.contains("servers trim") == (kind == .transaction))
         #expect(RewindRefusal(lines: ["flashback: \(reason)"]) == nil)

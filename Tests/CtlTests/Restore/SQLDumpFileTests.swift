@@ -10,7 +10,7 @@ import Testing
 @testable import Job
 @testable import kingbus_ctl
 
-@Suite struct DumpFileTests {
+@Suite struct SQLDumpFileTests {
     private static let source = "3e11fa47-71ca-11e1-9e33-c80aa9429562"
     private static let other = "4e11fa47-71ca-11e1-9e33-c80aa9429562"
     private static let purged = "SET @@GLOBAL.GTID_PURGED=/*!80000 '+'*/ '\(source):1-5,\n\(other):1';"
@@ -39,8 +39,8 @@ import Testing
         """
     }
 
-    private func open(_ text: String, database: String? = nil) throws -> DumpFile {
-        try DumpFile(try folder.write(Array(text.utf8)), database: database, ignoresLetterCase: false)
+    private func open(_ text: String, database: String? = nil) throws -> SQLDumpFile {
+        try SQLDumpFile(try folder.write(Array(text.utf8)), database: database, ignoresLetterCase: false)
     }
 
     private func survey(_ text: String, database: String? = nil) throws -> BackupContents {
@@ -48,7 +48,7 @@ import Testing
     }
 
     private func statements(_ text: String) throws -> [String] {
-        let reader = try DumpReader(try PackedFile.open(try folder.write(Array(text.utf8))), ignoresLetterCase: false)
+        let reader = try SQLDumpReader(try PackedFile.open(try folder.write(Array(text.utf8))), ignoresLetterCase: false)
         var found: [String] = []
         while let piece = try reader.next() { if case .statement = piece { found.append(reader.head(.max)) } }
         return found
@@ -98,7 +98,7 @@ import Testing
         let process = try BoundProcess("/bin/sh", ["-c", script], environment: ["PATH": "/usr/bin:/bin"], output: folder.path("log"))
         try #require(process.wait {} == 0)
         func tables(_ name: String) throws -> [String] {
-            let dump = try DumpFile(folder.path(name), database: nil, ignoresLetterCase: false)
+            let dump = try SQLDumpFile(folder.path(name), database: nil, ignoresLetterCase: false)
             return try dump.survey(keeping: nil, in: try ScratchFolder(in: folder.path)).tables.keys.map(\.plain)
         }
         #expect(try tables("whole") == ["shop.t"])
@@ -235,7 +235,7 @@ import Testing
         let long = Array("INSERT INTO t VALUES ('\(String(repeating: "0123456;89", count: 2 << 20))'),\n('b')".utf8)
         let path = try folder.write(long + Array(";\nINSERT INTO t VALUES ('".utf8))
         try #require(truncate(path, 1100 << 20) == 0)
-        let reader = try DumpReader(try PackedFile.open(path), ignoresLetterCase: false)
+        let reader = try SQLDumpReader(try PackedFile.open(path), ignoresLetterCase: false)
         var passed: [UInt8] = []
         reader.takePart = { part in part.withUnsafeBytes { passed += $0 } }
         _ = try reader.next()
