@@ -2,7 +2,6 @@ import ArgumentParser
 import BinlogInput
 import Common
 import Glibc
-import LogStore
 import MySQLWire
 import Terminal
 import ToolArguments

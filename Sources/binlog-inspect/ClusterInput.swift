@@ -2,7 +2,6 @@ import ClusterAPI
 import ClusterSetup
 import Common
 import LogFormat
-import MySQLClient
 import MySQLWire
 import Terminal
 

@@ -1,5 +1,4 @@
 import BinlogInput
-import Common
 import MySQLClient
 import Terminal
 

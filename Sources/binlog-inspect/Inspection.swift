@@ -2,7 +2,6 @@ import BinlogInput
 import BinlogReader
 import Common
 import LogFormat
-import MySQLClient
 import Terminal
 
 /// Reads the inputs in order, chooses the events that are wanted, and gives them to a ``WorkWriter`` to be printed.

@@ -2,7 +2,6 @@ import BinlogInput
 import ClusterAPI
 import ClusterSetup
 import Common
-import Job
 import LogFormat
 import MySQLWire
 import Terminal

@@ -51,7 +51,9 @@ final class RepairLog {
         var later = "a later --since"
         if engine.archives[inputs[0]]?.truncatesSelection != true {
             // A connection may have begun at any time.
-            guard let beginning, beginning.truncates(engine.transactions) || engine.transactions.since == nil && input != nil else { return }
+            guard let beginning, beginning.truncates(engine.transactions) || engine.transactions.since == nil && input != nil else {
+                return
+            }
             job.logLine(.warning, "\(beginning); to include them, \(Self.advice)")
             later = "--since \(Wording.time(beginning.time + 1))"
         }

@@ -2,7 +2,6 @@ import BinlogInput
 import Common
 import Glibc
 import Job
-import MySQLWire
 import Terminal
 
 /// `--repair`: list the candidates, let the user choose, show the plan, and run it.

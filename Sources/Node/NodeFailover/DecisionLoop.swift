@@ -180,7 +180,9 @@ final class DecisionLoop: @unchecked Sendable {  // Only the thread uses the var
     private func commit(_ change: FailoverDecision.Change, view: FailoverDecision.View, epoch: UInt64, term: UInt64) -> Bool {
         guard writer.commit(change, event: FailoverDecision(view).event(for: change), epoch: epoch, term: term) else { return false }
         // Once a former primary has rejoined, the failures of its earlier tasks no longer matter.
-        if case .standing(.member, let name, _, _, _) = change { reporter.updateStatus { $0.recordTaskEnd(at: name, failure: nil, at: .now()) } }
+        if case .standing(.member, let name, _, _, _) = change {
+            reporter.updateStatus { $0.recordTaskEnd(at: name, failure: nil, at: .now()) }
+        }
         return true
     }
 

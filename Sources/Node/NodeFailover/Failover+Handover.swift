@@ -1,7 +1,6 @@
 import Common
 import LogFormat
 import MySQLClient
-import MySQLWire
 import NodeBase
 import NodeConsensus
 

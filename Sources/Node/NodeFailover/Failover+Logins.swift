@@ -14,7 +14,8 @@ extension Failover {
             let settings = consensus.committed.snapshot.state.settings.failover
             guard role.isLeader else { return }
             if MisplacedWriters.shouldBeKilled(at: name, facts, settings: settings, now: UnixTime.now.seconds) {
-                writers.killSessions(at: name, over: connection, isCurrent: consensus.validityCheck(term: role.term, epoch: settings.primary?.epoch))
+                writers.killSessions(
+                    at: name, over: connection, isCurrent: consensus.validityCheck(term: role.term, epoch: settings.primary?.epoch))
             }
             if let response = monitor.responses[name] { lagCauses.examine(name, response, over: connection, logger: logger) }
         }

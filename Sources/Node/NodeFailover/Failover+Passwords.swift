@@ -1,6 +1,5 @@
 import Common
 import LogFormat
-import MySQLClient
 import MySQLWire
 import NodeBase
 

@@ -4,7 +4,6 @@ import MySQLClient
 import NIOCore
 import NodeBase
 import NodeConsensus
-import NodeUpstream
 
 /// Serves an operator's requests that examine one MySQL server, mostly for errant transactions: those that the server has, and the cluster
 /// log lacks. The admin API calls these functions from any task. A thrown ``NodeError`` has the reason as a clause.

@@ -21,7 +21,9 @@ extension Failover {
     /// The replication lag of a replica, in seconds; nil if clients should not read from it, or its lag is not known.
     package func lagSeconds(ofReadable name: String) -> UInt64? {
         let check = healthCheck(of: name)
-        guard let response = check.response, let lag = response.progress.lagSeconds(of: response.facts, behind: check.log) else { return nil }
+        guard let response = check.response, let lag = response.progress.lagSeconds(of: response.facts, behind: check.log) else {
+            return nil
+        }
         return check.reasonNotToRead(from: name, maxLag: lag) == nil ? lag : nil
     }
 }

@@ -147,7 +147,8 @@ package final class Failover: Sendable {
         // Read the responses before the log and its age, so that the responses do not look older than they are.
         let responses = monitor.responses
         let state = consensus.committed.snapshot.state
-        var check = HealthCheck(settings: state.settings.failover, log: state.executed, response: responses[name], now: UnixTime.now.seconds)
+        var check = HealthCheck(
+            settings: state.settings.failover, log: state.executed, response: responses[name], now: UnixTime.now.seconds)
         check.logAgeSeconds = times.ageSeconds()
         check.allFacts = responses.mapValues(\.facts)
         return check

@@ -33,7 +33,8 @@ final class FailoverReporter: Sendable {
         let status = state.withLock { $0.status }
         let monitor = environment.monitor
         var report = FailoverReport(
-            silent: monitor.unreachable.sorted(), waitsFor: status.waitsFor, problems: status.problems, quietSeconds: monitor.secondsSinceContact,
+            silent: monitor.unreachable.sorted(), waitsFor: status.waitsFor, problems: status.problems,
+            quietSeconds: monitor.secondsSinceContact,
             primary: primaryReport, denied: status.denied, refusing: monitor.refusing.sorted())
         if environment.consensus.currentRole.isLeader {
             report.digests = monitor.digests

@@ -1,4 +1,3 @@
-import Common
 import Glibc
 import LogFormat
 import Logging

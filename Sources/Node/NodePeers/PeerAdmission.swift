@@ -1,4 +1,3 @@
-import Common
 import LogFormat
 
 /// Decides whether a node that sends a hello is let in. The decision depends only on the hello and on this node's own state.

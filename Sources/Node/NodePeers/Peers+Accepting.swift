@@ -1,5 +1,4 @@
 import NIOCore
-import Raft
 
 /// Connections that other nodes have opened.
 extension Peers {

@@ -1,4 +1,3 @@
-import Common
 import LogStore
 import NIOCore
 import NodeConsensus

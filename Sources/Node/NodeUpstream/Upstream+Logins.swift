@@ -28,7 +28,8 @@ extension Upstream {
                 // An error is harmless: without the option, a dead connection is only detected later.
                 try? context.channel.syncOptions?.setOption(.tcpOption(.init(rawValue: option)), value: Self.keepaliveSeconds)
             }
-            let oldest = stalledLogins[server, default: .init()].recordStall(OpenLogin(handler: handler, context: context), failure, at: .now())
+            let oldest = stalledLogins[server, default: .init()].recordStall(
+                OpenLogin(handler: handler, context: context), failure, at: .now())
             if let oldest { oldest.handler.closeQuietly(oldest.context) }
         }
         handler.onLoginEnd = { [self, unowned handler] failure, context in

@@ -36,7 +36,9 @@ extension Upstream {
         let now = NIODeadline.now()
         // While an alert reports wrong settings of the server in use, probe that server each time. An operator who corrects the settings
         // expects the alert to end within seconds.
-        if connection.semiSync?.corrections.isEmpty == false || connection.nextFailure?.kind == .blocked { probeSchedule.makeDue(current, at: now) }
+        if connection.semiSync?.corrections.isEmpty == false || connection.nextFailure?.kind == .blocked {
+            probeSchedule.makeDue(current, at: now)
+        }
         let earlier = choice.candidateToProbe(before: current, at: now)
         // Alternate between the probes for a return and the regular probes. An unreachable earlier candidate is due each time, and would
         // leave no time for the others.
@@ -55,7 +57,11 @@ extension Upstream {
 
     /// Records whether a candidate still accepts the login of the upstream's user. A temporary failure proves neither.
     private func recordLogin(at candidate: Int, _ failure: UpstreamFailure?) {
-        if failure?.kind == .refused { probeSchedule.recordRefusal(candidate, at: .now()) } else if failure?.kind != .retry { probeSchedule.recordLogin(candidate) }
+        if failure?.kind == .refused {
+            probeSchedule.recordRefusal(candidate, at: .now())
+        } else if failure?.kind != .retry {
+            probeSchedule.recordLogin(candidate)
+        }
     }
 
     // MARK: - The server in use
@@ -255,7 +261,9 @@ extension Upstream {
     private func recordWaitingCommits(at candidate: Int, _ failure: UpstreamFailure?, _ facts: UpstreamPreparation.Facts) {
         // Keep the last result if the server has no free connection for the probe. The waiting commits may be what occupies its
         // connections.
-        guard failure?.alert != .upstreamTooManyConnections, probeSchedule.record(awaitsACK: facts.stuckCommits > 0, at: candidate) else { return }
+        guard failure?.alert != .upstreamTooManyConnections, probeSchedule.record(awaitsACK: facts.stuckCommits > 0, at: candidate) else {
+            return
+        }
         let failure = waitingCommitsWarning(candidate)
         logger.warning("\(failure.message)", metadata: ["code": "\(failure.code)", "hint": "\(failure.hint)"])
     }

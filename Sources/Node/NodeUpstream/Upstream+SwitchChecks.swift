@@ -146,7 +146,8 @@ extension Upstream {
     /// Compares the last transactions that a server and the log have in common.
     ///
     /// - Returns: a failure if the server has another transaction under one of these GTIDs.
-    package func findDifferentTransaction(at url: MySQLURL, password: SecretBytes, _ facts: UpstreamPreparation.Facts) async -> UpstreamFailure?
+    package func findDifferentTransaction(at url: MySQLURL, password: SecretBytes, _ facts: UpstreamPreparation.Facts) async
+        -> UpstreamFailure?
     {
         await withCheckedContinuation { continuation in
             loop.execute { [self] in

@@ -601,7 +601,8 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
                 status.failures = []
                 status.isSemiSync = connection.semiSync?.keepsPromise ?? false
                 status.warnings =
-                    choice.warnings(whileServing: connection.candidate) + probeSchedule.stranded(besides: connection.candidate).map(strandedWarning)
+                    choice.warnings(whileServing: connection.candidate)
+                    + probeSchedule.stranded(besides: connection.candidate).map(strandedWarning)
                     + probeSchedule.awaiting(besides: connection.candidate).map(waitingCommitsWarning)
                     + [connection.semiSync.flatMap(semiSyncWarning), connection.nextFailure].compactMap(\.self)
                 return

@@ -213,7 +213,8 @@ package struct UpstreamPreparation {
     /// the server has a different one under the same GTID, it was restored or reset, and has written new transactions since then.
     var comparable: GTID? {
         guard !ours.isFirstContact, let source = try? SourceID(parsing: facts.serverUUID),
-            let number = ours.executed.subtracting(ours.rolledBack).lastNumber(source: source), let gtid = GTID(source: source, number: number),
+            let number = ours.executed.subtracting(ours.rolledBack).lastNumber(source: source),
+            let gtid = GTID(source: source, number: number),
             facts.executed?.contains(gtid) == true, !facts.purged.contains(gtid)
         else { return nil }
         return gtid

@@ -1,5 +1,3 @@
-import Common
-import LogFormat
 import MySQLClient
 import MySQLWire
 

@@ -1,5 +1,4 @@
 import Common
-import LogFormat
 
 extension StatusAnswer {
     package var hasLeader: Bool { !(leader ?? "").isEmpty }

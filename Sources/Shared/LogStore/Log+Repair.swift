@@ -1,4 +1,3 @@
-import Common
 import LogFormat
 
 /// Replacing a damaged file of an open log.

@@ -73,9 +73,6 @@ struct DumpDecoder {
         }
     }
 
-    /// Whether more bytes of a payload are still to come.
-    var isInsidePayload: Bool { scanner.isInsidePayload }
-
     private mutating func take(_ fragment: PacketScanner.Fragment, of chunk: RawSpan) throws(Failure) -> Step? {
         if fragment.beginsPayload {
             payload = .begins

@@ -1,5 +1,4 @@
 import Common
-import Terminal
 
 /// Gives batches of the input (``EventBatch``) to threads that print them, and writes their output in the order of the input.
 ///

@@ -1,4 +1,3 @@
-import BinlogInput
 import Common
 
 /// The number of changed rows of each table, and notes about the input.

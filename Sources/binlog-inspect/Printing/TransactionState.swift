@@ -1,4 +1,3 @@
-import BinlogInput
 import Common
 
 /// What the lines of a transaction's events have in common.

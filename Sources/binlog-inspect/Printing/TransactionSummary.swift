@@ -1,4 +1,3 @@
-import BinlogInput
 import Common
 
 /// The part of `--format summary` about transactions.

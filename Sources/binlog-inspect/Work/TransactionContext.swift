@@ -1,4 +1,3 @@
-import BinlogInput
 import Common
 
 /// The earlier events of the open transaction that are needed to print its next events: the GTID event, BEGIN, and the text, the tables

@@ -1,4 +1,3 @@
-import Archive
 import ArgumentParser
 import ClusterAPI
 import ClusterSetup

@@ -3,9 +3,6 @@ import ClusterAPI
 import ClusterSetup
 import Common
 import Job
-import MySQLClient
-import MySQLWire
-import Terminal
 
 struct AttachCommand: CtlCommand {
     static let configuration = CommandConfiguration(

@@ -3,7 +3,6 @@ import ClusterAPI
 import Common
 import Job
 import Synchronization
-import Terminal
 
 /// Options of commands that interrupt or remove something.
 struct Confirmation: ParsableArguments {

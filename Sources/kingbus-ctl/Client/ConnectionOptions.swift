@@ -6,7 +6,6 @@ import Glibc
 import Job
 import LogFormat
 import Terminal
-import ToolArguments
 
 /// Options of every command: which cluster to ask, and how to print the answer.
 struct ConnectionOptions: ParsableArguments {

@@ -1,5 +1,4 @@
 import ArgumentParser
-import ClusterAPI
 import Common
 import Job
 import MySQLClient

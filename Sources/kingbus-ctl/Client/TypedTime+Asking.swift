@@ -1,7 +1,5 @@
 import ArgumentParser
 import BinlogInput
-import ClusterAPI
-import Common
 import Terminal
 
 extension TypedTime {

@@ -1,5 +1,4 @@
 import ArgumentParser
-import ClusterAPI
 import ClusterSetup
 import Common
 import Job

@@ -4,7 +4,6 @@ import ClusterSetup
 import Common
 import Job
 import MySQLClient
-import MySQLWire
 
 struct DoctorCommand: CtlCommand {
     static let configuration = CommandConfiguration(

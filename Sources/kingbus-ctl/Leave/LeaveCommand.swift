@@ -3,7 +3,6 @@ import ClusterAPI
 import ClusterSetup
 import Common
 import Job
-import Terminal
 
 struct LeaveCommand: CtlCommand {
     static let configuration = CommandConfiguration(

@@ -1,6 +1,5 @@
 import ArgumentParser
 import BinlogInput
-import ClusterAPI
 import Common
 import DataRecovery
 import Job

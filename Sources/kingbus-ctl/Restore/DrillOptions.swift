@@ -1,8 +1,6 @@
 import ArgumentParser
 import ClusterAPI
-import Common
 import DataRecovery
-import MySQLClient
 import MySQLWire
 
 /// The options of `restore --drill`.

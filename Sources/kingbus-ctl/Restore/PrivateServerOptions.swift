@@ -1,6 +1,5 @@
 import ArgumentParser
 import BinlogInput
-import Common
 import DataRecovery
 import Terminal
 

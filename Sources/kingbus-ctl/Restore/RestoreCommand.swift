@@ -1,9 +1,7 @@
 import ArgumentParser
 import BinlogInput
-import ClusterAPI
 import Common
 import DataRecovery
-import Job
 import MySQLClient
 import MySQLWire
 

@@ -6,7 +6,6 @@ import Job
 import LogFormat
 import MySQLClient
 import MySQLWire
-import Terminal
 
 extension ServersCommand {
     struct Add: CtlCommand {

@@ -1,6 +1,5 @@
 import ClusterAPI
 import Common
-import LogFormat
 import Synchronization
 
 /// Asks all nodes of a cluster again and again. Each has a task of its own, so that a silent one delays nothing.

@@ -1,4 +1,3 @@
-import ClusterAPI
 import Common
 
 /// Finds the first entry in which logs differ, if a later entry is known to differ.

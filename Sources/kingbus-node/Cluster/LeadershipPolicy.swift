@@ -1,4 +1,3 @@
-import Common
 import LogFormat
 import LogStore
 import Logging
@@ -7,7 +6,6 @@ import NodeConsensus
 import NodeFailover
 import NodeStatus
 import NodeUpstream
-import Raft
 import Synchronization
 
 /// Decides when this node gives up leadership by itself: for a member that is better placed, because it cannot read from the primary or reach
@@ -67,7 +65,8 @@ final class LeadershipPolicy: Sendable {
         let executed = consensus.committed.snapshot.state.executed
         let successors = stalledLeaderTimer.withLock {
             $0.successors(
-                isLeader: isLeader, isUnreachable: silentPrimary != nil, lacksCandidate: !missed.isEmpty, status, executed: executed, at: .now()
+                isLeader: isLeader, isUnreachable: silentPrimary != nil, lacksCandidate: !missed.isEmpty, status, executed: executed,
+                at: .now()
             ) {
                 let view = observer.clusterView()
                 return missed.isEmpty ? silentPrimary.map(view.voters) ?? view.votersWithStandby : missed.flatMap(view.voters)

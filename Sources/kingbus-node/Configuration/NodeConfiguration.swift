@@ -1,6 +1,5 @@
 import ClusterAPI
 import Common
-import LogFormat
 import Logging
 import NodeBase
 import NodeFailover

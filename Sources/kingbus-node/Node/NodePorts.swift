@@ -1,4 +1,3 @@
-import Common
 import LogStore
 import Logging
 import NIOPosix

@@ -1,5 +1,4 @@
 import Archive
-import Common
 import LogFormat
 import LogStore
 import Logging

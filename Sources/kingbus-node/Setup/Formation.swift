@@ -1,4 +1,3 @@
-import ClusterAPI
 import LogFormat
 import LogStore
 import Logging

@@ -39,7 +39,8 @@ import Testing
             reports.record(wrong, from: id("n2"), at: ClusterFixture.now)
         }
         reports.record(bytes, from: id("n3"), at: ClusterFixture.now)
-        reports.record(bytes + [UInt8](repeating: 0x20, count: ClusterReport.maxBytes), from: id("n2"), at: ClusterFixture.now + .seconds(1))
+        reports.record(
+            bytes + [UInt8](repeating: 0x20, count: ClusterReport.maxBytes), from: id("n2"), at: ClusterFixture.now + .seconds(1))
         #expect(reports.all.mapValues(\.report) == [id("n2"): report])
         #expect(reports.all[id("n2")]?.at == ClusterFixture.now)
     }

@@ -99,7 +99,8 @@ import Testing
         #expect(Self.overview("db1", .synced, seen: Self.restart).decision.next == .perform(.makeWritable, on: "db1"))
         #expect(Self.overview("db1", .suspect, seen: Self.restart).decision.next.waitsFor.hasPrefix("an operator to replace or accept db1"))
         #expect(
-            Self.overview("db1", .suspect, { $0.failover.isAutomatic = true }, seen: Self.restart).decision.next == .change(.stopAcknowledging(.loss)))
+            Self.overview("db1", .suspect, { $0.failover.isAutomatic = true }, seen: Self.restart).decision.next
+                == .change(.stopAcknowledging(.loss)))
     }
 
     @Test func `a suspect primary raises the alert of an outage, and is closed again if somebody opens it`() {

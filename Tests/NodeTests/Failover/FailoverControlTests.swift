@@ -90,7 +90,9 @@ import Testing
 
     @Test(arguments: ["", "db1"])
     func `in maintenance a primary is neither replaced nor opened`(server: String) {
-        #expect(Self.next(seen: Self.silent) == .change(.stopAcknowledging(.silence)) && Self.next(seen: Self.restarted) == .perform(.makeWritable, on: "db1"))
+        #expect(
+            Self.next(seen: Self.silent) == .change(.stopAcknowledging(.silence))
+                && Self.next(seen: Self.restarted) == .perform(.makeWritable, on: "db1"))
         #expect(Self.next(Self.maintain(server), seen: Self.silent) == .idle)
         #expect(
             Self.next(Self.maintain(server), seen: Self.restarted) == (server.isEmpty ? .wait(for: "maintenance to end") : .idle))

@@ -234,7 +234,9 @@ struct OpeningTests {
         let own = ServerSamples.set("db2:1")
         func next(_ change: (inout ClusterSettings) -> Void, _ evidence: ServerRecord.Evidence?) -> FailoverDecision.Action {
             Self.next(change) { view in
-                (view["db1"].facts, view["db3"].facts, view.isPrimaryUnreachable, view["db2"].evidence) = (nil, nil, true, evidence ?? .init())
+                (view["db1"].facts, view["db3"].facts, view.isPrimaryUnreachable, view["db2"].evidence) = (
+                    nil, nil, true, evidence ?? .init()
+                )
                 view["db2"].facts!.executed.formUnion(own)
             }
         }

@@ -140,7 +140,8 @@ private struct Scenario {
         switch change {
         case .standing(let standing, let name, _, _, _): "log: \(name) is \(standing)"
         case .checked(_, let name): "log: \(name) is checked"
-        case .stopAcknowledging, .choose, .promote, .abortSwitchover: settings.failover.primary.map { "log: \($0.server) is \($0.step)" } ?? ""
+        case .stopAcknowledging, .choose, .promote, .abortSwitchover:
+            settings.failover.primary.map { "log: \($0.server) is \($0.step)" } ?? ""
         default: "log: \("\(change)".prefix { $0 != "(" })"
         }
     }

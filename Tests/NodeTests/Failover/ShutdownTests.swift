@@ -56,7 +56,8 @@ import Testing
 
     @Test(arguments: [false, true]) func `the alert names the risk, and only force replaces the primary`(isAutomatic: Bool) throws {
         let overview = ServerSamples.overview(
-            { $0.failover.isAutomatic = isAutomatic }, seen: { ($0["db1"].facts, $0.isPrimaryUnreachable, $0.lossRisk) = (nil, true, Self.risk) }
+            { $0.failover.isAutomatic = isAutomatic },
+            seen: { ($0["db1"].facts, $0.isPrimaryUnreachable, $0.lossRisk) = (nil, true, Self.risk) }
         )
         #expect(overview.decision.next == .idle)
         let alert = try #require(overview.alerts.first { $0.has(.primaryGone) })

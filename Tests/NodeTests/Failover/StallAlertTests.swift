@@ -146,7 +146,8 @@ import Testing
         let decision = FailoverDecision(view)
         #expect(decision.event(for: .abortSwitchover)?.message.hasSuffix("it timed out waiting for db2 to catch up") == true)
         view["db1"].isBackingOff = true
-        #expect(FailoverDecision(view).event(for: .abortSwitchover)?.message.hasSuffix("a statement that Kingbus ran on db1 failed") == true)
+        #expect(
+            FailoverDecision(view).event(for: .abortSwitchover)?.message.hasSuffix("a statement that Kingbus ran on db1 failed") == true)
         #expect(
             decision.event(for: .standing(.undoing, of: "db1"))?.message.hasPrefix("the replica with server_id 7 replicated from db1")
                 == true)

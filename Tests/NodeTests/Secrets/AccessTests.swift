@@ -22,20 +22,20 @@ import Testing
     private func verifier(_ password: String) -> PasswordVerifier { PasswordVerifier(SecretBytes(password.utf8)) }
 
     @Test func `replaced and removed passwords are remembered, also with another secret`() throws {
-            var settings = ClusterSettings(segmentSize: 1 << 20)
-            for name in ["repl", "cdc"] { try settings.addUser(name, verifier("one"), sealer) }
-            for password in ["two", "three", "two"] {
-                try settings.setPassword(of: "repl", to: verifier(password), keepingOldFor: 0, at: 0, sealer)
-            }
-            try settings.removeUser("cdc", sealer)
-            let next = Sealer(keys: [8, 7].map { SecretKey([UInt8](repeating: $0, count: Sealer.keyBytes)) })
-            _ = try next.sealAgain(&settings)
-            let bytes = settings.encoded()
-            let (read, only) = (try ClusterSettings(decoding: bytes.span.bytes), Sealer(key: [UInt8](repeating: 8, count: Sealer.keyBytes)))
-            let former = ["repl", "cdc"].map { name in
-                ["one", "two", "three"].filter { only.isFormer(verifier($0), of: .user(name), in: read) }
-            }
-            #expect(former == [["one", "three"], ["one"]])
+        var settings = ClusterSettings(segmentSize: 1 << 20)
+        for name in ["repl", "cdc"] { try settings.addUser(name, verifier("one"), sealer) }
+        for password in ["two", "three", "two"] {
+            try settings.setPassword(of: "repl", to: verifier(password), keepingOldFor: 0, at: 0, sealer)
+        }
+        try settings.removeUser("cdc", sealer)
+        let next = Sealer(keys: [8, 7].map { SecretKey([UInt8](repeating: $0, count: Sealer.keyBytes)) })
+        _ = try next.sealAgain(&settings)
+        let bytes = settings.encoded()
+        let (read, only) = (try ClusterSettings(decoding: bytes.span.bytes), Sealer(key: [UInt8](repeating: 8, count: Sealer.keyBytes)))
+        let former = ["repl", "cdc"].map { name in
+            ["one", "two", "three"].filter { only.isFormer(verifier($0), of: .user(name), in: read) }
+        }
+        #expect(former == [["one", "three"], ["one"]])
     }
 
     @Test func `the history reports a rotation only for the servers that have got the password`() throws {

@@ -165,9 +165,11 @@ final class OpenedLog {
             return [SourceEvent(bytes: bytes, file: Array("binlog.000001".utf8), position: 4)]
         }
         func number(at seconds: UInt64, isOver: Bool = false) throws -> UInt64? {
-            try RecoveryPointSearch(fixture.log.catalog, fixture.committed.snapshot, indexes, isOver: { isOver }).recoveryPoint(at: seconds * 1_000_000)
-                .transaction?
-                .gtid.number
+            try RecoveryPointSearch(fixture.log.catalog, fixture.committed.snapshot, indexes, isOver: { isOver }).recoveryPoint(
+                at: seconds * 1_000_000
+            )
+            .transaction?
+            .gtid.number
         }
         try fixture.append(transaction(1))
         #expect(try number(at: 1) == 1 && number(at: 2) == nil)

@@ -63,8 +63,12 @@ extension FailoverSimulation {
 
     /// Checks a step against what the servers have answered.
     func check(_ change: FailoverDecision.Change, _ view: FailoverDecision.View) {
-        if case .stopAcknowledging(.silence, _, _, _, _) = change, let lossRisk { fail("the primary is replaced automatically, although \(lossRisk)") }
-        if case .stopAcknowledging = change, let name = settings.failover.primary?.server, !seenShutdowns.contains(name) { givenUp.insert(name) }
+        if case .stopAcknowledging(.silence, _, _, _, _) = change, let lossRisk {
+            fail("the primary is replaced automatically, although \(lossRisk)")
+        }
+        if case .stopAcknowledging = change, let name = settings.failover.primary?.server, !seenShutdowns.contains(name) {
+            givenUp.insert(name)
+        }
         if case .choose(let name) = change, let server = server(name),
             log.contains(where: { $0.row != nil && $0.serverID == server.serverID && !server.executed.contains($0.gtid) })
         {
@@ -141,7 +145,9 @@ extension FailoverSimulation {
                 return change.apply(to: &settings, epoch: epoch, at: simulation.wallClock)
             }
             guard isCommitted else { return }
-            if case .stopAcknowledging(let cause, _, _, _, _) = change, cause.isAutomatic { simulation.automaticChanges.append(simulation.wallClock) }
+            if case .stopAcknowledging(let cause, _, _, _, _) = change, cause.isAutomatic {
+                simulation.automaticChanges.append(simulation.wallClock)
+            }
             simulation.ownStep = simulation.settings.failover.primary
             if case .stopAcknowledging = change { simulation.leakToReplica() }
             if case .stopAcknowledging(_, _, _, _, true) = change { simulation.totals.crashes += 1 }

@@ -2,7 +2,6 @@ import ClusterAPI
 import Common
 import Glibc
 import Job
-import Terminal
 
 /// The part of the plan for users and passwords.
 extension ApplyPlan {

@@ -3,7 +3,6 @@ import ClusterAPI
 import Common
 import Job
 import LogFormat
-import NodeBase
 import ObjectStore
 
 /// The differences between a cluster and its file, and the requests that end them. Making it changes nothing.

@@ -1,6 +1,5 @@
 import ClusterAPI
 import Common
-import Job
 
 extension RetentionChange {
     /// What the new limits would purge at once; nil for nothing.

@@ -2,7 +2,6 @@ import Bypass
 import ClusterAPI
 import Common
 import Job
-import LogFormat
 import MySQLWire
 
 /// `bypass`: lets the primary commit without the cluster.

@@ -1,5 +1,4 @@
 import Common
-import Job
 import MySQLClient
 
 /// A table whose engine stores rows without transactions, as MyISAM does. Neither a clone nor `--single-transaction` covers it.

@@ -2,8 +2,6 @@ import Archive
 import ClusterAPI
 import Common
 import LogFormat
-import MySQLWire
-import Terminal
 
 /// The nodes from which a command reads: those of the cluster, or a private one that serves an archive.
 package struct LogSource: Sendable {

@@ -1,4 +1,3 @@
-import ClusterAPI
 import Common
 import Job
 import LogFormat
@@ -129,7 +128,8 @@ struct PitrPlan {
         // Between this check and the first statement, it could apply what the new plan excludes.
         if server.ownChannel?.isApplying == true, note.before != before || skipped != skip || note.filter != filter {
             let options =
-                note.recoveryPointOption + (skipped.isEmpty ? "" : " --skip \(skipped.compactText)") + (note.filter.map { " \($0.optionText)" } ?? "")
+                note.recoveryPointOption + (skipped.isEmpty ? "" : " --skip \(skipped.compactText)")
+                + (note.filter.map { " \($0.optionText)" } ?? "")
             throw .refusal(
                 "a recovery with \(options) is already running on it", "continue with the same options, or first cancel it with --abort")
         }

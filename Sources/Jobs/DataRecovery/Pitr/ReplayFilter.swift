@@ -1,5 +1,4 @@
 import Common
-import MySQLClient
 
 /// The part of the data that a recovery changes.
 ///

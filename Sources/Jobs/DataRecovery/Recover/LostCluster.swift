@@ -4,7 +4,6 @@ import Common
 import Glibc
 import LogFormat
 import LogStore
-import ObjectStore
 
 /// A cluster as the end of its archive shows it.
 struct LostCluster: Sendable {

@@ -1,10 +1,8 @@
-import Archive
 import BinlogInput
 import Common
 import Job
 import LogFormat
 import LogStore
-import ObjectStore
 import Terminal
 
 /// `recover --from-archive`: makes the data directory of a new cluster from the end of an archive.

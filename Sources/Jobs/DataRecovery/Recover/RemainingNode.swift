@@ -1,4 +1,3 @@
-import ClusterAPI
 import Common
 import Glibc
 import Job

@@ -1,7 +1,6 @@
 import BinlogReader
 import Common
 import MySQLClient
-import MySQLWire
 
 /// Finds the transaction that follows a binlog position.
 enum LogPosition {

@@ -1,6 +1,5 @@
 import BinlogInput
 import BinlogReader
-import ClusterAPI
 import Common
 import MySQLClient
 import MySQLWire

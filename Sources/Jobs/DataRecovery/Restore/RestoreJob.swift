@@ -2,7 +2,6 @@ import BinlogInput
 import ClusterAPI
 import Common
 import Job
-import MySQLClient
 
 /// `restore` with a backup: loads what the tables need into the private server, applies the log up to the accident, and copies the tables.
 struct RestoreJob: PlannedJob {
@@ -18,7 +17,9 @@ struct RestoreJob: PlannedJob {
     /// Reads the log up to the recovery point, and what the backup has.
     ///
     /// - Throws: if the backup cannot give the tables.
-    init(_ replay: BackupReplay, to point: RestoreLog.RecoveryPoint, _ delivery: TableDelivery, in dialogue: Dialogue) async throws(ToolError) {
+    init(_ replay: BackupReplay, to point: RestoreLog.RecoveryPoint, _ delivery: TableDelivery, in dialogue: Dialogue)
+        async throws(ToolError)
+    {
         let analysis = try replay.analysis(to: point)
         var report = RestoreReport(
             backup: try await BackupReport(replay), point: point, transactions: point.goal.subtracting(replay.gtids).count)

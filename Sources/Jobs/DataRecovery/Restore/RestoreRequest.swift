@@ -1,11 +1,9 @@
 import BinlogInput
-import ClusterAPI
 import Common
 import FoundationEssentials
 import Glibc
 import Job
 import MySQLClient
-import MySQLWire
 import Terminal
 
 /// What the user wants from `restore`.

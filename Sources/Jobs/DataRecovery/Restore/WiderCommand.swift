@@ -1,5 +1,4 @@
 import Common
-import Job
 import Terminal
 
 /// The running command with more tables, as a line for the shell.

@@ -1,5 +1,3 @@
-import ClusterAPI
-
 /// A MySQL server to which connections lead.
 struct Destination: Codable, Hashable, Sendable {
     var name: String

@@ -1,4 +1,3 @@
-import BinlogInput
 import Common
 
 /// The obstacles to undoing changes in tables that were altered after these changes. Each obstacle is reported once, at the first change

@@ -1,6 +1,5 @@
 import Common
 import Job
-import MySQLWire
 import Terminal
 
 /// `--whole-rows`: undoes a plan on a server, or the rest of it if an earlier run was interrupted.

@@ -1,6 +1,5 @@
 import Common
 import MySQLClient
-import MySQLWire
 
 /// What a repair does about triggers: the value of `--triggers`.
 package enum TriggerRule: String, CaseIterable, Sendable {

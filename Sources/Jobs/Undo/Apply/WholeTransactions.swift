@@ -1,6 +1,5 @@
 import Common
 import MySQLClient
-import MySQLWire
 
 /// The schedule of `--whole-rows` and `--rewind`: each transaction of the log is undone in a transaction of its own, or not at all.
 final class WholeTransactions: UndoSchedule {

@@ -2,7 +2,6 @@ import BinlogInput
 import BinlogReader
 import Common
 import MySQLClient
-import MySQLWire
 import Terminal
 
 /// The part of a server's binlog that a repair needs, in a temporary file. The server sends each event once, however often it is examined.

@@ -1,6 +1,5 @@
 import Common
 import LogFormat
-import Terminal
 
 /// Stores what is known about rows and keys, by their fingerprints. The table is in a temporary file without a name. Only one page of it is
 /// in memory, for any number of fingerprints.

@@ -1,6 +1,5 @@
 import Common
 import LogFormat
-import MySQLWire
 
 /// The changes that were undone on a server, by GTID and row. The transaction that undoes them also stores this, in a table beside
 /// ``RunProgress``. So replicas have it too, and nothing is undone twice after a failover or with another selection.

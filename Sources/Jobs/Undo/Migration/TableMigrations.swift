@@ -1,4 +1,3 @@
-import BinlogInput
 import Common
 
 /// The migrations of the tables of one file that were altered after their changes.

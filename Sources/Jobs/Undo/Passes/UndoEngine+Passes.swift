@@ -1,7 +1,6 @@
 import BinlogInput
 import Common
 import MySQLClient
-import MySQLWire
 import Terminal
 
 /// The two passes over the inputs.

@@ -1,5 +1,3 @@
-import Common
-
 /// Finds earlier runs of the same command, if the inputs have grown since, as the binlog of a running server does.
 ///
 /// A digest of its transactions identifies a run. These are the first transactions that the command selects now. So if a known run has N

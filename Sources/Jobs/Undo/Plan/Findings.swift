@@ -1,4 +1,3 @@
-import BinlogInput
 import Common
 
 /// The obstacles and warnings that only the rows of events show. Each ``WorkUnit`` has its own findings, which are collected from its last

@@ -1,5 +1,4 @@
 import BinlogInput
-import Common
 
 /// What `--not-in` demands beyond a filter: what is undone must be the end of the binlog, and no transaction that is kept may depend on it.
 extension Planner {

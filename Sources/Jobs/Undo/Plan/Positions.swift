@@ -1,5 +1,3 @@
-import Common
-
 /// Transactions without GTIDs, by the bytes at which they begin: `binlog.000012:157:4711,binlog.000013:157`.
 package struct Positions: Hashable, CustomStringConvertible {
     /// By the names of files, without their folders.

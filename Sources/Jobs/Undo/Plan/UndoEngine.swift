@@ -1,5 +1,4 @@
 import BinlogInput
-import Common
 import Glibc
 import MySQLClient
 import Terminal

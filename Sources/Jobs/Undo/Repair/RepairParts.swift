@@ -1,9 +1,7 @@
 import Common
 import Glibc
 import Job
-import LogFormat
 import MySQLClient
-import MySQLWire
 import Terminal
 
 /// The schedule of `--repair`: it commits every few thousand rows, and lists the rows that it cannot undo.

@@ -1,6 +1,5 @@
 import BinlogInput
 import Common
-import Terminal
 
 /// The options of a ``BackwardWalk``.
 struct WalkOptions: Sendable {

@@ -1,5 +1,4 @@
 import Common
-import MySQLWire
 
 /// Finds the rows that an undoing has left without their parent.
 ///

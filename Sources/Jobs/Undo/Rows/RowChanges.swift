@@ -1,4 +1,3 @@
-import BinlogInput
 import Common
 import LogFormat
 

@@ -1,7 +1,6 @@
 import BinlogInput
 import Common
 import MySQLClient
-import MySQLWire
 
 /// Writes the old values of rows to a server, with many rows in a statement if that is possible.
 ///

@@ -1,5 +1,4 @@
 import Common
-import MySQLWire
 
 /// Says what the nodes of a cluster may write to its log. It is a whole number that only rises.
 ///

@@ -3,7 +3,6 @@ import Common
 import LogFormat
 import LogStore
 import Logging
-import NodeConsensus
 import ObjectStore
 
 extension ArchiveFindings.Hole {

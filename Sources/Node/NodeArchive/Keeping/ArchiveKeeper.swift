@@ -1,6 +1,5 @@
 import Archive
 import LogFormat
-import LogStore
 import Logging
 import NodeConsensus
 import ObjectStore

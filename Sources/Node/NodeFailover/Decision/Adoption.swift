@@ -1,7 +1,6 @@
 import Common
 import LogFormat
 import MySQLClient
-import NodeBase
 
 /// Accepts a replica that an operator has promoted manually as the new primary, for `kingbus-ctl servers adopt`. The initializer checks
 /// that no confirmed commit is lost.

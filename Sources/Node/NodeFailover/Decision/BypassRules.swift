@@ -78,7 +78,9 @@ struct BypassRules: RuleList {
         else { return nil }
         guard primary.step == .open else { return .change(view[name].state == .chosen ? .promote(name) : .choose(name)) }
         // The log names a new primary already. It is given up only if it has the marker, and Kingbus has not made it writable yet.
-        guard let new = decision.observed(primary.server), new.isYetToBeMadeWritable, decision.isMarked(new), !new.wasBypassed else { return nil }
+        guard let new = decision.observed(primary.server), new.isYetToBeMadeWritable, decision.isMarked(new), !new.wasBypassed else {
+            return nil
+        }
         return .change(.stopAcknowledging(.request, target: name))
     }
 

@@ -16,7 +16,8 @@ extension FailoverDecision {
         case unbar(serverUUID: String)
         /// Stop acknowledging the primary, and begin a new epoch. ``View/lossRisk`` and ``View/respondedAt`` are stored with the former
         /// primary for its rejoin, and ``PrimaryStep/hasCrashed`` with the step.
-        case stopAcknowledging(PrimaryStep.Cause, target: String = "", lossRisk: String? = nil, respondedAt: UInt64? = nil, hasCrashed: Bool = false)
+        case stopAcknowledging(
+            PrimaryStep.Cause, target: String = "", lossRisk: String? = nil, respondedAt: UInt64? = nil, hasCrashed: Bool = false)
         /// Name the candidate that is to be promoted.
         case choose(String)
         /// Name the chosen server as the primary. A later task makes it writable.

@@ -2,7 +2,6 @@ import Common
 import LogFormat
 import MySQLClient
 import NodeBase
-import NodeUpstream
 
 /// Which servers can be promoted, and why the others cannot. The rules use this to choose a server. The status and the commands show the
 /// same reasons to the operator. FailoverDecision+Order.swift ranks the candidates.

@@ -38,7 +38,8 @@ extension FailoverDecision {
     func reconcileEvents() -> Action? {
         if let action = recordEvents() { return action }
         // While the cluster does not read the binlog, each attempt would leave a session that waits for its ACK.
-        guard view.settings.policy.enablesEvents, view.isReadingBinlog, !view.areEventsBackingOff, let name = view.settings.openPrimary?.name,
+        guard view.settings.policy.enablesEvents, view.isReadingBinlog, !view.areEventsBackingOff,
+            let name = view.settings.openPrimary?.name,
             changeable(name)?.isReadOnly == false, view[name].task == nil
         else { return nil }
         let known = Set(view.settings.scheduledEvents.names)

@@ -1,5 +1,4 @@
 import LogFormat
-import MySQLClient
 
 /// The limits that `kingbus-ctl maintenance on` puts on the failover decision.
 ///

@@ -1,7 +1,6 @@
 import Common
 import LogFormat
 import MySQLClient
-import NodeUpstream
 
 /// The steps for the servers other than the primary: former primaries rejoin as replicas, and a server whose rows may differ is *held*,
 /// which excludes it from failover. ``RejoinRules`` and ``ReplicaRules`` share the helpers here.

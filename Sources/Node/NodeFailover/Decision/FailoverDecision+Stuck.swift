@@ -1,4 +1,3 @@
-import Common
 import LogFormat
 
 /// Detects a primary that responds but cannot commit, because its disk is full or hangs. With `--stuck-after`, ``StepRules`` replace it.

@@ -83,7 +83,8 @@ package struct FailoverDecision {
             cause == .request
             ? obstacleToPromotion(nil) == nil && !candidates(besides: primaryName).isEmpty
             : reasonNotToReplace == nil && !automaticCandidates.isEmpty
-        return isPossible ? .change(.stopAcknowledging(cause, lossRisk: view.lossRisk, respondedAt: view.respondedAt, hasCrashed: hasCrashed)) : nil
+        return isPossible
+            ? .change(.stopAcknowledging(cause, lossRisk: view.lossRisk, respondedAt: view.respondedAt, hasCrashed: hasCrashed)) : nil
     }
 
     /// Why only an operator may replace the primary; nil if automatic failover is allowed. This does not depend on whether there is a

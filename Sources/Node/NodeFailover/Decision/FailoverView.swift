@@ -1,7 +1,6 @@
 import Common
 import LogFormat
 import MySQLClient
-import NodeUpstream
 
 extension FailoverDecision {
     /// The input of a ``FailoverDecision``: what a node knows about the cluster log, the registered servers and the primary at one moment.

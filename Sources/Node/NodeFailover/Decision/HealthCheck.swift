@@ -1,7 +1,6 @@
 import Common
 import LogFormat
 import MySQLClient
-import NodeUpstream
 
 /// Decides whether load balancers should send writes or reads to a registered server. Each function returns the reason against that, as a
 /// clause, or nil if the server can be used.

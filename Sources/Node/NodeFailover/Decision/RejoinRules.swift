@@ -3,7 +3,6 @@ import LogFormat
 import MySQLClient
 import MySQLWire
 import NodeBase
-import NodeUpstream
 
 /// The rules that turn a former primary into a replica after a failover or switchover. They run while the server responds and has no task.
 ///
@@ -84,7 +83,8 @@ struct RejoinRules: ServerRuleList {
     /// A restart switches `offline_mode` off, and crash recovery commits the transactions that had waited for an ACK. Clients would read
     /// these rows, so the mode is set again. The exception is a server that replicates and has no errant transactions.
     private var goOffline: Action? {
-        guard !facts.isOffline, !facts.actsAsPrimary, !record.justRanOptionalTask, facts.channel?.isReceiving != true || !errant.isEmpty else {
+        guard !facts.isOffline, !facts.actsAsPrimary, !record.justRanOptionalTask, facts.channel?.isReceiving != true || !errant.isEmpty
+        else {
             return nil
         }
         // A held server that was only ever a replica keeps its clients. Only a former primary has `skip_replica_start` persisted.

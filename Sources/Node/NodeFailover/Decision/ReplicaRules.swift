@@ -2,7 +2,6 @@ import Common
 import LogFormat
 import MySQLClient
 import NodeBase
-import NodeUpstream
 
 /// The entry point for a server other than the primary that responds and has no running task. ``FailoverDecision/reconcileReplicas()``
 /// calls these rules for each such server. They lead to ``ReplicaRules`` for a replica, and to ``RejoinRules`` for a former primary or a
@@ -75,7 +74,8 @@ struct ReplicaRules: ServerRuleList {
         guard !errant.isEmpty else { return nil }
         // A replica that reads from the primary itself can be ahead of the primary's last response.
         if facts.channel?.sourceUUID == primary.serverUUID, errant == errant.committed(at: primary.serverUUID) { return nil }
-        return decision.proveExpendable(errant, at: server, unprovedReason: FailoverDecision.writtenToReplica) ?? decision.cover(errant, of: server)
+        return decision.proveExpendable(errant, at: server, unprovedReason: FailoverDecision.writtenToReplica) ?? decision.cover(
+            errant, of: server)
             ?? .idle
     }
 

@@ -1,6 +1,5 @@
 import Common
 import LogFormat
-import Logging
 import MySQLClient
 
 /// A change at one MySQL server, or a check there that takes long. The ``FailoverDecision`` selects a task, and ``Failover`` runs it on its

@@ -60,5 +60,7 @@ struct SwitchoverRules: ServerRuleList {
     }
 
     /// An operator may have disabled a scheduled event just before, so the list of enabled events in the log is updated first.
-    private var stopAcknowledging: Action? { decision.recordEvents() ?? .change(.stopAcknowledging(.request, respondedAt: view.respondedAt)) }
+    private var stopAcknowledging: Action? {
+        decision.recordEvents() ?? .change(.stopAcknowledging(.request, respondedAt: view.respondedAt))
+    }
 }

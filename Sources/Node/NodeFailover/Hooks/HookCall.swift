@@ -1,7 +1,6 @@
 import Common
 import FoundationEssentials
 import LogFormat
-import MySQLClient
 import MySQLWire
 
 /// The argument, standard input and environment variables for one run of the ``FailoverHook``. They describe an event of the failover

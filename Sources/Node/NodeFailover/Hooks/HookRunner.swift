@@ -1,7 +1,6 @@
 import Common
 import Logging
 import MySQLClient
-import NodeBase
 import Synchronization
 
 /// Runs calls of the ``FailoverHook`` in the background, each on its own thread, so that the leader's failover loop does not block. Only

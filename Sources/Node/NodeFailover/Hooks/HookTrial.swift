@@ -2,7 +2,6 @@ import Common
 import LogFormat
 import Logging
 import MySQLClient
-import NodeBase
 import Synchronization
 
 /// Runs this node's hook with the event `test` at an operator's request, one call at a time. Any thread may use it.

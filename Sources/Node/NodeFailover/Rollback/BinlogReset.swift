@@ -1,7 +1,6 @@
 import Common
 import Logging
 import MySQLClient
-import MySQLWire
 
 /// Resets the binlog of a former primary after the rollback of its errant transactions, so that the server can be promoted again.
 ///

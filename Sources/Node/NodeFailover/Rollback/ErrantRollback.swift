@@ -5,7 +5,6 @@ import Logging
 import MySQLClient
 import MySQLWire
 import NodeBase
-import NodeUpstream
 
 /// Rolls back the errant transactions of a fenced former primary, so that it can rejoin as a replica. The leader runs this task once it is
 /// known that no client can miss them, or an operator has given them up. The task saves the transactions as an ``ErrantCopy``, and runs

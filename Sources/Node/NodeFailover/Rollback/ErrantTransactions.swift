@@ -1,7 +1,6 @@
 import Common
 import MySQLClient
 import MySQLWire
-import NodeBase
 
 /// A server's errant transactions (those that the cluster log lacks), and what its binlog shows about them. The admin API lists them for
 /// the operator. They have no row values and no full statements, so a client with a read-only token may see them.

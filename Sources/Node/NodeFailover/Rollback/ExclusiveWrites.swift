@@ -89,7 +89,8 @@ package struct ExclusiveWrites {
 
     private func values() throws(ServerTaskError) -> (saved: SavedValues?, current: SavedValues) {
         let row = try session.run("SELECT @@GLOBAL.init_connect, @@GLOBAL.event_scheduler, @@GLOBAL.transaction_read_only")
-        let current = SavedValues(eventScheduler: row.text(row: 0, column: 1) ?? "", isTransactionReadOnly: row.text(row: 0, column: 2) == "1")
+        let current = SavedValues(
+            eventScheduler: row.text(row: 0, column: 1) ?? "", isTransactionReadOnly: row.text(row: 0, column: 2) == "1")
         return (SavedValues.find(in: row.text(row: 0, column: 0) ?? ""), current)
     }
 

@@ -1,5 +1,4 @@
 import MySQLClient
-import MySQLWire
 
 /// A lock or a table flush for which a replica's applier waits. It explains a replica's lag in an alert, and shows which sessions a
 /// failover must kill on the chosen server.

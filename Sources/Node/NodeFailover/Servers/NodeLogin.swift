@@ -1,7 +1,6 @@
 import Common
 import LogFormat
 import MySQLClient
-import MySQLWire
 
 /// The replication settings with which a registered server connects to the Kingbus nodes: addresses, password and TLS. The leader passes
 /// them to the tasks that create or change a server's replication channel.

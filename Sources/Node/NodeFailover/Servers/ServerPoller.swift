@@ -191,7 +191,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     /// node that has just started does not seem to have reached the server recently.
     var secondsSinceContact: Double {
         monitor.locked {
-            shared.hasHadContact ? Double((NIODeadline.now() - (shared.outages.flappingSince ?? shared.lastContactAt)).nanoseconds) / 1e9 : 1e9
+            shared.hasHadContact
+                ? Double((NIODeadline.now() - (shared.outages.flappingSince ?? shared.lastContactAt)).nanoseconds) / 1e9 : 1e9
         }
     }
 

@@ -1,7 +1,6 @@
 import Common
 import MySQLClient
 import NIOCore
-import NodeUpstream
 
 /// What a series of polls shows about a server, and a single poll cannot: whether a replica catches up, whether a primary's commits finish,
 /// and whether the server has lost GTIDs. The ``ServerPoller`` records each poll, with its time. Failover rules, alerts and load balancer

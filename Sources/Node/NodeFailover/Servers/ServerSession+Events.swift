@@ -1,6 +1,5 @@
 import Common
 import LogFormat
-import MySQLClient
 import MySQLWire
 
 /// Enables the former primary's scheduled events on the new primary, after a failover or switchover. MySQL replicates events as disabled,

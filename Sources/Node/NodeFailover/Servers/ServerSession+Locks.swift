@@ -1,4 +1,3 @@
-import Common
 import Logging
 import MySQLClient
 import MySQLWire

@@ -2,7 +2,6 @@ import Common
 import LogFormat
 import MySQLClient
 import MySQLWire
-import NodeBase
 
 /// A connection to a MySQL server for one ``ServerTask`` or one operator request, with the statements that promote, repair and rejoin
 /// servers.

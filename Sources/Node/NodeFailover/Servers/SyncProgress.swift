@@ -23,6 +23,7 @@ struct SyncProgress: Hashable, Sendable {
             earlier = facts.executed.union(facts.owned)
             return
         }
-        areEarlierCommitsOnDisk = areEarlierCommitsOnDisk || now - syncedSince >= Self.writeBackTime || !facts.executed.isSubset(of: earlier)
+        areEarlierCommitsOnDisk =
+            areEarlierCommitsOnDisk || now - syncedSince >= Self.writeBackTime || !facts.executed.isSubset(of: earlier)
     }
 }

@@ -1,5 +1,4 @@
 import MySQLClient
-import MySQLWire
 
 /// Finds a `FLUSH TABLES` on a replica that waits for a long query, such as a report. mysqldump runs that flush before it takes its global
 /// read lock.

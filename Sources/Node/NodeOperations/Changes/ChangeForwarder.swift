@@ -1,5 +1,4 @@
 import ClusterAPI
-import Common
 import HTTPTypes
 import LogFormat
 import LogStore
@@ -9,7 +8,6 @@ import NodeBase
 import NodeConsensus
 import NodePeers
 import NodeStatus
-import Raft
 
 /// Changes that clients send to any node: a follower passes them on to the leader, which commits them.
 struct ChangeForwarder: LeaderBackend {

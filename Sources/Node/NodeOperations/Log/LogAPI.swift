@@ -1,5 +1,4 @@
 import ClusterAPI
-import Common
 import HTTPTypes
 import LogFormat
 import LogStore

@@ -14,7 +14,6 @@ import NodePeers
 import NodeResources
 import NodeServing
 import NodeStatus
-import Raft
 
 /// Purges the beginning of the log, as the retention settings or a request demand. Only the leader decides what is purged.
 package struct Purger: Sendable {

@@ -1,9 +1,7 @@
 import ClusterAPI
-import Common
 import LogFormat
 import NodeAdmin
 import NodeConsensus
-import NodeResources
 import NodeStatus
 
 /// How much of the log is kept, and for how long.

@@ -1,7 +1,4 @@
-import LogFormat
 import NodeAdmin
-import NodeBase
-import NodeConsensus
 import NodeFailover
 import NodeStatus
 

@@ -1,7 +1,6 @@
 import ClusterAPI
 import HTTPTypes
 import LogFormat
-import MySQLClient
 import NodeAdmin
 import NodeBase
 import NodeConsensus

@@ -8,8 +8,6 @@ import NIOCore
 import NodeAdmin
 import NodeBase
 import NodeFailover
-import NodeStatus
-import NodeUpstream
 
 /// Decides whether a MySQL server can be registered.
 ///

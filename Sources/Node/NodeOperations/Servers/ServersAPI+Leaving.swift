@@ -8,8 +8,6 @@ import NodeAdmin
 import NodeBase
 import NodeConsensus
 import NodeFailover
-import NodeStatus
-import NodeUpstream
 
 /// Gives a server back: marks it in the log, so that no task sets anything again, changes it, and only then removes it from the list.
 extension ServersAPI {

@@ -1,6 +1,5 @@
 import ClusterAPI
 import Common
-import HTTPTypes
 import LogFormat
 import MySQLClient
 import NodeAdmin

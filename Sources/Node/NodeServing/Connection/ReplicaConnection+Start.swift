@@ -1,5 +1,4 @@
 import Archive
-import Common
 import LogFormat
 import LogStore
 import Logging
@@ -72,7 +71,8 @@ extension ReplicaConnection {
         let (service, channel) = (service, context.channel)
         wait(for: request, on: service.workers.search, context) {
             let snapshot = service.committed.snapshot
-            let bounded = try service.search(in: snapshot, isOver: { !channel.isActive }, { try request.withRecoveryPoints(of: $0, in: snapshot) })
+            let bounded = try service.search(
+                in: snapshot, isOver: { !channel.isActive }, { try request.withRecoveryPoints(of: $0, in: snapshot) })
             return (bounded, snapshot)
         } then: { [self] bounded, snapshot in
             findStart(of: bounded, in: snapshot, context)

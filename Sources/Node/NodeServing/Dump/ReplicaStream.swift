@@ -1,4 +1,3 @@
-import Common
 import LogFormat
 import LogStore
 import NIOCore

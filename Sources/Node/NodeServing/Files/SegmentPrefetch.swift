@@ -1,6 +1,5 @@
 import Archive
 import Common
-import LogFormat
 import ObjectStore
 import Synchronization
 

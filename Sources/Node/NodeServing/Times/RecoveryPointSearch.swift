@@ -224,7 +224,9 @@ package struct RecoveryPointSearch: Sendable {
         return nil
     }
 
-    private func recoveryPoint(in segment: IndexedSegment, mark: Int, where isAtPoint: (FoundTransaction) -> Bool) throws(LogError) -> RecoveryPoint? {
+    private func recoveryPoint(in segment: IndexedSegment, mark: Int, where isAtPoint: (FoundTransaction) -> Bool) throws(LogError)
+        -> RecoveryPoint?
+    {
         var executed = segment.index.state(atMark: mark, after: segment.segment.startState).executed
         var found: FoundTransaction?
         try segment.forEachTransaction(ofMark: mark) { transaction in

@@ -1,6 +1,5 @@
 import ClusterAPI
 import LogFormat
-import LogStore
 import NodeAdmin
 import NodeConsensus
 import NodeServing

@@ -2,7 +2,6 @@ import ClusterAPI
 import Common
 import LogFormat
 import NodeBase
-import NodeResources
 
 /// The state and alerts of the archive, for `kingbus-ctl status` and `archive status`.
 ///

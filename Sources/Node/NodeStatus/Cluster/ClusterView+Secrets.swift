@@ -1,9 +1,7 @@
 import ClusterAPI
-import Common
 import LogFormat
 import NodeBase
 import NodeConsensus
-import Raft
 
 /// A file that all members should share, apart from the secret file. A new bundle can replace it.
 package enum SharedFile: String, CaseIterable, Sendable {

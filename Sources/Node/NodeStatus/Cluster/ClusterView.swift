@@ -3,7 +3,6 @@ import Common
 import LogFormat
 import NIOCore
 import NodeConsensus
-import NodeFailover
 import NodePeers
 import NodeServing
 import Raft

@@ -1,4 +1,3 @@
-import Common
 import LogFormat
 import NIOCore
 import NodeBase

@@ -1,7 +1,5 @@
 import ClusterAPI
-import Common
 import HTTPTypes
-import LogFormat
 import NodeAdmin
 import NodeBase
 import NodeFailover

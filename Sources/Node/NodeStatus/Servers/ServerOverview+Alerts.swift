@@ -16,7 +16,8 @@ extension ServerOverview {
         let servers = settings.servers.filter(isPrimary) + settings.servers.filter { !isPrimary($0) }
         let ofServers: [AlertAnswer] = servers.flatMap { server in alerts(about: server).map { $0.answer(about: server.name) } }
         let ofFailover = [flowControlAlert, pausedFailoverAlert ?? noSuccessorAlert].compactMap(\.self)
-        return [noPrimaryAlert(primary), bypassAlert].compactMap(\.self) + ofServers + ofFailover + replicaServerIDAlerts + directReplicaAlerts
+        return [noPrimaryAlert(primary), bypassAlert].compactMap(\.self) + ofServers + ofFailover + replicaServerIDAlerts
+            + directReplicaAlerts
             + hookAlerts
     }
 
@@ -89,9 +90,12 @@ extension ServerOverview {
             return (alertsInMaintenance(about: server) + [isolationAlert(server), suspectAlert(server)]).compactMap(\.self)
         }
         var alerts = [
-            heldAlert(server), loginAlert(server), primaryLoginAlert(server), isolationAlert(server), weakLinkAlert(server, view[server.name].facts),
+            heldAlert(server), loginAlert(server), primaryLoginAlert(server), isolationAlert(server),
+            weakLinkAlert(server, view[server.name].facts),
         ]
-        guard let facts = view[server.name].facts else { return (alerts + [noResponseAlert(server), suspectAlert(server)]).compactMap(\.self) }
+        guard let facts = view[server.name].facts else {
+            return (alerts + [noResponseAlert(server), suspectAlert(server)]).compactMap(\.self)
+        }
         if let alert = unmanagedAlert(server, facts) { return [alert] }
         alerts.append(certificateAlert(server, facts))
         // A suspect server must be re-cloned or accepted first. Hints about its transactions and its replication would not help.
@@ -111,10 +115,14 @@ extension ServerOverview {
         }
         alerts +=
             isPrimary(server)
-            ? [blockedWritesAlert(server, facts), semiSyncAlert(server, facts), purgedAlert(server, facts), stoppedEventsAlert(server, facts)]
+            ? [
+                blockedWritesAlert(server, facts), semiSyncAlert(server, facts), purgedAlert(server, facts),
+                stoppedEventsAlert(server, facts),
+            ]
             : [writableAlert(server, facts)]
         alerts += [
-            serverIDAlert(server, facts), settingsAlert(server, facts), missingChannelAlert(server, facts), eventPrivilegesAlert(server, facts),
+            serverIDAlert(server, facts), settingsAlert(server, facts), missingChannelAlert(server, facts),
+            eventPrivilegesAlert(server, facts),
         ]
         alerts.append(packageUpdateAlert(server, facts))
         if isChosen(server) {

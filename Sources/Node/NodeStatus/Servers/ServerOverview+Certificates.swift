@@ -1,5 +1,4 @@
 import ClusterAPI
-import Common
 import LogFormat
 import MySQLClient
 import MySQLWire

@@ -3,7 +3,6 @@ import Common
 import LogFormat
 import MySQLClient
 import MySQLWire
-import NodeBase
 import NodeFailover
 import NodeUpstream
 

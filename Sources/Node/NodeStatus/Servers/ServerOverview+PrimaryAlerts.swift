@@ -111,7 +111,8 @@ extension ServerOverview {
                     "is the primary, but is not writable\(waitsFor.isEmpty ? "" : ": waiting for \(waitsFor)")\(failureSuffix(at: server))",
                 hint: settings.maintenanceOfPrimary(at: view.now).flatMap { maintenance in
                     let command = "kingbus-ctl maintenance off" + (maintenance.server.isEmpty ? "" : " \(maintenance.server)")
-                    return facts.isYetToBeMadeWritable ? "Kingbus makes it writable when maintenance ends. End maintenance with \(command)." : nil
+                    return facts.isYetToBeMadeWritable
+                        ? "Kingbus makes it writable when maintenance ends. End maintenance with \(command)." : nil
                 } ?? missingGrant(server, facts)?.hint(at: name) ?? "")
         }
         // An operator has set this, so Kingbus does not change it.
@@ -139,7 +140,9 @@ extension ServerOverview {
     /// The alert if the primary can confirm commits without the cluster's ACK. A bypass has its own alert.
     func semiSyncAlert(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         // Kingbus enables semi-sync right after the server was registered.
-        guard server.name != justRegistered, view.bypasses.isEmpty, case let weaknesses = facts.weaknesses, !weaknesses.isEmpty else { return nil }
+        guard server.name != justRegistered, view.bypasses.isEmpty, case let weaknesses = facts.weaknesses, !weaknesses.isEmpty else {
+            return nil
+        }
         return ServerAlert(
             code: .primarySemiSync,
             predicate:

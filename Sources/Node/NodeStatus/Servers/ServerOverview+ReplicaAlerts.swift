@@ -42,7 +42,8 @@ extension ServerOverview {
         }
         if let reason = server.reasonToCheck(facts) {
             return ServerAlert(
-                code: .serverUnsuitable, predicate: "is not used until Kingbus has checked its binlog; \(reason)\(failureSuffix(at: server))",
+                code: .serverUnsuitable,
+                predicate: "is not used until Kingbus has checked its binlog; \(reason)\(failureSuffix(at: server))",
                 hint: "Kingbus checks it automatically, and retries after a failure.", needsCopy: !failureSuffix(at: server).isEmpty)
         }
         guard let channel = facts.channel else { return nil }

@@ -1,5 +1,3 @@
-import ClusterAPI
-import Common
 import LogFormat
 import MySQLClient
 import NodeFailover
@@ -27,7 +25,9 @@ extension ServerOverview {
         let hasObstacles = !findings.isEmpty
         findings += facts.findings(for: role, .warning)
         // The semi-sync settings are left to `primary_semi_sync`.
-        if server.name != justRegistered { findings += facts.findings(for: role, .restored).filter { !facts.wrongSemiSyncSettings.contains($0) } }
+        if server.name != justRegistered {
+            findings += facts.findings(for: role, .restored).filter { !facts.wrongSemiSyncSettings.contains($0) }
+        }
         // A replica that has semi-sync enabled as a source waits for ACKs, and the cluster sends them only to the primary.
         if !isPrimary(server), server.standing == .member, server.name != justRegistered, facts.waitsForACK, facts.isReplicating {
             let name = facts.name(of: Requirement.semiSyncSwitch)

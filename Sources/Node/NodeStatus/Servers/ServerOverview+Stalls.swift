@@ -86,7 +86,9 @@ extension ServerOverview {
 
     /// The alert if the primary has GTIDs without binlog events, as after the import of an SQL dump.
     func purgedAlert(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
-        guard server.name != justRegistered, !view.log.isEmpty, case let missing = missingEvents(facts), !missing.isEmpty else { return nil }
+        guard server.name != justRegistered, !view.log.isEmpty, case let missing = missingEvents(facts), !missing.isEmpty else {
+            return nil
+        }
         return ServerAlert(
             code: .primaryPurged,
             predicate:
@@ -106,7 +108,8 @@ extension ServerOverview {
     /// The alert if automatic failover is enabled, but would not run if the primary failed now. A bypass, maintenance and `--max-per-hour`
     /// are left out, because they have their own messages.
     var pausedFailoverAlert: AlertAnswer? {
-        guard settings.isAutomatic, let primary = settings.openPrimary, let facts = view[primary.name].facts, primary.name != justRegistered,
+        guard settings.isAutomatic, let primary = settings.openPrimary, let facts = view[primary.name].facts,
+            primary.name != justRegistered,
             view.bypasses.isEmpty, !isFailoverInMaintenance, settings.mayChangeAutomatically(at: view.now)
         else { return nil }
         var view = view

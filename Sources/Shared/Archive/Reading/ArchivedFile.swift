@@ -1,6 +1,5 @@
 import Common
 import LogStore
-import ObjectStore
 import Synchronization
 
 /// A `File` that cannot be changed.

@@ -1,4 +1,3 @@
-import Common
 import ObjectStore
 
 /// Reads ranges of one version of an object, and decrypts them. Offsets are those of the bytes before encryption.

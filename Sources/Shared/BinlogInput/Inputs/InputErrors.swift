@@ -2,8 +2,6 @@ import Archive
 import Common
 import Glibc
 import LogStore
-import MySQLClient
-import MySQLWire
 import ObjectStore
 
 extension ToolError {

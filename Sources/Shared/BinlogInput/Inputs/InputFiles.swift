@@ -214,7 +214,9 @@ package final class InputFiles {
         guard place == 0 else { return names[place] }
         guard let beginning = LogBeginning(of: server, firstFile: oldest) else { return "" }
         guard beginning.truncates(selection) else { return oldest }
-        if options.warnsOfBeginning, let earliest = LogBeginning(of: server), earliest.truncates(selection) { options.logLine("\(earliest)") }
+        if options.warnsOfBeginning, let earliest = LogBeginning(of: server), earliest.truncates(selection) {
+            options.logLine("\(earliest)")
+        }
         return ""
     }
 

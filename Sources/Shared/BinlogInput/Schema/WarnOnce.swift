@@ -1,4 +1,3 @@
-import Common
 import Synchronization
 
 /// Reports each subject only once, even if several threads find it repeatedly. After ``maxCount`` lines, it prints a last message and

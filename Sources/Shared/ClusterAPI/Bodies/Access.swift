@@ -1,4 +1,3 @@
-import Common
 import LogFormat
 
 /// `GET /v1/token`.

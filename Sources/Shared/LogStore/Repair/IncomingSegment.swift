@@ -1,4 +1,3 @@
-import Common
 import Synchronization
 
 /// A closed segment's file that another member sends. It stays in `incoming/` until it is complete and verified.

@@ -1,4 +1,3 @@
-import Common
 import LogFormat
 
 /// Reads a segment's file and checks that it is the one that belongs there: every checksum, the chain, and where it ends.

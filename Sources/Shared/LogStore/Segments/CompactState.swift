@@ -47,7 +47,6 @@ struct CompactState: Sendable {
     }
 
     var clusterID: SourceID { shared.state.clusterID }
-    var serverID: UInt32 { shared.state.serverID }
     var epoch: UInt64 { shared.state.epoch }
 
     /// The whole state. This takes time and memory for each source of its GTID sets.

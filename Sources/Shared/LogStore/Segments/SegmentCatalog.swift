@@ -1,5 +1,3 @@
-import Common
-import LogFormat
 import Synchronization
 
 /// The segments of the log, as they are now, for readers on any thread.

@@ -1,5 +1,3 @@
-import Common
-
 /// A write to the log. It is carried out in this order: hard state, truncation, new beginning, entries.
 package struct LogWrite: Sendable {
     /// A new term or vote. It is durable before this write's entries are. `durable` is ignored, and so is `commit` unless it is higher than

@@ -1,6 +1,4 @@
-import Common
 import Glibc
-import Synchronization
 
 /// Appends to a file in large slices. Small pieces are gathered in a buffer first; large ones are written from where they are.
 final class SliceWriter {

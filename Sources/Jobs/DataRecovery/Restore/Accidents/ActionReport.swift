@@ -1,5 +1,4 @@
 import BinlogInput
-import ClusterAPI
 import Common
 import Job
 

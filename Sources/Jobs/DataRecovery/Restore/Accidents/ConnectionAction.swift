@@ -1,4 +1,3 @@
-import BinlogInput
 import ClusterAPI
 import Common
 

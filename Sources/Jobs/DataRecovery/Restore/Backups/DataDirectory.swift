@@ -2,7 +2,6 @@ import ClusterAPI
 import Common
 import FoundationEssentials
 import Glibc
-import Job
 import MySQLClient
 import MySQLWire
 

@@ -1,4 +1,3 @@
-import ClusterAPI
 import Common
 import FoundationEssentials
 import Glibc

@@ -1,8 +1,6 @@
-import BinlogInput
 import BinlogReader
 import Common
 import FoundationEssentials
-import Job
 import MySQLClient
 import Terminal
 

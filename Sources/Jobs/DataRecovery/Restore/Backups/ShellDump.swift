@@ -1,6 +1,5 @@
 import Common
 import FoundationEssentials
-import MySQLClient
 import Terminal
 
 /// A folder of MySQL Shell's `util.dumpInstance()`, `dumpSchemas()` or `dumpTables()`.

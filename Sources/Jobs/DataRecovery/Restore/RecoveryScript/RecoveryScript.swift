@@ -1,6 +1,5 @@
 import Common
 import Job
-import MySQLClient
 
 /// The one script that brings the restored tables back into production. The command never runs it there.
 ///

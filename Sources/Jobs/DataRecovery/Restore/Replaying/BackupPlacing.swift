@@ -1,6 +1,5 @@
 import ClusterAPI
 import Common
-import Job
 import MySQLClient
 
 /// Finds out which transactions of the log a backup has: from its GTIDs, from its binlog position, or from the user.

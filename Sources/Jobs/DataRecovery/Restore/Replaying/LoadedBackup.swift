@@ -1,6 +1,4 @@
-import ClusterAPI
 import Common
-import Job
 import MySQLClient
 
 /// A backup in the private server, made ready for a replay of only some tables.

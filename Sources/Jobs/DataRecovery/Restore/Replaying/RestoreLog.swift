@@ -2,7 +2,6 @@ import ClusterAPI
 import Common
 import Job
 import MySQLClient
-import Terminal
 
 /// A statement of the log that the private server has refused.
 struct SkippedStatement: Codable, Hashable {
@@ -97,7 +96,9 @@ struct RestoreLog {
     }
 
     /// Refuses a replay that an archive cannot serve.
-    func checkReplay(after held: GTIDSet, to point: RecoveryPoint) throws(ToolError) { try source.checkReplay(after: held, to: point.answer) }
+    func checkReplay(after held: GTIDSet, to point: RecoveryPoint) throws(ToolError) {
+        try source.checkReplay(after: held, to: point.answer)
+    }
 
     /// Reads the transactions that are not in `held`, up to a recovery point or to the end.
     ///

@@ -1,6 +1,5 @@
 import ClusterAPI
 import Common
-import Job
 import MySQLClient
 import MySQLWire
 
