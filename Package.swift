@@ -263,7 +263,8 @@ let package = Package(
         program(
             "flashback",
             [
-                "BinlogInput", "ClusterAPI", "ClusterSetup", "Common", "Job", "LogFormat", "MySQLWire", "Terminal", "ToolArguments", "Undo",
+                "BinlogInput", "ClusterAPI", "ClusterSetup", "Common", "Job", "LogFormat", "LogStore", "MySQLWire", "Terminal",
+                "ToolArguments", "Undo",
                 argumentParser,
             ]),
 

@@ -2,6 +2,7 @@ import ArgumentParser
 import BinlogInput
 import ClusterAPI
 import Common
+import LogStore
 import MySQLWire
 import Undo
 
@@ -76,9 +77,10 @@ extension Flashback {
     private func validateRepair(_ engine: UndoEngine, at url: String) throws {
         // The parser has checked the URL. Its password must not be printed.
         let server = (try? MySQLURL(parsing: url).withoutPassword) ?? "URL"
-        // An operator who names the inputs may have prepared them to contain only the incident.
-        let mayUndoWholeInput = target.wholeRows && !inputs.isEmpty
-        guard notIn == nil || mayUndoWholeInput else {
+        // Binlog files may have been prepared to contain only the incident. A server, a data directory or an archive has the whole log.
+        let hasOnlyFiles = !inputs.isEmpty && !inputs.contains { $0.contains("://") || StoredLog.isDirectory($0) }
+        let mayUndoWholeInput = target.wholeRows && (hasOnlyFiles || notIn != nil)
+        guard notIn == nil || target.wholeRows && !inputs.isEmpty else {
             throw ValidationError("--not-in is for a former primary; use --whole-rows with its binlog as the input, or SQL output")
         }
         guard engine.selectsTransactions || mayUndoWholeInput else {

@@ -37,10 +37,6 @@ import Testing
         ("token-file: 0123456789abcdef0123456789abcdef", "line 1: tokens are not allowed"), ("token-file:", "line 1: a value is missing"),
         ("admin: *topsecret", "line 1: a value cannot begin with *"), ("tls-ca: 'topsecret", "line 1: the quotes"),
         ("tls-ca:\n- topsecret", "line 1: tls-ca must be a single value"), ("tls-ca: a\n admin: topsecret", "line 2: unexpected colon"),
-        ("admin: http://a:1\n  - http://b:1", "line 1: the list of addresses is malformed"),
-        ("admin:\n  -http://a:1", "line 1: the list of addresses is malformed"),
-        ("admin: http://a:1\n- http://b:1", "line 2: the indentation"),
-        ("tls-ca: a\n---\nadmin: http://a:1", "line 2: a second YAML document"), ("tls-ca: /a: topsecret", "line 1: unexpected colon"),
     ]) func `an error names the file and the line, and shows no value`(text: String, message: String) throws {
         let error = try #require(throws: ToolError.self) { try parse(text) }
         #expect(error.code == .usage)
@@ -77,12 +73,13 @@ import Testing
 
     @Test(arguments: [
         "admin: [http://a:1, http://b:1]", "admin: # both\n- http://a:1\n\t\n- 'http://b:1'", "admin:\n  http://a:1,http://b:1",
-        "---\ntls-ca: ''\nadmin: http://a:1,http://b:1\n--- # end",
+        "---\ntls-ca: ''\n---\nadmin: http://a:1,http://b:1\n--- # end", "admin: http://a:1 # first\n\n- http://b:1",
+        "admin: # both\n\t-http://a:1\n    - 'http://b:1'",
     ]) func `addresses are a list, or a value with commas`(text: String) throws {
         #expect(try parse(text)[.admin] == "http://a:1,http://b:1")
     }
 
-    @Test(arguments: ["/a:b/ca.pem", "/team's files/ca.pem", "/a#b", "/a\\b"])
+    @Test(arguments: ["/a: b/ca.pem", "/ca:", "/team's files/ca.pem", "/a#b", "/a 'b #c'/d", "/a\\b"])
     func `a path needs no quotes`(path: String) throws { #expect(try parse("tls-ca: \(path)  # ours")[.authority] == path) }
 
     @Test func `the files that init and install write are read`() throws {

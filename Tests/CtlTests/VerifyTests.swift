@@ -146,14 +146,14 @@ import Testing
     @Test(
         "one line shows the versions in use, and which members hold back the feature level",
         arguments: [
-            (["0.2.0", "0.2.0"], 2, "0.2.0, feature level 2"),
-            (["0.2.0", "0.1.0"], 1, "mixed (0.1.0, 0.2.0), feature level 1, held back by n2"),
-            (["0.2.0", nil], 1, "0.2.0, feature level 1, held back by n2"),
-            (["0.2.0", "0.2.0"], 1, "0.2.0, feature level 1"),
+            (["0.9.0", "0.9.0"], 9, "0.9.0, feature level 9"),
+            (["0.9.0", "0.8.0"], 8, "mixed (0.8.0, 0.9.0), feature level 8, held back by n2"),
+            (["0.9.0", nil], 8, "0.9.0, feature level 8, held back by n2"),
+            (["0.9.0", "0.9.0"], 8, "0.9.0, feature level 8"),
         ])
     func releases(versions: [String?], level: UInt64, line: String) throws {
         let members = versions.enumerated().map { number, version in
-            let known = version.map { #","version":"\#($0)","feature_level":\#($0 == "0.1.0" ? 1 : 2)"# } ?? ""
+            let known = version.map { #","version":"\#($0)","feature_level":\#($0 == "0.8.0" ? 8 : 9)"# } ?? ""
             return #"{"name":"n\#(number + 1)","role":"follower","reachable":true,"peer":"p"\#(known)}"#
         }
         let json = #"{"members":[\#(members.joined(separator: ","))],"feature_level":\#(level)}"#

@@ -185,6 +185,8 @@ import ToolArguments
             ("--apply mysql://a:secret@db1 f", "use --repair URL --whole-rows with the same inputs"),
             ("--apply mysql://a@db1 --on-conflict skip f", "use --repair URL with the same inputs"),
             ("--repair mysql://a@db1 --whole-rows", "specify when the incident happened"),
+            ("--repair mysql://a@db1 --whole-rows --yes /", "specify when the incident happened"),
+            ("--repair mysql://a@db1 --whole-rows --yes mysql://a@kb1:3307", "specify when the incident happened"),
             ("--repair mysql://a@db1 --not-in http://n1:8707 f", "use --whole-rows"),
             ("--repair mysql://a@db1 --since -1m --part-rows 0", "--part-rows"), ("--repair mysql://a@db1 --since -1m -", "add --yes"),
             ("--disable-log-bin f", "only for --repair"),

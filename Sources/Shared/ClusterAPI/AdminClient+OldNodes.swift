@@ -30,7 +30,7 @@ extension AdminClient {
     }
 
     /// Replaces the error of a command with the advice, if a node before 0.8.0 has caused the error.
-    func addingUpgradeAdvice(to error: ToolError) async -> ToolError {
+    package func addingUpgradeAdvice(to error: ToolError) async -> ToolError {
         guard error.has(.notFound, .badRequest) || error.hint == Self.decodingHint,
             let endpoint = endpoints.first(where: { error.message.contains("\($0): ") }),
             let status = try? await get(API.status.path, from: endpoint, within: Self.releaseTimeout),

@@ -49,7 +49,7 @@ struct BackupOptions: ParsableArguments {
         guard backupGtidSet == nil || backupPosition == nil else {
             throw ValidationError("specify only one of --backup-gtid-set and --backup-position")
         }
-        guard backupTimeZone.map({ $0 != "SYSTEM" && Zone(named: $0) != nil }) ?? true else {
+        guard backupTimeZone.map({ $0 != "SYSTEM" && !Zone.isAmbiguous($0) && Zone(named: $0) != nil }) ?? true else {
             throw ValidationError("--backup-time-zone must be an offset such as +08:00, or a name such as Europe/Berlin")
         }
     }

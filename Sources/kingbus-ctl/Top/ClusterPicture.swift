@@ -166,7 +166,6 @@ struct TopView: Encodable {
         var automatic: Bool
         @Nullable var paused: String?
         @Nullable var next: String?
-        /// Nil if the node's release knows neither these nor the next primary.
         var settings: FailoverSettingsAnswer
     }
 

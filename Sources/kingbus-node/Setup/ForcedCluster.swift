@@ -81,8 +81,9 @@ struct ForcedCluster: Sendable {
                 guard let address = HostPort(parsing: member.peerAddress) else { continue }
                 group.addTask {
                     do { _ = try await peers.probe(address, expecting: (member.name, member.incarnation)) } catch {
-                        guard let refusal = error as? PeerError, refusal.code == .olderCopy else { return nil }
-                        return (member, refusal)
+                        // This node refuses members of an old release, but they may have a quorum of their own.
+                        guard let refusal = error as? PeerError, [.olderCopy, .oldRelease].contains(refusal.code) else { return nil }
+                        return (member, refusal.code == .olderCopy ? refusal : nil)
                     }
                     return (member, nil)
                 }

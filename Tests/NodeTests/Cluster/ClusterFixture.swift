@@ -20,7 +20,7 @@ enum ClusterFixture {
 
     static func report(
         _ name: String, role: MemberStatus.Role = .follower, matches: [String: UInt64] = [:], replicas: Int = 0, alerts: [AlertAnswer] = [],
-        priority: Int = 50, needs: LogNeeds = LogNeeds(), version: String = "0.2.0", featureLevel: UInt64 = 2
+        priority: Int = 50, needs: LogNeeds = LogNeeds(), version: String = "0.9.0", featureLevel: UInt64 = 9
     ) -> ClusterReport {
         ClusterReport(
             name: name, incarnation: member(name).incarnation, version: version, featureLevel: featureLevel, term: 4, role: role,
@@ -39,7 +39,7 @@ enum ClusterFixture {
     static func view(
         own: ClusterReport, leader: String?, heard: [(report: ClusterReport, ago: TimeAmount)],
         refusals: [(name: String, code: String, message: String)] = [], membership: Membership = membership,
-        featureLevel: FeatureLevel = .one
+        featureLevel: FeatureLevel = .eight
     ) -> ClusterView {
         var reports: [MemberID: ClusterReports.Received] = [:]
         for (report, ago) in heard {

@@ -60,11 +60,11 @@ import Testing
         func highest(term: UInt64 = 4, after seconds: Int64 = 0) -> FeatureLevel {
             reports.levelSupport(term: term, leader: id("n1"), at: now + .seconds(seconds)).highest(for: ClusterFixture.membership)
         }
-        reports.record(ClusterFixture.report("n2", featureLevel: 9).encoded(), from: id("n2"), at: now)
+        reports.record(ClusterFixture.report("n2").encoded(), from: id("n2"), at: now)
         #expect(highest() == .eight)
         reports.record(ClusterFixture.report("n3", version: "0.8.0", featureLevel: 8).encoded(), from: id("n3"), at: now)
         #expect(highest() == .eight)
-        reports.record(ClusterFixture.report("n3", featureLevel: 9).encoded(), from: id("n3"), at: now)
+        reports.record(ClusterFixture.report("n3").encoded(), from: id("n3"), at: now)
         #expect(highest() == .nine)
         // Reports from another term, or old ones, do not count.
         #expect(highest(term: 5) == .eight)
@@ -72,7 +72,7 @@ import Testing
         // A member that reconnects may run another release.
         reports.connectionClosed(with: id("n3"))
         #expect(highest() == .eight)
-        reports.record(ClusterFixture.report("n3", featureLevel: 9).encoded(), from: id("n3"), at: now)
+        reports.record(ClusterFixture.report("n3").encoded(), from: id("n3"), at: now)
         #expect(highest() == .nine)
         // A member with a new data directory has not reported yet.
         let anew = Membership(members: [ClusterFixture.member("n1"), ClusterFixture.member("n2", incarnation: 99, role: .learner)])

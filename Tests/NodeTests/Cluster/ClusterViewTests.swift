@@ -117,14 +117,14 @@ import Testing
             heard: [
                 (ClusterFixture.report("n2", role: .leader, alerts: [alert]), .zero), (ClusterFixture.report("n3"), .zero),
             ], refusals: [("n3", "other_member", "this one is empty"), ("n4", "not_founded", "field 11 is unknown")],
-            featureLevel: .two)
+            featureLevel: .nine)
         #expect(
             view.alerts.map(\.message) == [
                 "4 bytes free", "n2: 4 bytes free", "member n3 refuses connections from this node: this one is empty",
                 "member n4 refuses connections from this node: field 11 is unknown",
             ])
         #expect(view.alerts.map(\.code) == ["disk_space", "disk_space", "member_refused", "member_refused"])
-        #expect(view.alerts.last?.hint.contains("release 0.2.0 or newer") == true)
+        #expect(view.alerts.last?.hint.contains("release 0.9.0 or newer") == true)
     }
 
     @Test func `the reachable voter with the highest priority should lead, if that is higher than the leader's`() {
@@ -198,26 +198,26 @@ import Testing
     @Test func `each member's version is shown, and which members hold back the feature level`() throws {
         let view = ClusterFixture.view(
             own: ClusterFixture.report("n1"), leader: "n1",
-            heard: [(ClusterFixture.report("n2", version: "0.1.0", featureLevel: 1), .zero), (ClusterFixture.report("n3"), .seconds(9))])
-        #expect(view.members.map(\.version) == ["0.2.0", "0.1.0", "0.2.0"])
-        #expect(view.members.map(\.featureLevel) == [2, 1, 2])
-        #expect(view.membersAnswer.featureLevel == 1)
-        let age = ClusterSettings.Addition("an age of the log", .two) { $0.retainAge != nil }
+            heard: [(ClusterFixture.report("n2", version: "0.8.0", featureLevel: 8), .zero), (ClusterFixture.report("n3"), .seconds(9))])
+        #expect(view.members.map(\.version) == ["0.9.0", "0.8.0", "0.9.0"])
+        #expect(view.members.map(\.featureLevel) == [9, 8, 9])
+        #expect(view.membersAnswer.featureLevel == 8)
+        let age = ClusterSettings.Addition("an age of the log", .nine) { $0.retainAge != nil }
         let error = try #require(
             throws: ClusterSettings.LevelError.self
         ) { try ClusterSettings(segmentSize: 1, retainAge: 5).checkLevel([age]) }
         #expect(
-            AdminError(error, view.obstacles(to: .two)).message
-                == "an age of the log requires all members to run 0.2.0 or newer; n2 runs 0.1.0; n3 is not reachable")
+            AdminError(error, view.obstacles(to: .nine)).message
+                == "an age of the log requires all members to run 0.9.0 or newer; n2 runs 0.8.0; n3 is not reachable")
         let unknown = ClusterFixture.view(own: ClusterFixture.report("n1"), leader: "n1", heard: [])
-        #expect(unknown.members.map(\.version) == ["0.2.0", nil, nil])
-        #expect(unknown.members.map(\.featureLevel) == [2, nil, nil])
+        #expect(unknown.members.map(\.version) == ["0.9.0", nil, nil])
+        #expect(unknown.members.map(\.featureLevel) == [9, nil, nil])
     }
 
     @Test func `a member whose release cannot read the log is reported, even if it has stopped`() {
-        let old = ClusterFixture.report("n2", version: "0.1.0", featureLevel: 1)
+        let old = ClusterFixture.report("n2", version: "0.8.0", featureLevel: 8)
         for (level, silence, codes): (FeatureLevel, TimeAmount, [String]) in [
-            (.one, .zero, []), (.two, .zero, ["member_outdated"]), (.two, .seconds(60), ["member_outdated"]),
+            (.eight, .zero, []), (.nine, .zero, ["member_outdated"]), (.nine, .seconds(60), ["member_outdated"]),
         ] {
             let view = ClusterFixture.view(
                 own: ClusterFixture.report("n1"), leader: "n1", heard: [(old, silence), (ClusterFixture.report("n3"), .zero)],

@@ -15,11 +15,7 @@ import Testing
         async throws
     {
         let (node, sender) = (try await PeerNode("n1"), try await PeerNode("n2"))
-        var hello = PeerHello(sender.peers.currentLocal)
-        hello.supportedLevel = .seven
-        var answer = ByteBuffer(bytes: PeerPreface.encoded())
-        answer.writeFrame(.answer, body: PeerAnswer(refusal: nil, hello: hello).encoded())
-        let old = try await RawServer(answer: Array(answer.readableBytesView))
+        let old = try await sender.asOldRelease()
         node.peers.setFeatureLevel(log)
         node.peers.setMembers([await node.member(), await sender.member(at: old.address)])
         try await eventually { node.peers.refusals.map(\.code) == ["old_release"] }
@@ -48,5 +44,16 @@ import Testing
         // The request follows the message on the same connection.
         _ = try await sender.peers.request([1], of: node.id, timeout: .seconds(60))
         return node.heard.withLock { !$0.messages.isEmpty }
+    }
+}
+
+extension PeerNode {
+    /// A server that answers a hello as this node would with release 0.7.0.
+    func asOldRelease() async throws -> RawServer {
+        var hello = PeerHello(peers.currentLocal)
+        hello.supportedLevel = .seven
+        var answer = ByteBuffer(bytes: PeerPreface.encoded())
+        answer.writeFrame(.answer, body: PeerAnswer(refusal: nil, hello: hello).encoded())
+        return try await RawServer(answer: Array(answer.readableBytesView))
     }
 }

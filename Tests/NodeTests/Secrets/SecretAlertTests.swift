@@ -19,7 +19,7 @@ import Testing
     /// - Parameter secrets: what n1, n2 and n3 report.
     private func view(_ secrets: SecretReport..., silent: Set<String> = []) -> ClusterView {
         let reports = zip(["n1", "n2", "n3"], secrets).map { name, secret in
-            var report = ClusterFixture.report(name, role: name == "n1" ? .leader : .follower, version: "0.4.0")
+            var report = ClusterFixture.report(name, role: name == "n1" ? .leader : .follower)
             report.secret = secret
             return report
         }

@@ -88,6 +88,16 @@ import Testing
         #expect(try await carryOut())
     }
 
+    @Test func `a member of release 0.7.0 counts for that majority`() async throws {
+        let other = try await PeerNode("n2", incarnation: 2)
+        let old = try await other.asOldRelease()
+        try write([await other.member(at: old.address), RepairFixture.member("n3", 3, "127.0.0.1:1")])
+        let error = await #expect(throws: NodeError.self) { try await self.carryOut() }
+        #expect(error?.description.contains("because n2 can be reached") == true)
+        await old.close()
+        await other.peers.close()
+    }
+
     @Test func `the option is refused if another member has begun a new cluster, although that is no majority`() async throws {
         let log = try open()
         let own = PeerIdentity(name: "n1", incarnation: log.recovered.identity.incarnation)

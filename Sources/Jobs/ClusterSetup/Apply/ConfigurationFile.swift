@@ -58,9 +58,9 @@ package struct ConfigurationFile: Hashable {
         func problem(in line: Int, _ reason: String, hint: String? = nil) -> ToolError {
             ToolError(.usage, "\(path), line \(line): \(reason)", hint: hint)
         }
-        let lines = SavedText.lines(Array(text.utf8))
+        let lines = Self.asYAML(text)
         let root: YAMLNode
-        do { root = try YAMLNode(parsing: text) } catch { throw problem(in: error.line, error.reason) }
+        do { root = try YAMLNode(parsing: lines.joined(separator: "\n")) } catch { throw problem(in: error.line, error.reason) }
         guard case .mapping(let entries) = root.content else {
             throw problem(in: root.line, "expected NAME: VALUE, with a space after the colon")
         }
@@ -80,14 +80,8 @@ package struct ConfigurationFile: Hashable {
                     hint: "valid settings: \(names.joined(separator: ", "))")
             }
             guard let value else { throw problem(in: line, "\(name) must be a single value; only admin can have a list") }
-            let hasQuotes = lines.dropFirst(line - 1).first?.contains(where: "'\"".utf8.contains) == true
+            let hasQuotes = lines.dropFirst(line - 1).first?.contains(where: "'\"".contains) == true
             guard !value.isEmpty || setting == .admin || hasQuotes else { throw problem(in: line, "a value is missing") }
-            // YAML reads a malformed item of a list as the continuation of the preceding value.
-            guard setting != .admin || !value.contains(/(^|\s)-/) else {
-                throw problem(
-                    in: line, "the list of addresses is malformed",
-                    hint: "write admin: [ADDRESS, ADDRESS], or one '- ADDRESS' per line below admin:")
-            }
             values[setting] = value
         }
         let folder = path.prefix(upTo: path.lastIndex(of: "/") ?? path.startIndex)
@@ -103,5 +97,41 @@ package struct ConfigurationFile: Hashable {
         guard allowsList, case .list(let items) = node.content else { return nil }
         let texts = items.compactMap { text(of: $0, allowsList: false) }
         return texts.count == items.count ? texts.filter { !$0.isEmpty }.joined(separator: ",") : nil
+    }
+
+    // MARK: - Files that are not quite YAML
+
+    /// Operators wrote this file by hand when it was read line by line. This corrects what was accepted then: `---` anywhere, items with any spacing, items after a first address, and values
+    /// that need quotes.
+    private static func asYAML(_ text: String) -> [String] {
+        var lines: [String] = []
+        var firstAddress: (index: Int, value: String)?
+        for line in text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline) {
+            let (content, key) = (line.drop(while: \.isWhitespace), line.prefix { !$0.isWhitespace })
+            if key == "---" {
+                lines.append(String(line.dropFirst(key.count)))
+            } else if content.first == "-" {
+                if let first = firstAddress.take() {
+                    lines.replaceSubrange(first.index...first.index, with: ["admin:", "- \(first.value)"])
+                }
+                lines.append("- \(quotedIfPlain(content.dropFirst()))")
+            } else if key.last == ":", Setting(rawValue: String(key.dropLast())) != nil {
+                let value = quotedIfPlain(line.dropFirst(key.count))
+                firstAddress = key == "admin:" && !value.isEmpty && value.first != "#" ? (lines.count, value) : nil
+                lines.append("\(key) \(value)")
+            } else {
+                lines.append(String(line))
+            }
+        }
+        return lines
+    }
+
+    private static func quotedIfPlain(_ text: Substring) -> String {
+        var value = text.drop(while: \.isWhitespace)
+        guard let first = value.first, !"'\"#[{&*!|>%@`".contains(first) else { return String(value) }
+        // No comment begins between quotes inside the value.
+        if value.contains("#"), let match = value.prefixMatch(of: /(?:\s'[^']*'?|\s\x22[^\x22]*\x22?|\s(?!#)|\S)*/) { value = match.output }
+        while value.last?.isWhitespace == true { value.removeLast() }
+        return YAMLNode.quoted(String(value))
     }
 }

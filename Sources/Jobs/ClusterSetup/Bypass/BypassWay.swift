@@ -84,6 +84,10 @@ struct BypassWay {
             }
         }
         if let other = failures.first(where: { $0.has(.otherCluster) }) { throw other }
+        // Nodes of an old release must not count as dead: they may be replacing the primary.
+        for failure in failures where nodes.isEmpty {
+            if case let advice = await client.addingUpgradeAdvice(to: failure), advice.has(.membersTooOld) { throw advice }
+        }
         func order(_ answer: ServersAnswer) -> (UInt64, Int) { (answer.primary.epoch, answer.primary.server == nil ? 0 : 1) }
         nodes.sort { order($0.answer) > order($1.answer) }
         guard nodes.first?.answer.servers.isEmpty != true else {

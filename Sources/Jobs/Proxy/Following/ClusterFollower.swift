@@ -138,12 +138,11 @@ final class ClusterFollower: Sendable {
         return nil
     }
 
-    /// - Parameter drained: nil for a node that may not know that field.
     private func nextQuery(after tag: String?, drained: UInt64?) -> RoutingQuery {
         let refusals = switchboard.refusals.sorted { $0.key < $1.key }.prefix(RoutingQuery.Sender.maxRefusals).map { ($0.key, $0.value) }
         return state.withLock { state in
             state.sender.sequence += 1
-            state.sender.refusals = drained == nil || refusals.isEmpty ? nil : Dictionary(uniqueKeysWithValues: refusals)
+            state.sender.refusals = refusals.isEmpty ? nil : Dictionary(uniqueKeysWithValues: refusals)
             let primary = state.knowledge.primary
             var query = RoutingQuery(after: tag, epoch: primary?.epoch ?? 0, index: primary?.index ?? 0, sender: state.sender)
             query.drained = drained

@@ -93,14 +93,11 @@ extension ClusterSettings {
             var inner = TaggedFieldWriter()
             inner.field(UserTag.name, user.name)
             inner.field(UserTag.verifier, user.sealedVerifier)
-            // Builds of levels 1 and 2 refuse these fields.
             if let old = user.oldPassword {
                 inner.field(UserTag.oldVerifier, old.sealedVerifier)
                 inner.field(UserTag.oldEnd, old.end)
             }
-            // Builds of levels 1 to 4 refuse this field.
             if user.getsDefinitions { inner.field(UserTag.definitions, true) }
-            // Builds of levels 1 to 6 refuse this field.
             if user.generation > 0 { inner.field(UserTag.generation, user.generation) }
             writer.field(Tag.user, inner.bytes)
         }
@@ -129,31 +126,27 @@ extension ClusterSettings {
             inner.field(BlockTag.gtids, block.gtids.encoded())
             writer.field(Tag.upstreamBlock, inner.bytes)
         }
-        // Builds of levels 1 to 3 refuse these fields.
         for server in failover.servers { writer.field(Tag.registeredServer, server.encoded()) }
         if let step = failover.primary { writer.field(Tag.primaryStep, step.encoded()) }
         if failover.isAutomatic { writer.field(Tag.automaticFailover, true) }
         for time in failover.automaticChanges { writer.field(Tag.automaticChange, time) }
         if !failover.undone.isEmpty { writer.field(Tag.undone, failover.undone.encoded()) }
-        // Builds of levels 1 to 4 refuse these fields.
         if failover.policy != FailoverPolicy() { writer.field(Tag.policy, failover.policy.encoded()) }
         for maintenance in failover.maintenance { writer.field(Tag.maintenance, maintenance.encoded()) }
         if failover.scheduledEvents != ScheduledEvents() { writer.field(Tag.scheduledEvents, failover.scheduledEvents.encoded()) }
         if history != History() { writer.field(Tag.history, history.encoded()) }
         if let archive { writer.field(Tag.archive, archive.encoded()) }
-        // Builds of levels 1 to 5 refuse these fields.
         if drill != DrillRecord() { writer.field(Tag.drill, drill.encoded()) }
         if !name.isEmpty { writer.field(Tag.name, name) }
         if upstream.acknowledging != .undecided { writer.field(Tag.acknowledging, upstream.acknowledging.rawValue) }
         if !sealedServerLogin.isEmpty { writer.field(Tag.serverLogin, sealedServerLogin) }
         for former in formerSettings { writer.field(Tag.formerSettings, former.encoded()) }
-        // Builds of levels 1 to 6 refuse these fields.
         for bypass in failover.bypasses { writer.field(Tag.bypass, bypass.encoded()) }
         if failover.retiredEpoch > 0 { writer.field(Tag.retiredEpoch, failover.retiredEpoch) }
         if tls != TLSSettings() { writer.field(Tag.tls, tls.encoded()) }
         if !sealedFormerPasswords.isEmpty { writer.field(Tag.formerPasswords, sealedFormerPasswords) }
         for hold in recoveryHolds { writer.field(Tag.recoveryHold, hold.encoded()) }
-        // Builds of levels 1 to 8 refuse this field.
+        // Release 0.8.0 refuses this field.
         for cover in failover.encodedCovers() { writer.field(Tag.cover, cover) }
         if featureLevel > .one { writer.field(Tag.featureLevel, featureLevel.encoded()) }
         return writer.bytes
@@ -321,7 +314,6 @@ extension LogState {
         }
         if hasFilePrefix { writer.field(Tag.filePrefix, true) }
         if segmentBeganAt > 0 { writer.field(Tag.segmentBeganAt, segmentBeganAt) }
-        // Builds of levels 1 to 5 refuse this field.
         if let fileNumbering { writer.field(Tag.fileNumbering, fileNumbering.encoded()) }
         return writer.bytes
     }

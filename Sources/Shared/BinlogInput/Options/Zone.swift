@@ -43,6 +43,9 @@ package enum Zone: Sendable {
         "SST": "Asia/Singapore",
     ]
 
+    /// Whether the name is a short name that stands for several zones, such as BST.
+    package static func isAmbiguous(_ name: String) -> Bool { otherMeanings[name] != nil }
+
     /// Abbreviations that have one meaning, with their minutes east of UTC. The zone shows in which part of the year people use them.
     static let abbreviations: [String: (minutes: Int, zone: String)] = [
         "WET": (0, "Europe/Lisbon"), "WEST": (60, "Europe/Lisbon"), "CET": (60, "Europe/Berlin"), "CEST": (120, "Europe/Berlin"),

@@ -93,6 +93,7 @@ package struct DrillAnswer: APIObject {
     package var everySeconds: UInt64?
     @Field("Until when the cluster log since the verified backup is exempt from the retention limits: RFC 3339, UTC. Null if not exempt.")
     package var heldUntil: String?
+    /// Every supported cluster can record a drill, so this is always null. Scripts may still read the key.
     @Field("Why the cluster cannot record a drill yet. Null if it can.")
     package var refusal: String?
     @Field("Each selection of tables, worst state first. Present only if a drill has specified a selection.", .occasional)

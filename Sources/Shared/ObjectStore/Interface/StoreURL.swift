@@ -122,7 +122,7 @@ package struct S3Location: Hashable, Sendable {
     /// `auth=instance`: the credentials are those of the EC2 instance's role.
     package var usesInstanceRole: Bool
     package var storageClass: String?
-    /// The parameter `sse`. Release 0.5.0 refuses a URL that has it.
+    /// The parameter `sse`.
     package var encryption: Encryption?
     /// The id, alias or ARN of the key in KMS. Nil leaves the choice to the store.
     package var kmsKey: String?
