@@ -81,10 +81,13 @@ struct StepRules: RuleList {
     ///
     /// If the hook `before-change` has not allowed the switchover yet, the operator's request does not count. The primary is then replaced
     /// only under the conditions of an automatic failover.
+    ///
+    /// While it cannot be replaced, the other servers are reconciled. The only candidate may be a former primary that has yet to rejoin.
     private var switchOverWithoutPrimary: Action? {
         guard primary.step == .leaving else { return nil }
         let isDue = view.waitsForHook ? view.isPrimaryOverdue : view.isPrimaryUnreachable && view.lossRisk == nil
-        return (isDue ? decision.replacePrimary(because: view.waitsForHook ? .silence : .request) : nil) ?? .wait(for: primary.server)
+        if isDue, let action = decision.replacePrimary(because: view.waitsForHook ? .silence : .request) { return action }
+        return (view.isPrimaryUnreachable ? decision.reconcileReplicas() : nil) ?? .wait(for: primary.server)
     }
 
     /// Kingbus has stopped acknowledging a healthy primary for a switchover, and the promotion then makes no progress, for example because
