@@ -3,13 +3,8 @@ import LogFormat
 import MySQLClient
 
 /// Accepts a replica that an operator has promoted manually as the new primary, for `kingbus-ctl servers adopt`. The initializer checks
-/// that no confirmed commit is lost.
-///
-///     let adoption = try Adoption(of: server, view)
-///     adoption.apply(to: &settings, required: required, at: now)  // one entry of the log
-///
-/// With that entry, Kingbus stops acknowledging the old primary. The later steps are those of any failover: the server is chosen and
-/// promoted, and the cluster reads the transactions that only this server has.
+/// that no confirmed commit is lost. With the log entry of ``apply(to:required:at:)``, Kingbus stops acknowledging the old primary. Then,
+/// as in any failover, the server is chosen and promoted, and the cluster reads the transactions that only this server has.
 package struct Adoption: Sendable {
     package enum Refusal: Error, Hashable, Sendable {
         /// The server is read-only, or is an ordinary replica that has only been made writable.
@@ -38,8 +33,7 @@ package struct Adoption: Sendable {
         guard view.required.isSubset(of: facts.executed) else { throw .lacks(view.required.subtracting(facts.executed)) }
         if let reason = decision.reasonNotToChoose(server, isNamed: true) { throw .unsuitable(reason) }
         guard view.bypasses.isEmpty else { throw .lossRisk(ObservedServer.bypassRisk) }
-        // The old primary may have confirmed commits without an ACK. That is safe only if it is read-only now, and the adopted server has
-        // all its transactions.
+        // Commits that the old primary confirmed without an ACK are safe only if it is read-only now, and the adopted server has them all.
         if let reason = view.lossRisk, let primary = view.settings.openPrimary {
             guard let old = decision.observed(primary.name), old.isReadOnly, old.executed.isSubset(of: facts.executed) else {
                 throw .lossRisk(reason)
@@ -52,13 +46,8 @@ package struct Adoption: Sendable {
         respondedAt = view.respondedAt
     }
 
-    /// Writes the adoption into the settings.
-    ///
-    /// - Parameters:
-    ///   - required: the transactions that the next primary must have, up to the last entry before this one. The old primary may have
-    ///     committed more since the check. The adopted server would lack those commits, and no server could be promoted.
-    ///   - now: seconds since 1970.
-    /// - Returns: false if the adopted server lacks required transactions, or the primary has changed since the check.
+    /// Returns false if the primary has changed since the check, or the adopted server lacks `required` transactions. The old primary may
+    /// have committed more since the check, and no server could be promoted then.
     package func apply(to settings: inout ClusterSettings, required: GTIDSet, at now: UInt64) -> Bool {
         let old = settings.failover.openPrimary?.name
         guard required.isSubset(of: executed), settings.adoptPrimary(name, of: epoch, at: now) else { return false }

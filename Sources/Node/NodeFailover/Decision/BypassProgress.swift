@@ -4,8 +4,8 @@ import MySQLClient
 import NIOCore
 
 /// Tracks whether a bypass can end safely. In a bypass the primary commits without waiting for the cluster, so the log lags behind it.
-/// ``FailoverMemory`` updates this value before each decision, and the bypass rules read it. It starts again whenever the leader sees a new
-/// ``BypassMark``, because a bypass command may then still be changing servers. It is a value without a clock.
+/// ``FailoverMemory`` updates this value before each decision. It starts again at each new ``BypassMark``, because a bypass command may
+/// then still be changing servers.
 struct BypassProgress: Hashable, Sendable {
     /// If no poll has shown for this long that the log has caught up, ``steadySeconds`` starts again.
     private static let maxPause = TimeAmount.seconds(3)
@@ -31,7 +31,6 @@ struct BypassProgress: Hashable, Sendable {
     private var isSettled = false
     private var lastPolledAt = NIODeadline.uptimeNanoseconds(0)
 
-    /// - Parameter responses: the responses from which the view's facts come.
     mutating func update(_ view: FailoverDecision.View, _ responses: [String: ServerMonitor.Response], at now: NIODeadline) {
         let ids = Set(view.bypasses.map(\.id))
         guard !ids.isEmpty else { return self = BypassProgress() }
@@ -50,7 +49,7 @@ struct BypassProgress: Hashable, Sendable {
             updatePrimary(response, view, at: now)
         }
         if !view.isReadingBinlog || now - caughtUpAt > Self.maxPause { steadySince = nil }
-        steadySeconds = steadySince.map { Double((now - $0).nanoseconds) / 1e9 } ?? 0
+        steadySeconds = steadySince.map { (now - $0).inSeconds } ?? 0
     }
 
     private mutating func updatePrimary(_ response: ServerMonitor.Response, _ view: FailoverDecision.View, at now: NIODeadline) {

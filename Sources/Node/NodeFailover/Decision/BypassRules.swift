@@ -35,8 +35,7 @@ struct BypassRules: RuleList {
         return abandoned.isEmpty ? nil : decision.endBypasses(abandoned)
     }
 
-    /// The nodes are back, and find the marker at the primary. The log must record the bypass, because the next leader may not reach that
-    /// server.
+    /// The nodes are back, and find the marker at the primary. The log must record it, because the next leader may not reach that server.
     private var recordNew: Action? {
         let new = view.bypasses.filter { !view.recordedBypasses.contains($0.id) && isMarkedAtItsServer($0) == true }
         return new.isEmpty ? nil : .change(.bypasses(new))
@@ -53,14 +52,12 @@ struct BypassRules: RuleList {
         }
         guard view[name].state == .chosen else { return .change(.choose(name)) }
         // A switchover has made the server read-only, and the bypass command has died before its last statement. A read-only primary with
-        // semi-sync enabled looks like an operator's decision, and would stay read-only. So the server is made writable before its
-        // promotion.
+        // semi-sync enabled looks like an operator's decision, and would stay read-only. So the server is made writable first.
         guard let facts = decision.changeable(name), facts.isReadOnly, !facts.isYetToBeMadeWritable else { return .change(.promote(name)) }
         return view[name].isBackingOff ? .wait(for: name) : .perform(.makeWritable, on: name)
     }
 
-    /// Whether this is the server of a bypass, and it can be named as the primary again: it does not replicate, nothing was rolled back
-    /// there, and it has all required transactions.
+    /// Whether this is the server of a bypass, and it can be named as the primary again.
     private func canReturn(_ server: RegisteredServer) -> Bool {
         let record = view[server.name]
         guard record.state != .primary, record.task == nil, let facts = decision.changeable(server.name) else { return false }
@@ -78,10 +75,8 @@ struct BypassRules: RuleList {
         else { return nil }
         guard primary.step == .open else { return .change(view[name].state == .chosen ? .promote(name) : .choose(name)) }
         // The log names a new primary already. It is given up only if it has the marker, and Kingbus has not made it writable yet.
-        guard let new = decision.observed(primary.server), new.isYetToBeMadeWritable, decision.isMarked(new), !new.wasBypassed else {
-            return nil
-        }
-        return .change(.stopAcknowledging(.request, target: name))
+        guard let new = decision.observed(primary.server), new.isYetToBeMadeWritable else { return nil }
+        return decision.isMarked(new) && !new.wasBypassed ? .change(.stopAcknowledging(.request, target: name)) : nil
     }
 
     private func isUnreachableWithBypass(_ name: String) -> Bool {
@@ -124,8 +119,6 @@ struct BypassedPrimaryRules: ServerRuleList {
     let server: RegisteredServer
     let facts: ObservedServer
 
-    private var progress: BypassProgress { view.bypassProgress }
-
     /// The log named this server as the primary just before a bypass started on a former primary. Only one of them may be writable.
     private var keepReadOnly: Action? { facts.isYetToBeMadeWritable && !decision.isBypassed(facts) ? decision.waitForBypassed : nil }
 
@@ -138,10 +131,10 @@ struct BypassedPrimaryRules: ServerRuleList {
 
     /// Commits wait for an ACK again, and the log has all earlier commits.
     private var end: Action? {
-        guard progress.isComplete else { return nil }
+        guard view.bypassProgress.isComplete else { return nil }
         let over = view.bypasses.filter { bypass in
             // The bypass command may still be working at a server that does not respond. Only an operator can end such a bypass.
-            let isSeen = decision.server(of: bypass).map { progress.current.contains($0.name) } == true
+            let isSeen = decision.server(of: bypass).map { view.bypassProgress.current.contains($0.name) } == true
             // While this primary is read-only, the server of another bypass may have the clients.
             let hasClients = bypass.primaryUUID == facts.serverUUID || !facts.isReadOnly
             return hasClients && (isSeen || bypass.step == .ending)
@@ -152,8 +145,8 @@ struct BypassedPrimaryRules: ServerRuleList {
     /// An operator ends the bypass, or its time has expired and the cluster has kept up with the primary for a while. If semi-sync is
     /// enabled already, but with weakened settings, they are restored at once.
     private var restoreSemiSync: Action? {
-        guard !facts.waitsWithoutLimit, progress.hasCaughtUp, !record.justRanOptionalTask else { return nil }
-        let isSteady = progress.steadySeconds >= FailoverDecision.steadySeconds
+        guard !facts.waitsWithoutLimit, view.bypassProgress.hasCaughtUp, !record.justRanOptionalTask else { return nil }
+        let isSteady = view.bypassProgress.steadySeconds >= FailoverDecision.steadySeconds
         let isDue = view.bypasses.allSatisfy { $0.step == .ending || isSteady && facts.time ?? view.now >= $0.until }
         return isDue || facts.waitsForACK ? perform(.restoreSemiSync) : nil
     }

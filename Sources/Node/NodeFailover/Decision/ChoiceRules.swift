@@ -2,10 +2,8 @@ import Common
 import LogFormat
 import MySQLClient
 
-/// The rules for the step ``PrimaryStep/Step/chosen`` of a failover or switchover, in which the log names a candidate that is not promoted
-/// yet. ``StepRules`` call them, even if that server does not respond.
-///
-/// They decide whether another server must be chosen instead. If not, ``PromotionRules`` prepare and promote the chosen server.
+/// The rules for the step of a failover or switchover in which the log names a candidate that is not promoted yet. ``StepRules`` call them,
+/// even if that server does not respond. They decide whether to choose another server; if not, ``PromotionRules`` take over.
 struct ChoiceRules: RuleList {
     static let rules: [Rule<Self>] = [
         Rule("keep a chosen server that has clients", \.keepWithClients),
@@ -44,14 +42,10 @@ struct ChoiceRules: RuleList {
 
     /// Whether the server cannot be promoted now, or a task has failed there. A failed task does not count at an adopted server, which an
     /// operator has promoted manually. That server has clients, and the failure may be older than the adoption, so the task is retried.
-    private var isUnfit: Bool {
-        let isAdopted = name == primary.target && decision.isPromotedByHand(name)
-        return !isUsable || record.hasFailed && !isAdopted
-    }
+    private var isUnfit: Bool { !isUsable || record.hasFailed && !decision.isAdoptedTarget(name) }
 
     /// An impatient operator has made the chosen server writable, and clients have committed there. These errant transactions prevent its
-    /// promotion. But choosing another server would make this one a former primary, and its clients would be disconnected. So Kingbus waits
-    /// for the operator.
+    /// promotion. But choosing another server would disconnect those clients, so Kingbus waits for the operator.
     private var keepWithClients: Action? {
         guard !isUsable, view.settings[name]?.standing == .member, decision.isPromotedByHand(name), let facts,
             !facts.executed.isSubset(of: view.log)
@@ -73,8 +67,7 @@ struct ChoiceRules: RuleList {
         return isLagging || decision.isPromotedByHand(primary.target) ? .change(.choose(primary.target)) : nil
     }
 
-    /// The server looks unfit, but perhaps only because there is no current response: a task has just ended there, or a new leader has not
-    /// polled it yet.
+    /// The server may look unfit only for lack of a current response: a task has just ended there, or a new leader has not polled it yet.
     private var waitForResponse: Action? {
         let mayStillRespond = facts == nil && !record.hasFailed && view.stepAge < Self.timeout
         return isUnfit && (isResponseDue || mayStillRespond) ? .wait(for: name) : nil
@@ -88,8 +81,7 @@ struct ChoiceRules: RuleList {
         return PromotionRules(decision: decision, primary: primary, server: server, facts: facts, others: others).action
     }
 
-    /// A cron job has run FLUSH at the chosen server, which left errant transactions. An earlier leader found that they change no data, but
-    /// a new leader has to examine them again.
+    /// A cron job's FLUSH has left harmless errant transactions at the chosen server. A new leader has to examine them again.
     private var examine: Action? { view.settings[name].flatMap(decision.examineErrantTransactions) }
 
     /// The chosen server is a former primary, and has gained an errant transaction or lost a transaction since it was chosen. No other
@@ -99,8 +91,7 @@ struct ChoiceRules: RuleList {
         return ServerRules(decision: decision, server: server, facts: facts).action
     }
 
-    /// No server can be promoted at the moment. The other servers are still reconciled, because a former primary can become a candidate
-    /// once it is fenced.
+    /// No server can be promoted now. The others are still reconciled, because a former primary can become a candidate once it is fenced.
     private var wait: Action? {
         decision.reconcileReplicas() ?? decision.waitForAdopted ?? .wait(for: "\(name), or another server that can be promoted")
     }

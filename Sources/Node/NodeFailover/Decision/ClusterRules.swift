@@ -37,8 +37,7 @@ struct ClusterRules: RuleList {
     }
 
     /// An operator sets a replication filter during maintenance, and removes it before the maintenance ends. The replica then lacks rows,
-    /// and nothing shows that later. So a replica is held even during maintenance. A hold is only an entry of the log, and changes nothing
-    /// at the server.
+    /// and nothing shows that later. So a replica is held even during maintenance; a hold changes nothing at the server.
     private var holdInMaintenance: Action? {
         guard primary != nil else { return nil }
         for server in view.settings.servers where view[server.name].state == .replica {
@@ -71,8 +70,7 @@ struct ClusterRules: RuleList {
         }
     }
 
-    /// The remaining steps of a primary change that happened during this maintenance: the former primary rejoins, and scheduled events are
-    /// enabled. Nil if there is nothing to do.
+    /// Finishes a primary change that happened during this maintenance: the former primary rejoins, and scheduled events are enabled.
     private func finishChange(to primary: PrimaryStep, during maintenance: Maintenance) -> Action? {
         guard maintenance.since <= primary.since else { return nil }
         if let former = view.settings[primary.former], former.standing != .member, let action = decision.reconcileReplicas() {

@@ -36,9 +36,8 @@ struct CoverRules: ServerRuleList {
 
     /// The server was away, or the leader could not poll it. Only its binlog shows which transactions it has under these GTIDs.
     private var inspect: Action? {
-        guard record.state != .undoing, case let unknown = applied.subtracting(record.evidence.inspected), !unknown.isEmpty else {
-            return nil
-        }
+        let unknown = applied.subtracting(record.evidence.inspected)
+        guard record.state != .undoing, !unknown.isEmpty else { return nil }
         return record.isBackingOff ? .idle : perform(.findHarmless(unknown))
     }
 
@@ -56,35 +55,25 @@ struct CoverRules: ServerRuleList {
 }
 
 extension FailoverDecision {
-    /// Holds a former primary that has its errant rows again, although the log lists it as a replica.
-    private var holdSnapshot: Action? {
+    /// The next step of the ``CoverRules`` for any server, or the hold of a replica that has its rolled-back rows again.
+    var checkCovers: Action? {
+        for server in view.settings.servers where !server.unchecked.isEmpty && !server.isLeaving && view[server.name].task == nil {
+            guard let facts = observed(server.name) else { continue }
+            if let action = CoverRules(decision: self, server: server, facts: facts).action { return action }
+        }
         for server in view.settings.servers where view[server.name].state == .replica && view[server.name].task == nil {
             guard let facts = observed(server.name), let reason = view.settings.restoredBeforeRollback(facts) else { continue }
             return holdForReclone(server, facts, reason)
         }
         return nil
     }
-
-    /// The next step of the ``CoverRules`` for any server; nil if there is none.
-    var checkCovers: Action? {
-        for server in view.settings.servers where !server.unchecked.isEmpty && !server.isLeaving && view[server.name].task == nil {
-            guard let facts = observed(server.name), let action = CoverRules(decision: self, server: server, facts: facts).action else {
-                continue
-            }
-            return action
-        }
-        return holdSnapshot
-    }
 }
 
 extension FailoverSettings {
-    /// Recognises a former primary that was restored from a snapshot taken between its failure and its rollback.
+    /// The finding, as a clause, if a former primary was restored from a snapshot taken between its failure and its rollback.
     ///
     /// The rollback is not in the binlog, so GTIDs cannot show this. But the server has the persisted settings of a primary and no
-    /// replication position, and a rejoin changes both. In addition, the last transaction that it committed itself is one that was rolled
-    /// back.
-    ///
-    /// - Returns: the finding as a clause; nil for any other server.
+    /// replication position, and a rejoin changes both. In addition, its own last transaction is one that was rolled back.
     package func restoredBeforeRollback(_ facts: ObservedServer) -> String? {
         func end(of gtids: GTIDSet) -> UInt64? { gtids.entries.flatMap(\.ranges).map { UInt64($0.upperBound) }.max() }
         guard !facts.isReplicating, facts.channel?.hasPosition != true, facts.persisted?["skip_replica_start"] == "ON" else { return nil }

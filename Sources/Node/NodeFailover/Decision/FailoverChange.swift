@@ -3,8 +3,7 @@ import LogFormat
 import NodeUpstream
 
 extension FailoverDecision {
-    /// A decision that the leader writes to the cluster log as one entry. It changes no server by itself; that is the job of a
-    /// ``ServerTask``.
+    /// A decision that the leader writes to the cluster log as one entry. Only a ``ServerTask`` changes a MySQL server.
     package enum Change: Hashable, Sendable {
         /// Abort a switchover, so that the primary stays.
         case abortSwitchover
@@ -12,7 +11,7 @@ extension FailoverDecision {
         case endMaintenance
         /// A primary change during maintenance of the cluster is complete, so the maintenance applies again.
         case resumeMaintenance
-        /// Replicate from a barred primary again, because it has recovered its lost transactions.
+        /// Replicate from the primary again. The cluster had stopped because a crash cost the primary transactions, which it has recovered.
         case unbar(serverUUID: String)
         /// Stop acknowledging the primary, and begin a new epoch. ``View/lossRisk`` and ``View/respondedAt`` are stored with the former
         /// primary for its rejoin, and ``PrimaryStep/hasCrashed`` with the step.
@@ -24,14 +23,13 @@ extension FailoverDecision {
         case promote(String)
         /// Store which scheduled events are enabled at the primary.
         case events(ScheduledEvents)
-        /// Bypasses have begun or ended.
         case bypasses([BypassRecord])
         /// A server runs with durable or non-durable settings now, or has become suspect.
         case durability(of: String, from: Durability, to: Durability)
         /// A ``BinlogReset`` begins or has ended.
         case beginReset(of: String, keeping: GTIDSet)
         case endReset(of: String)
-        /// A server does not have the rows of the rolled-back transactions with these GTIDs; see ``RegisteredServer/unchecked``.
+        /// These GTIDs were rolled back at another server, and this server lacks their rows, so they no longer keep it from serving.
         case checked(GTIDSet, of: String)
         /// A former primary enters the next stage of its rejoin, or a server is held. The labels are those of ``RegisteredServer``.
         case standing(
@@ -41,10 +39,8 @@ extension FailoverDecision {
 }
 
 extension FailoverDecision.Change {
-    /// Applies the change to the settings that the leader is about to write to the log.
-    ///
-    /// - Parameter epoch: the epoch of the view that led to this change.
-    /// - Returns: false if the settings have changed since the decision, so that the change no longer fits.
+    /// Applies the change to the settings that the leader is about to write to the log. Returns false if the change no longer fits them,
+    /// for example because the primary has changed since the decision, which was made in `epoch`.
     package func apply(to settings: inout ClusterSettings, epoch: UInt64, at now: UInt64) -> Bool {
         guard let primary = settings.failover.primary, primary.epoch == epoch else { return false }
         switch self {
@@ -58,7 +54,7 @@ extension FailoverDecision.Change {
             guard settings.closePrimary(of: epoch, because: cause, to: target, at: now) else { return false }
             if hasCrashed { settings.noteCrash() }
             return settings.noteLastAnswer(of: primary.server, lossRisk: lossRisk, answeredAt: respondedAt)
-        case .choose(let name): return settings.choose(name, insteadOf: primary, at: now)
+        case .choose(let name): return settings.choose(name, during: primary, at: now)
         case .promote(let name): return settings.openPrimary(name, of: epoch, at: now)
         case .events(let events): return settings.recordScheduledEvents(events)
         case .bypasses(let bypasses): settings.record(bypasses: bypasses)
@@ -66,15 +62,16 @@ extension FailoverDecision.Change {
         case .beginReset(let name, let kept): return settings.beginReset(of: name, keeping: kept)
         case .endReset(let name): return settings.endReset(of: name)
         case .checked(let gtids, let name): settings.recordCheck(of: gtids, at: name)
-        case .standing(let standing, let name, let rolledBack, let reason, let cause):
-            if standing == .held { return settings.hold(name, because: cause, errant: rolledBack, reason: reason) }
-            return settings.setStanding(standing, of: name, surplus: rolledBack, reason: reason)
+        case .standing(let standing, let name, let errant, let reason, let cause):
+            if standing == .held { return settings.hold(name, because: cause, errant: errant, reason: reason) }
+            return settings.setStanding(standing, of: name, surplus: errant, reason: reason)
         }
         return true
     }
 }
 
 extension ClusterSettings {
+    /// The maintenance of the cluster, which has an empty server name, is suspended while its epoch is older than the primary's.
     fileprivate mutating func resumeMaintenance(in epoch: UInt64, at now: UInt64) -> Bool {
         guard var maintenance = failover.maintenance(of: "", at: now) else { return false }
         maintenance.epoch = epoch
@@ -82,12 +79,13 @@ extension ClusterSettings {
         return true
     }
 
-    fileprivate mutating func choose(_ name: String, insteadOf step: PrimaryStep, at now: UInt64) -> Bool {
+    fileprivate mutating func choose(_ name: String, during step: PrimaryStep, at now: UInt64) -> Bool {
         let wasMember = failover[step.server]?.standing == .member
         guard choosePrimary(name, of: step.epoch, at: now) else { return false }
         guard wasMember, failover[step.server]?.standing == .left else { return true }
-        // A replica was chosen earlier, and now counts as a former primary. If clients wrote there, an operator had made it writable,
-        // without semi-sync. So a crash does not prove that its last commits were unconfirmed. The reason records that for its rejoin.
+        // The replica that was chosen earlier now counts as a former primary. A rejoin normally rolls back the last commits before a crash,
+        // because they still waited for an ACK. But if clients wrote to this server, an operator had made it writable without semi-sync.
+        // With a `reason`, its rejoin leaves such commits to an operator.
         return setStanding(.left, of: step.server, reason: "its commits never waited for a semi-sync ACK from the cluster")
     }
 }

@@ -3,12 +3,10 @@ import LogFormat
 import MySQLClient
 import NodeBase
 
-/// The helpers of ``BypassRules`` and ``BypassedPrimaryRules``. In a bypass, an operator has disabled semi-sync, so that the primary
-/// commits without the cluster. ``BypassPlan`` has the rules of the command that starts it, and that sets a marker (``BypassMark``) at the
-/// servers.
-///
-/// During a bypass, the leader keeps that primary writable, and promotes no other server. The bypass ends in three steps: commits wait for
-/// an ACK again, the log records the end once it has all earlier commits, and the markers are removed.
+/// The helpers of ``BypassRules`` and ``BypassedPrimaryRules``. In a bypass, an operator has disabled semi-sync for a limited time, so that
+/// the primary commits without the cluster. The command sets a marker (``BypassMark``) at each candidate and at the primary. The leader
+/// then keeps that primary writable, and promotes no other server. The bypass ends in three steps: commits wait for an ACK again, the log
+/// records the end once it has all earlier commits, and the markers are removed.
 extension FailoverDecision {
     /// An expired bypass ends by itself after the cluster has kept up for this long, in seconds.
     package static let steadySeconds: Double = 60
@@ -20,7 +18,6 @@ extension FailoverDecision {
         reconcileReplicas() ?? .wait(for: "the server that is in bypass mode, or for kingbus-ctl failover --to NAME --force")
     }
 
-    /// The primary that a bypass is for; nil if it is not registered.
     package func server(of bypass: BypassRecord) -> RegisteredServer? {
         view.settings.servers.first { $0.serverUUID == bypass.primaryUUID }
     }
@@ -31,7 +28,7 @@ extension FailoverDecision {
     /// Whether the server is the primary of a bypass that has not ended.
     func isBypassed(_ facts: ObservedServer) -> Bool { isMarked(facts) && facts.wasBypassed }
 
-    /// The task that removes the marker of a bypass that has ended; nil if there is none.
+    /// The task that removes the marker of a bypass that has ended. It pauses after each attempt, so that other tasks get their turn.
     func removeMark(at name: String, _ facts: ObservedServer) -> Action? {
         facts.bypass == nil || isMarked(facts) || view[name].justRanOptionalTask ? nil : .perform(.removeMark, on: name)
     }
@@ -44,29 +41,25 @@ extension FailoverDecision {
                 return HistoryEvent(.bypass, "\(name) commits without waiting for the cluster \(bypass.summary)", subject: name)
             }
             let last = (try? SourceID(parsing: bypass.primaryUUID)).flatMap { facts.executed.lastNumber(source: $0) } ?? 0
-            let gtids =
-                last < bypass.firstNumber
-                ? "none" : "\(bypass.primaryUUID):\(bypass.firstNumber)" + (last > bypass.firstNumber ? "-\(last)" : "")
-            return HistoryEvent(
-                .bypass, "the bypass on \(name) ended; transactions that may have committed without an ACK: \(gtids)", subject: name)
+            let range = "\(bypass.primaryUUID):\(bypass.firstNumber)" + (last > bypass.firstNumber ? "-\(last)" : "")
+            let gtids = last < bypass.firstNumber ? "none" : range
+            let text = "the bypass on \(name) ended; transactions that may have committed without an ACK: \(gtids)"
+            return HistoryEvent(.bypass, text, subject: name)
         }
         return nil
     }
 }
 
 extension FailoverDecision.View {
-    /// Whether the log has all commits of the bypasses, and this primary is read-only, so that no more will follow. Only then may a
-    /// switchover replace this primary.
-    package func hasBypassedCommits(of primary: ObservedServer) -> Bool {
+    /// Whether the log has all commits of the bypasses, and no more will follow. Only then may a switchover replace this primary.
+    package func hasBypassedCommits(of primary: ObservedServer) -> Bool {  // RENAME hasBypassedCommits=hasStoredBypassCommits
         // The marker alone is not enough. This server also has it if the bypass is on a former primary, which may still commit.
         let areItsOwn = bypasses.allSatisfy { $0.id == primary.bypass?.record.id && $0.primaryUUID == primary.serverUUID }
         return areItsOwn && primary.isSuperReadOnly && primary.executed.isSubset(of: log)
     }
 
-    /// Sets ``bypasses`` from the records in the log and the markers at the servers. Call it after ``lossRisk`` is set, which it may
-    /// replace.
-    ///
-    /// - Parameter marks: from the last response of each server, however old.
+    /// Merges the log's records with the markers in the servers' last responses. The later step (running, ending, ended) of a bypass wins.
+    /// Call this after ``lossRisk`` is set, which it may replace.
     mutating func setBypasses(marks: [BypassMark]) {
         let recorded = settings.bypasses
         var all = Dictionary(marks.map { ($0.record.id, $0.record) }) { first, _ in first }
@@ -86,8 +79,8 @@ extension BypassRecord {
 
 extension FailoverSettings {
     /// The former primary during an unfinished failover or switchover, if it is not fenced yet. If the cluster cannot finish the change, an
-    /// operator can start a bypass on this server. Nil if an operator has accepted the loss of commits that the server may still confirm,
-    /// or if the server has lost transactions, whose GTIDs it would use again.
+    /// operator can start a bypass on this server. Nil if the server has lost transactions (`.loss`) or may be trimmed (`surplus`), as it
+    /// would use their GTIDs again. Also nil if it may have confirmed commits that the log lacks (`reason`).
     package var interruptedPrimary: RegisteredServer? {
         guard openPrimary == nil, primary?.cause != .loss, let former = primary.flatMap({ self[$0.former] }) else { return nil }
         return former.standing == .left && former.surplus.isEmpty && former.reason.isEmpty ? former : nil

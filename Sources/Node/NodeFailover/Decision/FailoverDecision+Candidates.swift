@@ -36,10 +36,10 @@ extension FailoverDecision {
 
     /// The manually promoted server that `servers adopt` has named, until the log names it as the primary. Its clients may write even while
     /// Kingbus cannot reach it, so no other server may be chosen.
-    var adopted: String? {
-        guard view.settings.openPrimary == nil, let primary = view.settings.primary, primary.cause == .adoption else { return nil }
-        return primary.target
-    }
+    var adopted: String? { view.settings.primary?.cause == .adoption ? namedTarget : nil }
+
+    /// The server that an operator has named as the next primary, or an empty name; nil while there is a current primary.
+    private var namedTarget: String? { view.settings.openPrimary == nil ? view.settings.primary?.target : nil }
 
     /// Whether `failover --to` this server would accept a manual promotion, together with its errant transactions.
     package func wouldAdopt(_ name: String) -> Bool {
@@ -64,26 +64,17 @@ extension FailoverDecision {
     }
 
     /// Why a server cannot be chosen for promotion now, as a clause; nil if it can. A server that lags can be chosen, because it catches up
-    /// from the cluster first.
-    ///
-    /// - Parameter isNamed: whether an operator names the server with `failover --force`.
+    /// from the cluster first. `isNamed` means that an operator names the server with `failover --force`.
     package func reasonNotToChoose(_ server: RegisteredServer, isNamed: Bool = false) -> String? {
         if let reason = reasonNotToPromote(server, isNamed: isNamed) { return reason }
         guard let facts = changeable(server.name), !isAdopted(server, facts, isNamed: isNamed) else { return nil }
-        guard server.standing == .member || !facts.actsAsPrimary else { return Self.notRejoined }
+        if server.standing != .member, facts.actsAsPrimary { return "it is a former primary and has not rejoined as a replica yet" }
         // The zone limits only an automatic failover that is under way, and not a server that an operator has named.
-        if view.settings.openPrimary == nil, let primary = view.settings.primary, primary.cause.isAutomatic, !isNamed,
-            primary.target != server.name, let reason = zoneToStayIn(server)
-        {
-            return reason
-        }
-        if let channel = facts.channel, !channel.isApplying, !channel.error.isEmpty {
-            return "its replication has stopped: \(channel.error)"
-        }
-        return nil
+        let isAutomatic = view.settings.openPrimary == nil && view.settings.primary?.cause.isAutomatic == true
+        if isAutomatic, !isNamed, server.name != namedTarget, let reason = zoneToStayIn(server) { return reason }
+        guard let channel = facts.channel, !channel.isApplying, !channel.error.isEmpty else { return nil }
+        return "its replication has stopped: \(channel.error)"
     }
-
-    private static let notRejoined = "it is a former primary and has not rejoined as a replica yet"
 
     /// The reasons of ``reasonNotToChoose(_:isNamed:)`` that also stop a server which is chosen already.
     func reasonNotToPromote(_ server: RegisteredServer, isNamed: Bool = false) -> String? {
@@ -93,26 +84,22 @@ extension FailoverDecision {
         guard let facts = changeable(server.name) else {
             return view[server.name].facts.flatMap(server.reasonToLeaveAlone) ?? "it does not respond"
         }
-        if let reason = server.reasonToSuspect(facts) { return reason }
-        if let reason = server.reasonToCheck(facts) { return reason }
+        if let reason = server.reasonToSuspect(facts) ?? server.reasonToCheck(facts) { return reason }
         guard server.keptInReset == nil else { return "its binlog is being reset" }
         if let obstacle = facts.obstacles.first { return obstacle.problem }
         guard facts.areBinlogFiltersKnown else { return "its binlog filters could not be checked because its commits are slow" }
-        return isAdopted(server, facts, isNamed: isNamed)
-            ? reasonNotToAdopt(server, facts) : reasonInTransactions(of: server, facts, isNamed: isNamed)
+        if isAdopted(server, facts, isNamed: isNamed) { return reasonNotToAdopt(server, facts) }
+        return reasonInTransactions(of: server, facts, isNamed: isNamed)
     }
 
-    /// Why a server that ``needsReset(_:)`` cannot become the primary; nil if it can.
     private func reasonNotToReset(_ server: RegisteredServer, _ facts: ObservedServer, isNamed: Bool) -> String? {
         guard facts.grants?.has("RELOAD") != false else {
             return "its binlog contains rolled-back transactions, and resetting it requires the RELOAD privilege for the Kingbus account"
         }
-        let isTarget = view.settings.openPrimary == nil && view.settings.primary?.target == server.name
-        if isNamed || isTarget && server.isResetAllowed { return nil }
+        if isNamed || server.name == namedTarget && server.isResetAllowed { return nil }
         return "its binlog contains rolled-back transactions, so only failover --force --to \(server.name) can promote it"
     }
 
-    /// Why the transactions of a server keep it from becoming the primary; nil if they do not.
     private func reasonInTransactions(of server: RegisteredServer, _ facts: ObservedServer, isNamed: Bool) -> String? {
         guard lostTransactions(of: server, facts).isEmpty, view[server.name].progress.forgotten.isEmpty else {
             return "it has lost transactions that it committed itself"
@@ -124,9 +111,7 @@ extension FailoverDecision {
         let evidence = view[server.name].evidence
         let harmless = server.standing == .member ? evidence.expendable.union(evidence.harmless.committed(at: facts.serverUUID)) : nil
         let errant = facts.executed.subtracting(view.log).subtracting(harmless ?? GTIDSet())
-        guard errant.isEmpty || canReturn(server, facts) else {
-            return "it has errant transactions: \(errant.brief)"
-        }
+        guard errant.isEmpty || canReturn(server, facts) else { return "it has errant transactions: \(errant.brief)" }
         guard server.surplus.isSubset(of: view.log) else {
             // The log does not have these GTIDs yet. As the primary, the server would use them for other transactions.
             return "Kingbus has yet to inject empty transactions for its rolled-back GTIDs: \(server.surplus.subtracting(view.log).brief)"
@@ -138,19 +123,15 @@ extension FailoverDecision {
     private func reasonNotToReplicate(_ server: RegisteredServer, _ facts: ObservedServer) -> String? {
         guard server.standing != .held else { return nil }
         guard view[server.name].progress.gap.isEmpty else { return "it has skipped transactions" }
-        if let twin = twin(of: server.name), let uuid = view.settings[twin]?.serverUUID,
-            !view.required.subtracting(facts.executed).committed(at: uuid).isEmpty
-        {
-            return "it has the same server_id as \(twin) and skips that server's transactions"
-        }
-        return nil
+        guard let twin = twin(of: server.name), let uuid = view.settings[twin]?.serverUUID else { return nil }
+        let skipped = view.required.subtracting(facts.executed).committed(at: uuid)
+        return skipped.isEmpty ? nil : "it has the same server_id as \(twin) and skips that server's transactions"
     }
 
     /// Whether an operator has promoted this server manually, has named it as the next primary, and the server has all required
     /// transactions. Its errant transactions are then no obstacle: the cluster reads them after the promotion.
     private func isAdopted(_ server: RegisteredServer, _ facts: ObservedServer, isNamed: Bool) -> Bool {
-        let isTarget = view.settings.openPrimary == nil && view.settings.primary?.target == server.name
-        return (isNamed || isTarget) && [.member, .held].contains(server.standing) && isPromotedByHand(server.name)
+        return (isNamed || server.name == namedTarget) && [.member, .held].contains(server.standing) && isPromotedByHand(server.name)
             && server.surplus.isEmpty && view.required.isSubset(of: facts.executed)
     }
 
@@ -169,8 +150,7 @@ extension FailoverDecision {
             && view.required.isSubset(of: facts.executed)
     }
 
-    /// Transactions that the server committed itself and no longer has. Ordinary replication cannot restore them: MySQL ignores events with
-    /// its own `server_id`.
+    /// The server's own transactions that it no longer has. Ordinary replication cannot restore them: MySQL ignores its own `server_id`.
     func lostTransactions(of server: RegisteredServer, _ facts: ObservedServer) -> GTIDSet {
         view.log.subtracting(facts.executed).subtracting(server.surplus).committed(at: facts.serverUUID)
     }

@@ -2,11 +2,9 @@ import Common
 import LogFormat
 import MySQLClient
 
-/// Detects and repairs the damage that a power failure does to a server.
-///
-/// With non-durable settings, such as `sync_binlog = 0`, a server can lose rows but keep their GTIDs. So the log records each run of a
-/// server with such settings. If that run ends in a crash, the server is *suspect*, and is not promoted. A power failure can also corrupt a
-/// replica's relay log, whatever the settings are.
+/// Detects and repairs the damage of a power failure. With non-durable settings, such as `sync_binlog = 0`, a server can lose rows but keep
+/// their GTIDs. So the log records each run of a server with such settings. If that run ends in a crash, the server is *suspect*, and is
+/// not promoted. A power failure can also corrupt a replica's relay log, whatever the settings are.
 extension FailoverDecision {
     /// The next step that keeps ``RegisteredServer/durability`` up to date; nil if there is none. It changes nothing at a server.
     var trackDurability: Action? {
@@ -22,17 +20,15 @@ extension FailoverDecision {
             case .unsynced(let last):
                 // The server has restarted since its non-durable run. Its binlog shows whether that run ended with a clean shutdown.
                 let check = ServerTask.findCrash(after: last, before: run.startedAt)
-                if let found = view[server.name].crashCheck, found.task == check {
-                    return change(to: found.hasCrashed ? .suspect : present)
-                }
+                let found = view[server.name].crashCheck
+                if let found, found.task == check { return change(to: found.hasCrashed ? .suspect : present) }
                 if view[server.name].isReady { return .perform(check, on: server.name) }
             }
         }
         return nil
     }
 
-    /// Whether a replica cannot read its relay log, and the cluster can serve all that was in it. Otherwise the relay log may be
-    /// the last copy.
+    /// Whether a replica cannot read its relay log, and the cluster can serve all that was in it. Otherwise it may be the last copy.
     package func canRefetchRelayLog(_ facts: ObservedServer) -> Bool {
         guard let channel = facts.channel, channel.hasTornRelayLog, channel.usesGTIDs, let retrieved = channel.retrieved else {
             return false
@@ -40,21 +36,16 @@ extension FailoverDecision {
         return view.required.union(retrieved).subtracting(facts.executed).isSubset(of: view.log.subtracting(view.purged))
     }
 
-    /// The task that deletes a corrupt relay log; nil unless ``canRefetchRelayLog(_:)``. It runs only once after each start of the server:
-    /// if the error returns, it has another cause.
+    /// The task that deletes a corrupt relay log. It runs only once per start of the server: if the error returns, it has another cause.
     func refetchRelayLog(at name: String, _ facts: ObservedServer) -> Action? {
         let run = facts.startedAt ?? 0
-        guard canRefetchRelayLog(facts), facts.isReadOnly, !view[name].justRanOptionalTask, view[name].evidence.refetchedRun != run else {
-            return nil
-        }
-        return .perform(.refetchRelayLog(inRun: run), on: name)
+        guard canRefetchRelayLog(facts), facts.isReadOnly, !view[name].justRanOptionalTask else { return nil }
+        return view[name].evidence.refetchedRun == run ? nil : .perform(.refetchRelayLog(inRun: run), on: name)
     }
 }
 
 extension RegisteredServer {
     /// Whether the server is suspect, or has restarted after a non-durable run and the leader does not know yet whether that run crashed.
-    ///
-    /// - Parameter facts: its last response; nil if there is none.
     package func mayLackRows(_ facts: ObservedServer?) -> Bool {
         guard case .unsynced(let run) = durability else { return durability == .suspect }
         return facts?.startedAt.map { $0 != run.startedAt } ?? false

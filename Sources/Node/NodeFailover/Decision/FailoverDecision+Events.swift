@@ -1,9 +1,8 @@
 import LogFormat
 import MySQLClient
 
-/// Keeps scheduled events (`CREATE EVENT`) running after a failover or switchover. Replication disables all events at a replica, so a
-/// replica does not show which events were enabled at the primary. The cluster log therefore stores their names, and the leader enables
-/// them at the new primary.
+/// Keeps scheduled events (`CREATE EVENT`) running after a failover or switchover. Replication disables all events at a replica, which
+/// hides which ones were enabled. So the cluster log stores their names, and the leader enables them at the new primary.
 extension FailoverDecision {
     /// The events that ran at a former primary, and that replication or a stopped scheduler keeps from running at the current primary.
     package var stoppedEvents: [ScheduledEvents.Name] {
@@ -16,10 +15,8 @@ extension FailoverDecision {
     }
 
     private var eventsOfPrimary: (epoch: UInt64, events: ServerEvents)? {
-        guard let primary = view.settings.openPrimary, let epoch = view.settings.primary?.epoch,
-            let events = changeable(primary.name)?.events
-        else { return nil }
-        return (epoch, events)
+        guard let primary = view.settings.openPrimary, let epoch = view.settings.primary?.epoch else { return nil }
+        return changeable(primary.name)?.events.map { (epoch, $0) }
     }
 
     /// The change that updates the log's list of enabled events; nil if the list is up to date.
@@ -39,8 +36,7 @@ extension FailoverDecision {
         if let action = recordEvents() { return action }
         // While the cluster does not read the binlog, each attempt would leave a session that waits for its ACK.
         guard view.settings.policy.enablesEvents, view.isReadingBinlog, !view.areEventsBackingOff,
-            let name = view.settings.openPrimary?.name,
-            changeable(name)?.isReadOnly == false, view[name].task == nil
+            let name = view.settings.openPrimary?.name, changeable(name)?.isReadOnly == false, view[name].task == nil
         else { return nil }
         let known = Set(view.settings.scheduledEvents.names)
         let wanted = stoppedEvents.filter(known.contains)
@@ -64,8 +60,6 @@ extension ClusterSettings {
 extension [ScheduledEvents.Name] {
     /// The first ten names, for a message.
     package var brief: String {
-        let shown = prefix(10)
-        return shown.map { "\($0.database).\($0.name)" }.joined(separator: ", ")
-            + (count > shown.count ? " and \(count - shown.count) more" : "")
+        prefix(10).map { "\($0.database).\($0.name)" }.joined(separator: ", ") + (count > 10 ? " and \(count - 10) more" : "")
     }
 }

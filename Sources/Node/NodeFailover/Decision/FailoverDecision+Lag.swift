@@ -2,10 +2,9 @@ import LogFormat
 import MySQLClient
 import NIOCore
 
-/// What the replication lag of the candidates means for a failover and a switchover.
-///
-/// A candidate's *catch-up time* is the time that it needs to apply its backlog. With `--target-lag`, flow control (``FlowRule``) delays
-/// ACKs to keep that time short. A switchover then waits for its target to catch up, and slow candidates rank lower.
+/// What the replication lag of the candidates means for a failover and a switchover. A candidate's *catch-up time* is the time that it
+/// needs to apply its backlog. With `--target-lag`, flow control (``FlowRule``) delays ACKs to keep that time short. A switchover then
+/// waits for its target to catch up, and slow candidates rank lower.
 extension FailoverDecision {
     /// With flow control, a switchover begins when its target needs at most this long to catch up, in seconds. Writers wait for that.
     private static let switchoverSeconds = 0.5
@@ -20,17 +19,14 @@ extension FailoverDecision {
         return facts.waitsForACK && !facts.isReadOnly
     }
 
-    /// The server to which a switchover would go; nil if there is none.
-    ///
-    /// - Parameter name: the operator's choice; nil for the best server.
+    /// The server to which a switchover would go: the named one, or the best one if `name` is nil. Nil if it cannot be promoted.
     package func switchoverTarget(named name: String?) -> String? {
         let wanted = view.settings.servers.filter { !primaryName.contains($0.name) && $0.name == name ?? $0.name }
         return ordered(wanted.filter { reasonNotToSwitch(to: $0) == nil }).first
     }
 
     /// Whether flow control can help a server to catch up, so that a switchover waits for it however far it lags. A large transaction, a
-    /// stall or a leader change must not end that wait. The wait ends if the applier is stopped, or if the server neither receives nor
-    /// applies anything.
+    /// stall or a leader change must not end that wait. It ends if the applier stops, or the server neither receives nor applies.
     package func canCatchUp(_ name: String) -> Bool {
         guard view.settings.policy.targetLagSeconds != nil, view.bypasses.isEmpty, primaryName.contains(where: { observed($0) != nil })
         else { return false }
@@ -63,9 +59,8 @@ extension FailoverDecision {
         return seconds <= Double(target)
     }
 
-    /// Whether a server should rank lower because it is slow: it needs more than half of the target lag longer than the fastest candidate.
-    /// Flow control keeps only the fastest candidate near half of the target. Choosing a much slower server for its priority would miss the
-    /// target.
+    /// Whether a server ranks lower because it needs more than half of the target lag longer than the fastest candidate. Flow control keeps
+    /// only the fastest one near half of the target, so choosing a much slower server for its priority would miss the target.
     func wouldMissTargetLag(_ name: String) -> Bool {
         let progress = view[name].progress
         guard let target = view.settings.policy.targetLagSeconds, !hasCaughtUp(name) else { return false }
@@ -79,11 +74,8 @@ extension FailoverDecision {
     }
 
     /// Which server would take over if the primary crashed now, and about how long writers would wait; nil if that is not known, as during
-    /// a stall or a batch job.
-    ///
-    /// - Parameters:
-    ///   - name: the server that would be chosen first. It applies its backlog while the crash is being detected.
-    ///   - measured: its catch-up time as the leader knows it. A follower polls too rarely to measure less than a second.
+    /// a stall or a batch job. `name` would be chosen first, and applies its backlog while the crash is being detected. `measured` is its
+    /// catch-up time as the leader knows it; a follower polls too rarely to measure less than a second.
     package func expectedFailover(choosing name: String, measured: Double? = nil) -> (server: String, seconds: Double)? {
         let catchUp = view[name].progress.catchUp
         guard let own = catchUp.isAtLimit ? catchUp.seconds : measured ?? catchUp.seconds else { return nil }

@@ -1,15 +1,15 @@
 import LogFormat
 
 /// The limits that `kingbus-ctl maintenance on` puts on the failover decision.
-///
+/// - A server in maintenance is not ``FailoverDecision/changeable(_:)``, so Kingbus neither reconfigures nor promotes it.
 /// - A server in maintenance is not ``FailoverDecision/changeable(_:)``, so Kingbus neither reconfigures nor promotes it.
 /// - In maintenance of the cluster, Kingbus changes no server, except to finish a primary change that an operator has requested or that had
 ///   begun earlier. ``ClusterRules`` enforce this.
 ///
-/// In both cases, Kingbus still fences a former primary that is writable or has blocked commits.
+/// In both cases, Kingbus still fences a former primary: its commits get no ACK, so its clients would wait forever.
 extension FailoverDecision {
-    /// Whether Kingbus may rejoin a server or restore its settings. In maintenance of the cluster, it may do so only at the last former
-    /// primary.
+    /// Whether Kingbus may rejoin a server or restore its settings. In maintenance of the cluster, it does so only at the former primary,
+    /// to finish a primary change.
     func mayReconcile(_ name: String) -> Bool { view.clusterMaintenance == nil || name == view.settings.primary?.former }
 }
 
@@ -17,14 +17,13 @@ extension FailoverDecision.View {
     /// The maintenance of one server, or that of the cluster if `server` is empty; nil if there is none now.
     package func maintenance(of server: String) -> Maintenance? { settings.maintenance(of: server, at: now) }
 
-    /// Nil unless the whole cluster is in maintenance now.
     var clusterMaintenance: Maintenance? { maintenance(of: "") }
 
     /// Whether Kingbus must not change a server, because it is being detached from Kingbus or is in its own maintenance. The exception is a
     /// switchover away from a primary in maintenance, which has to make that primary read-only.
     func isLeftAlone(_ name: String) -> Bool {
-        settings[name]?.isLeaving == true
-            || maintenance(of: name) != nil && !(settings.primary?.step == .leaving && settings.primary?.server == name)
+        let isSwitchingAway = settings.primary?.step == .leaving && settings.primary?.server == name
+        return settings[name]?.isLeaving == true || maintenance(of: name) != nil && !isSwitchingAway
     }
 
     /// The epoch of the last primary change that is complete, which means that the new primary is writable. A maintenance that begins now

@@ -2,10 +2,8 @@ import Common
 import LogFormat
 import MySQLClient
 
-/// Ranks the candidates for promotion, as docs/reference/failover-rules.md describes, and explains the choice to the operator in the status
-/// and the history.
+/// Ranks the candidates for promotion (docs/reference/failover-rules.md), and explains the choice in the status and the history.
 extension FailoverDecision {
-    /// One thing in which candidates can differ.
     private struct Criterion {
         /// The candidate with the lower value comes first.
         var value: UInt64
@@ -13,13 +11,9 @@ extension FailoverDecision {
         var better: String
         var worse: String
 
-        init(_ value: UInt64, _ better: String, _ worse: String) {
-            self.value = value
-            self.better = better
-            self.worse = worse
+        static func rule(isWorse: Bool, _ better: String, _ worse: String) -> Self {
+            Criterion(value: isWorse ? 1 : 0, better: better, worse: worse)
         }
-
-        init(isWorse: Bool, _ better: String, _ worse: String) { self.init(isWorse ? 1 : 0, better, worse) }
     }
 
     /// A server's values for all criteria, the most important criterion first.
@@ -30,29 +24,29 @@ extension FailoverDecision {
         let refusal = reasonForNoClients(at: server.name)
         let block = blockOfApplier(at: server.name)
         let risks = facts.findings(for: .primary, .warning)
+        let missing = view.required.subtracting(facts.executed)
         return [
-            Criterion(isWorse: server.name != view.settings.primary?.target, "it is the requested target", "it was not requested"),
-            Criterion(isWorse: !facts.executed.isSubset(of: view.log), "it has no errant transactions", "it has errant transactions"),
+            .rule(isWorse: server.name != view.settings.primary?.target, "it is the requested target", "it was not requested"),
+            .rule(isWorse: !facts.executed.isSubset(of: view.log), "it has no errant transactions", "it has errant transactions"),
             // Writers would wait for a lagging server, perhaps for hours.
-            Criterion(isWorse: !isNear(server.name), "it can catch up within seconds", "it lags by more than \(Self.nearSeconds) s"),
+            .rule(isWorse: !isNear(server.name), "it can catch up within seconds", "it lags by more than \(Self.nearSeconds) s"),
             // Promoting a server that refuses clients would not end the outage.
-            Criterion(isWorse: refusal != nil, "it accepts connections", refusal ?? ""),
-            Criterion(isWorse: block != nil, "its applier is not blocked", block ?? ""),
+            .rule(isWorse: refusal != nil, "it accepts connections", refusal ?? ""),
+            .rule(isWorse: block != nil, "its applier is not blocked", block ?? ""),
             // A failover would kill the backup.
-            Criterion(isWorse: facts.hasBackupLock, "it is not running a backup", "it is running a backup"),
+            .rule(isWorse: facts.hasBackupLock, "it is not running a backup", "it is running a backup"),
             // A server of an older release series may not be able to replicate from a newer primary.
-            Criterion(isWorse: facts.releaseSeries > oldest, "it runs the oldest release series", "it runs a newer release series"),
+            .rule(isWorse: facts.releaseSeries > oldest, "it runs the oldest release series", "it runs a newer release series"),
             // A replica with the same server_id would skip the new primary's transactions.
-            Criterion(isWorse: twin(of: server.name) != nil, "its server_id is unique", "another server has the same server_id"),
-            Criterion(isWorse: wouldMissTargetLag(server.name), "it catches up much sooner", "it needs much longer to catch up"),
-            Criterion(isWorse: !zone.isEmpty && server.zone != zone, "it is in zone \(zone)", "it is not in zone \(zone)"),
-            Criterion(isWorse: isRejoining(server), "it is replicating", "it is a former primary and has not rejoined as a replica yet"),
-            Criterion(.max - server.priority, "it has the highest priority", "it has a lower priority"),
-            Criterion(
-                isWorse: !risks.isEmpty, "its settings put no commits at risk", "its settings put commits at risk (\(risks.problems))"),
+            .rule(isWorse: twin(of: server.name) != nil, "its server_id is unique", "another server has the same server_id"),
+            .rule(isWorse: wouldMissTargetLag(server.name), "it catches up much sooner", "it needs much longer to catch up"),
+            .rule(isWorse: !zone.isEmpty && server.zone != zone, "it is in zone \(zone)", "it is not in zone \(zone)"),
+            .rule(isWorse: isRejoining(server), "it is replicating", "it is a former primary and has not rejoined as a replica yet"),
+            Criterion(value: .max - server.priority, better: "it has the highest priority", worse: "it has a lower priority"),
+            .rule(isWorse: !risks.isEmpty, "its settings put no commits at risk", "its settings put commits at risk (\(risks.problems))"),
             // An operator keeps clients away from this replica, and a promotion would switch offline_mode off.
-            Criterion(isWorse: facts.isOffline && server.standing == .member, "it has offline_mode=OFF", "it has offline_mode=ON"),
-            Criterion(view.required.subtracting(facts.executed).count, "it has the most transactions", "it has fewer transactions"),
+            .rule(isWorse: facts.isOffline && server.standing == .member, "it has offline_mode=OFF", "it has offline_mode=ON"),
+            Criterion(value: missing.count, better: "it has the most transactions", worse: "it has fewer transactions"),
         ]
     }
 
@@ -78,7 +72,7 @@ extension FailoverDecision {
     /// Whether a server has yet to rejoin as a replica, while another server is the primary.
     package func isRejoining(_ server: RegisteredServer) -> Bool { view.settings.openPrimary != nil && server.standing != .member }
 
-    /// The names of these servers, the best one first.
+    /// The best server first.
     func ordered(_ servers: [RegisteredServer]) -> [String] {
         servers.map { (values: criteria(of: $0).map(\.value), name: $0.name) }
             .sorted { $0.values == $1.values ? $0.name < $1.name : $0.values.lexicographicallyPrecedes($1.values) }
@@ -121,9 +115,8 @@ extension FailoverDecision {
             let readers = view[name].formerReaders
             guard !readers.isEmpty else { return nil }
             let names = readers.map(\.name).joined(separator: ", ")
-            return HistoryEvent(
-                .server, "\(names) replicated from \(name) and may retain the transactions being rolled back on it: \(gtids)",
-                subject: name)
+            let text = "\(names) replicated from \(name) and may retain the transactions being rolled back on it: \(gtids)"
+            return HistoryEvent(.server, text, subject: name)
         default: return nil
         }
     }
@@ -141,11 +134,8 @@ extension FailoverDecision {
         let givenUp = primary.step == .chosen && primary.server != name ? [primary.server] : []
         let reason = reasonToPrefer(name, besides: failedCandidates.union(givenUp))
         let fault = givenUp.compactMap { other in view.settings[other].flatMap { reasonNotToPromote($0) }.map { "; \(other): \($0)" } }
-            .joined()
-        return HistoryEvent(
-            .chosen, "\(name) was chosen for promotion\(givenUp.map { " instead of \($0)" }.joined()): \(reason)\(fault)", subject: name,
-            from: primary.former,
-            to: name, cause: primary.cause)
+        let text = "\(name) was chosen for promotion\(givenUp.map { " instead of \($0)" }.joined()): \(reason)\(fault.joined())"
+        return HistoryEvent(.chosen, text, subject: name, from: primary.former, to: name, cause: primary.cause)
     }
 }
 

@@ -2,11 +2,9 @@ import Common
 import LogFormat
 import MySQLClient
 
-/// The steps for the servers other than the primary: former primaries rejoin as replicas, and a server whose rows may differ is *held*,
-/// which excludes it from failover. ``RejoinRules`` and ``ReplicaRules`` share the helpers here.
-///
-/// Equal GTID sets do not prove equal rows. So a server that has skipped or added changes stays held until an operator acts, even if the
-/// cause is gone by then.
+/// The steps for the servers other than the primary, shared by ``RejoinRules`` and ``ReplicaRules``: former primaries rejoin as replicas,
+/// and a server whose rows may differ is *held*, which excludes it from failover. Equal GTID sets do not prove equal rows. So a server that
+/// has skipped or added changes stays held until an operator acts, even if the cause is gone by then.
 extension FailoverDecision {
     /// The next step for the first of these servers that needs one; nil if there is nothing to do.
     func reconcileReplicas() -> Action? {
@@ -27,10 +25,7 @@ extension FailoverDecision {
         return nil
     }
 
-    /// Excludes a server from failover until an operator acts.
-    func hold(_ server: RegisteredServer, _ facts: ObservedServer, _ reason: String, cause: RegisteredServer.HoldCause = .other)
-        -> Action
-    {
+    func hold(_ server: RegisteredServer, _ facts: ObservedServer, _ reason: String, cause: RegisteredServer.HoldCause = .other) -> Action {
         .change(.standing(.held, of: server.name, surplus: rolledBackGTIDs(at: server, facts), reason: reason, holdCause: cause))
     }
 
@@ -39,22 +34,18 @@ extension FailoverDecision {
         hold(server, facts, "\(problem). \(Remedy(needsCopy: true).hint(at: server.name))")
     }
 
-    /// The transactions that were rolled back at the server, or that `servers trim` removed from its binlog.
-    ///
-    /// For a server in the stage `left`, the log only records what `servers trim` was allowed to remove. The trim may not have happened, or
-    /// a later write may have reused a GTID. So a GTID that the server still has does not count, unless the log has it or Kingbus has
-    /// reserved it there.
+    /// The transactions that were rolled back at the server, or that `servers trim` removed from its binlog. In the stage `left`, the log
+    /// only records what the trim was allowed to remove. The trim may not have happened, or a later write may have reused a GTID. So a GTID
+    /// that the server still has does not count, unless the log has it or Kingbus has reserved it there.
     func rolledBackGTIDs(at server: RegisteredServer, _ facts: ObservedServer) -> GTIDSet {
         guard server.standing == .left else { return server.surplus }
         let used = facts.executed.union(facts.owned).subtracting(view.log).subtracting(view[server.name].evidence.skipped)
         return server.surplus.subtracting(used)
     }
 
-    /// The task that proves that no client can miss these errant transactions, because they were never confirmed or change no data. If the
-    /// proof fails, the server is held. Transactions that a rollback itself has committed need no proof.
-    ///
-    /// - Parameter unprovedReason: see ``ErrantExamination/reasonToKeep(unprovedReason:)``.
-    /// - Returns: nil if the proof is complete.
+    /// The task that proves that these errant transactions are *expendable*: they were never confirmed to a client, or change no data. Nil
+    /// if the proof is complete. If it fails, the server is held. Transactions that a rollback itself has committed need no proof. For
+    /// `unprovedReason`, see ``ErrantExamination/reasonToKeep(unprovedReason:)``.
     func proveExpendable(_ errant: GTIDSet, at server: RegisteredServer, unprovedReason: String?) -> Action? {
         let own = errant.committed(at: "\(ErrantRollback.ownSource)")
         let unproved = errant.subtracting(own).subtracting(view[server.name].evidence.expendable)
@@ -74,12 +65,10 @@ extension FailoverDecision {
         return .perform(.cover(gtids, of: server.name), on: primary.name)
     }
 
-    /// Whether the primary can commit empty transactions now. While the cluster does not read its binlog, each attempt would leave a
-    /// session that waits for its ACK.
+    /// Whether the primary can commit empty transactions now. Unless the cluster reads its binlog, each attempt would hang without an ACK.
     var canCover: Bool { view.settings.openPrimary.flatMap { changeable($0.name) }?.isReadOnly == false && view.isReadingBinlog }
 
-    /// Whether a former primary could still be promoted again with all its transactions. There is no new primary yet, and the chosen server
-    /// may fail, too.
+    /// Whether a former primary could still be promoted again with all its transactions, in case the chosen server fails, too.
     func mayReturn(_ server: RegisteredServer, _ facts: ObservedServer) -> Bool {
         view.settings.openPrimary == nil && view.required.isSubset(of: facts.executed.union(facts.owned))
             && server.surplus.isSubset(of: view.log) && server.reasonToCheck(facts) == nil
@@ -87,10 +76,7 @@ extension FailoverDecision {
 
     static let writtenToReplica = "a client wrote directly to this replica"
 
-    /// The task that finds out whether a replica's errant transactions change no data. If so, the replica can be promoted, and the cluster
-    /// reads these transactions from it.
-    ///
-    /// - Returns: nil if the replica has no errant transactions, or if the result is known.
+    /// The task that finds out whether a replica's errant transactions change no data. If so, the replica can be promoted with them.
     func examineErrantTransactions(of server: RegisteredServer) -> Action? {
         let record = view[server.name]
         guard server.standing == .member, server.priority > 0, let facts = changeable(server.name), record.isReady,

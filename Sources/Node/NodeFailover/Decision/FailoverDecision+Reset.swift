@@ -68,9 +68,7 @@ extension RegisteredServer {
 }
 
 extension ClusterSettings {
-    /// Records that an operator has used `--force` to name a server that ``FailoverDecision/needsReset(_:)``.
-    ///
-    /// - Parameter server: the registration at the time of that check. If it has changed since, nothing is recorded.
+    /// Records `--force` for a server that ``FailoverDecision/needsReset(_:)``, unless its registration has changed since that check.
     package mutating func allowReset(of server: RegisteredServer) {
         guard failover[server.name] == server else { return }
         _ = setStanding(.undone, of: server.name, surplus: server.surplus, reason: RegisteredServer.resetMark)

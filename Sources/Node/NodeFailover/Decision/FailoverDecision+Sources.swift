@@ -31,8 +31,7 @@ extension FailoverDecision {
         return .perform(.renewLogin, on: server.name)
     }
 
-    /// The task that points a replica at another node; nil if it needs none. A replica stays as it is if an operator has stopped it, or has
-    /// given it a source that is not a node.
+    /// The task that points a replica at another node, unless an operator has stopped the replica or given it a source that is not a node.
     func moveToAnotherNode(_ server: RegisteredServer, _ facts: ObservedServer) -> Action? {
         guard let channel = facts.channel, channel.usesGTIDs, channel.isApplying, facts.isReadOnly, !channel.isRefused,
             let first = view.sources.serving.first
@@ -44,12 +43,9 @@ extension FailoverDecision {
             return .perform(.receive(from: others.first ?? first), on: server.name)
         }
         // A stopped I/O thread is started only if an incomplete task of Kingbus may have stopped it.
-        guard channel.isReceiving else {
-            return view[server.name].isMoveIncomplete ? .perform(.receive(from: first), on: server.name) : nil
-        }
-        if view.sources.lost.contains(channel.source) { return .perform(.receive(from: first), on: server.name) }
-        // The node works, but the replica has received nothing for a while, although it lacks transactions. The link between them may be
-        // broken.
+        guard channel.isReceiving || view[server.name].isMoveIncomplete else { return nil }
+        if !channel.isReceiving || view.sources.lost.contains(channel.source) { return .perform(.receive(from: first), on: server.name) }
+        // The node works, but the replica lacks transactions and has received nothing for a while. The link between them may be broken.
         guard let place = view.sources.serving.firstIndex(of: channel.source), twin(of: server.name) == nil,
             view[server.name].progress.starvedSeconds >= ServerProgress.stuckSeconds
         else { return nil }

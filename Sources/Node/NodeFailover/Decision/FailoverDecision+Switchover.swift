@@ -26,16 +26,13 @@ extension FailoverDecision {
         view.settings.servers.contains { !primaryName.contains($0.name) && reasonNotToSwitch(to: $0) == nil }
     }
 
-    /// The next step that aborts a switchover in the step ``PrimaryStep/Step/leaving``. The old primary is made writable first, and then
-    /// the log records that it stays the primary.
+    /// The next step that aborts a switchover: the old primary is made writable first, and then the log records that it stays.
     func abortSwitchover(at name: String, _ old: ObservedServer) -> Action {
-        // The primary has restarted meanwhile, and may have lost transactions. `PrimaryRules` check that before they make it writable.
-        if old.isYetToBeMadeWritable { return .change(.abortSwitchover) }
-        return old.isReadOnly ? .perform(.makeWritable, on: name) : .change(.abortSwitchover)
+        // A primary that has restarted meanwhile may have lost transactions. `PrimaryRules` check that before they make it writable.
+        old.isReadOnly && !old.isYetToBeMadeWritable ? .perform(.makeWritable, on: name) : .change(.abortSwitchover)
     }
 
-    /// The former primary, if a switchover should revert to it: the promotion has taken longer than ``switchoverTimeout``, but
-    /// ``revertTimeout`` has not passed. Otherwise nil.
+    /// The former primary, while a switchover should revert to it because the promotion takes too long. Otherwise nil.
     var fallbackPrimary: String? {
         view.switchoverAge.flatMap { (Self.switchoverTimeout..<Self.revertTimeout).contains($0) ? view.settings.primary?.former : nil }
     }

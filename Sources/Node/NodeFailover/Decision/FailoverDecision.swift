@@ -3,17 +3,9 @@ import LogFormat
 import MySQLClient
 
 /// Decides what the leader does next with the registered MySQL servers: a failover, a switchover, a rejoin, or a repair of their settings.
-/// It is a value without IO or a clock. ``Failover`` builds a ``View`` from the cluster log and the last polls, carries out one action, and
-/// decides again.
+/// ``Failover`` builds a ``View`` from the cluster log and the last polls, carries out the ``next`` action, and decides again.
 ///
-///     switch FailoverDecision(view).next {
-///     case .change(let change): …        // one entry of the cluster log
-///     case .perform(let task, let on): … // SQL statements at one server
-///     case .wait, .idle: …
-///     }
-///
-/// The first rule that applies gives the action; see ``RuleList``. ``ClusterRules`` come first, and then ``StepRules``, which lead to the
-/// rules for each ``ServerRecord/State``.
+/// The first rule that applies gives the action; see ``RuleList``. ``ClusterRules`` come first, and then ``StepRules``.
 ///
 /// Everything that must survive a leader change is in ``FailoverSettings``, which is part of the cluster log. So a new leader makes the
 /// same decision, and repeats at most one task at each server.
@@ -52,13 +44,12 @@ package struct FailoverDecision {
         view[name].facts.flatMap { view.settings[name]?.reasonToLeaveAlone($0) == nil ? $0 : nil }
     }
 
-    /// The ``observed(_:)`` facts of a server that Kingbus may change or choose.
+    /// The ``observed(_:)`` facts of a server that Kingbus may change or choose: it is neither in maintenance nor being detached.
     package func changeable(_ name: String) -> ObservedServer? { view.isLeftAlone(name) ? nil : observed(name) }
 
     static let anyCandidate = "a server that can be promoted"
 
-    /// Whether a new primary is needed, and this node knows no server that can be promoted. Another node may reach such a server, and
-    /// should then become the leader.
+    /// Whether a new primary is needed, and this node knows no candidate. Another node may reach one, and should then become the leader.
     var lacksCandidate: Bool {
         // A server that only has not been polled since its last task is no reason for a leader change.
         guard view.servers.values.allSatisfy({ !$0.awaitsResponse || $0.isBackingOff }) else { return false }
@@ -66,29 +57,29 @@ package struct FailoverDecision {
         return view.isPrimaryOverdue && reasonNotToReplace == nil && automaticCandidates.isEmpty
     }
 
-    /// Nil unless an adoption is under way.
     var waitForAdopted: Action? {
         adopted.map { .wait(for: "\($0), which was promoted manually, or for an operator to specify another server") }
     }
 
-    /// Nil if no task is under way for the server.
     func waitForTask(of name: String) -> Action? { view[name].task.map { .wait(for: "\(name) to \($0.goal)") } }
 
-    // MARK: - Replacing the primary
+    /// Whether the primary responds, but its commits have waited for a full or hanging disk for the time of `--stuck-after`. This counts
+    /// even while an earlier task holds the ``TaskLock`` there. The failover is as safe as that of an unreachable primary.
+    package var isPrimaryStuck: Bool {
+        guard let limit = view.settings.policy.stuckSeconds, let name = view.settings.openPrimary?.name else { return false }
+        return (changeable(name) != nil || view[name].unsettledFacts != nil) && view[name].progress.diskSeconds >= limit
+    }
 
     /// The first step of a failover; nil if the primary must not be replaced, or if there is no candidate. The limits of automatic failover
     /// do not apply if an operator has requested the change.
     func replacePrimary(because cause: PrimaryStep.Cause, hasCrashed: Bool = false) -> Action? {
-        let isPossible =
-            cause == .request
-            ? obstacleToPromotion(nil) == nil && !candidates(besides: primaryName).isEmpty
-            : reasonNotToReplace == nil && !automaticCandidates.isEmpty
-        return isPossible
-            ? .change(.stopAcknowledging(cause, lossRisk: view.lossRisk, respondedAt: view.respondedAt, hasCrashed: hasCrashed)) : nil
+        let isAutomatic = cause != .request
+        guard (isAutomatic ? reasonNotToReplace : obstacleToPromotion(nil)) == nil else { return nil }
+        guard !(isAutomatic ? automaticCandidates : candidates(besides: primaryName)).isEmpty else { return nil }
+        return .change(.stopAcknowledging(cause, lossRisk: view.lossRisk, respondedAt: view.respondedAt, hasCrashed: hasCrashed))
     }
 
-    /// Why only an operator may replace the primary; nil if automatic failover is allowed. This does not depend on whether there is a
-    /// candidate.
+    /// Why only an operator may replace the primary; nil if automatic failover is allowed, even if there is no candidate.
     package var reasonNotToReplace: String? {
         if !view.settings.isAutomatic { return "automatic failover is disabled" }
         if let maintenance = view.settings.maintenanceOfPrimary(at: view.now) { return "\(maintenance.subject) is in maintenance" }
@@ -106,8 +97,6 @@ package struct FailoverDecision {
 
     /// The name in ``PrimaryStep/server``, as a set that callers can exclude from the candidates. It is empty if no server is registered.
     package var primaryName: Set<String> { Set([view.settings.primary?.server].compactMap(\.self)) }
-
-    // MARK: - Only one server accepts writes
 
     /// The writable replicas, which clients could use as a second primary. Two kinds of servers are left out:
     /// - A former primary, because its commits block without an ACK, and Kingbus fences it.
@@ -129,16 +118,16 @@ package struct FailoverDecision {
         return !facts.isReplicating || !facts.executed.subtracting(view.log).isSubset(of: view[name].evidence.harmless)
     }
 
+    /// Whether an operator has promoted this server manually, and has named it as the next primary.
+    func isAdoptedTarget(_ name: String) -> Bool { name == view.settings.primary?.target && isPromotedByHand(name) }
+
     private func staysWritable(_ name: String) -> Bool { isPromotedByHand(name) || view.isLeftAlone(name) }
 
     /// The writable replicas that have commits which the cluster does not have.
     var serversWithClients: [String] { writableServers(besides: []).filter { observed($0)?.executed.isSubset(of: view.log) != true } }
 
-    /// Why a server could not be made writable after a failover or switchover, as a clause; nil if no other server prevents that. The
-    /// obstacle is another writable server that Kingbus must not make read-only. Callers check this before Kingbus stops acknowledging the
-    /// primary, because the cluster would otherwise be left without a primary.
-    ///
-    /// - Parameter name: the server to promote; nil for any server.
+    /// Why this server, or any server if `name` is nil, could not be made writable: Kingbus must leave another server writable. Callers
+    /// check this before Kingbus stops acknowledging the primary, because the cluster would otherwise be left without a primary.
     package func obstacleToPromotion(_ name: String?) -> String? {
         writableServers(besides: primaryName).first { $0 != name && staysWritable($0) }.map { "\($0) is writable" }
     }
@@ -157,7 +146,6 @@ package struct FailoverDecision {
 }
 
 extension FailoverPolicy {
-    /// Why automatic failover pauses, as a clause.
     package var limitReached: String {
         maxPerHour == 1 ? "a primary was replaced within the last hour" : "the primary was replaced \(maxPerHour) times within an hour"
     }

@@ -4,10 +4,7 @@ import MySQLClient
 import NIOCore
 
 /// What a leader remembers from one failover decision to the next, apart from the cluster log: running tasks, their results, and timers.
-/// ``Failover`` records each decision and task here, and gets the view for the next decision.
-///
-/// Losing this memory is safe, and each new leader begins with an empty one. At worst a proof about errant transactions is lost, and a
-/// server is held until an operator acts.
+/// Each new leader begins with an empty memory. That is safe: at worst a proof about errant transactions is lost, and a server is held.
 struct FailoverMemory: Sendable {
     /// The pause between two attempts to enable events. The primary's responses show them only every five seconds.
     private static let eventsBackoff = TimeAmount.seconds(10)
@@ -22,7 +19,6 @@ struct FailoverMemory: Sendable {
     /// named another target since. Only while it is set can the switchover revert.
     private var switchoverAt: NIODeadline?
     private var bypassProgress = BypassProgress()
-    /// See ``FailoverDecision/View/switchoverWait``.
     private var switchoverWait = ""
     private var eventsRetryTime = NIODeadline.uptimeNanoseconds(0)
     private var servers: [String: ServerMemory] = [:]
@@ -32,9 +28,7 @@ struct FailoverMemory: Sendable {
         set { servers[name] = newValue }
     }
 
-    /// The view for the leader's next decision: the observation, this memory, and what the hooks wait for.
-    ///
-    /// - Parameter ownStep: the last step that this leader has written.
+    /// The view for the leader's next decision. `ownStep` is the last step that this leader has written.
     mutating func view(of seen: FailoverObservation, ownStep: PrimaryStep?, hooks: inout HookSchedule, at now: NIODeadline)
         -> FailoverDecision.View
     {
@@ -45,9 +39,7 @@ struct FailoverMemory: Sendable {
         return view
     }
 
-    /// Adds what is remembered to a view.
-    ///
-    /// - Parameter responses: the responses from which the view's facts come.
+    /// Adds what is remembered to a view whose facts come from these responses.
     mutating func fillIn(_ view: inout FailoverDecision.View, with responses: [String: ServerMonitor.Response], at now: NIODeadline) {
         guard let step = view.settings.primary else { return }
         if self.step != step { begin(step, at: now) }
@@ -58,8 +50,8 @@ struct FailoverMemory: Sendable {
             self[name].fillIn(&view[name], with: responses[name], notBefore: beganAt, at: now)
         }
         wasLeaving = step.step == .leaving && view[step.server].facts?.isSuperReadOnly == true
-        view.switchoverAge = switchoverAt.map { Double((now - $0).nanoseconds) / 1e9 }
-        view.stepAge = Double((now - stepSeenAt).nanoseconds) / 1e9
+        view.switchoverAge = switchoverAt.map { (now - $0).inSeconds }
+        view.stepAge = (now - stepSeenAt).inSeconds
         view.areEventsBackingOff = eventsRetryTime > now
         view.switchoverWait = switchoverWait
         bypassProgress.update(view, responses, at: now)
@@ -71,7 +63,7 @@ struct FailoverMemory: Sendable {
         if new.epoch != step?.epoch {
             for name in servers.keys { self[name].beginEpoch() }
             // Ignore the former primary's last response, because the server may have crashed since. An old response would get it recorded
-            // as fenced. Its binlog could then neither be trimmed nor serve as a proof that its last commits were unconfirmed.
+            // as fenced. Its binlog could then neither be trimmed nor prove that its last commits were unconfirmed.
             self[new.former].changedAt = now
             switchoverAt = wasLeaving && new.cause == .request ? now : nil
         } else if new.step == .leaving || new.step != .open && hasNewTarget {
@@ -93,15 +85,11 @@ struct FailoverMemory: Sendable {
         switchoverWait = reason
     }
 
-    /// See ``ServerMemory/goal(required:)``.
     mutating func goal(of name: String, required: GTIDSet) -> GTIDSet { self[name].goal(required: required) }
 
-    /// Records that a task has begun.
-    ///
-    /// - Parameter name: the server for which it is done; see ``ServerTask/owner(at:)``.
+    /// `name` is the task's ``ServerTask/owner(at:)``.
     mutating func recordTaskStart(_ task: ServerTask, for name: String) { self[name].recordTaskStart(task) }
 
-    /// Records that the task for a server has ended.
     mutating func recordTaskEnd(for name: String, with outcome: ServerTask.Outcome, at now: NIODeadline) {
         if case .enableEvents = self[name].task, outcome.failure?.isOutdated != true { eventsRetryTime = now + Self.eventsBackoff }
         self[name].recordTaskEnd(with: outcome, isChosen: step?.server == name && step?.step == .chosen, at: now)

@@ -3,9 +3,7 @@ import LogFormat
 import MySQLClient
 
 /// Everything that one node sees at one moment: its copy of the cluster log, its polls of the servers, and the other nodes' reports about
-/// the primary. It is the only source of a ``FailoverDecision/View``, in the product and in the simulation.
-///
-/// No property has a default, so that the simulation cannot leave out a new one.
+/// the primary. Each ``FailoverDecision/View`` is made from it. No property has a default, so that the simulation cannot leave one out.
 struct FailoverObservation {
     /// The binlog dump with which this node replicates from the primary.
     struct Dump {
@@ -22,8 +20,7 @@ struct FailoverObservation {
     var log: GTIDSet
     var required: GTIDSet
     var purged: GTIDSet
-    /// The responses of the last seconds, by the server's name. They must be read before the log. Otherwise a transaction that arrives in
-    /// between would look errant.
+    /// The responses of the last seconds, by name. Read them before the log, or a transaction that arrives in between would look errant.
     var responses: [String: ServerMonitor.Response]
     /// The last response of each server, however old.
     var lastResponses: [String: ServerMonitor.Response]

@@ -1,11 +1,7 @@
 import NIOCore
 
 /// What a leader reports about its work at the registered servers: what it waits for, and which tasks have failed. ``Failover`` updates it,
-/// and sends it to the other nodes for their status and alerts. It is a value without a clock.
-///
-///     status.recordDecision(action, at: .now())
-///     status.recordTaskEnd(at: "db1", failure: "it does not respond", at: .now())
-///     status.waitsFor; status.problems
+/// and sends it to the other nodes for their status and alerts.
 struct FailoverStatus: Sendable {
     /// How long a failure is reported. A successful task at the server ends the report earlier, but there may be no further task.
     static let failureTime = TimeAmount.seconds(60)
@@ -21,7 +17,6 @@ struct FailoverStatus: Sendable {
     /// The servers whose last task has failed for a missing privilege, sorted by name.
     var denied: [String] { failures.filter(\.value.isDenied).keys.sorted() }
 
-    /// Records the next action, and forgets old failures.
     mutating func recordDecision(_ action: FailoverDecision.Action, at now: NIODeadline) {
         waitsFor = action.waitsFor
         let time = action == .idle ? Self.settledTime : Self.failureTime
@@ -31,9 +26,7 @@ struct FailoverStatus: Sendable {
     /// Forgets the failures of servers that are not registered any more.
     mutating func keep(only names: [String]) { failures = failures.filter { names.contains($0.key) } }
 
-    /// Records how a task at a server has ended.
-    ///
-    /// - Parameter failure: nil if it was carried out.
+    /// `failure` is nil if the task has succeeded.
     mutating func recordTaskEnd(at name: String, failure: String?, isDenied: Bool = false, at now: NIODeadline) {
         failures[name] = failure.map { ($0, isDenied, now) }
     }

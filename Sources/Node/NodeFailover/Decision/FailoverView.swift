@@ -6,13 +6,10 @@ extension FailoverDecision {
     /// The input of a ``FailoverDecision``: what a node knows about the cluster log, the registered servers and the primary at one moment.
     /// It is made from a ``FailoverObservation``. At the leader, ``FailoverMemory`` adds the running tasks and the timers.
     package struct View: Sendable {
-        // MARK: - The log
-
         package var settings: FailoverSettings { didSet { updateStates() } }
         /// Every transaction that is committed in the cluster log.
         package var log: GTIDSet
-        /// The transactions that the next primary must have. This leaves out transactions that the cluster never got, and transactions
-        /// whose loss an operator has accepted.
+        /// The transactions that the next primary must have: not those that the cluster never got, or whose loss an operator has accepted.
         package var required: GTIDSet
         /// The transactions that the nodes can no longer serve.
         var purged = GTIDSet()
@@ -21,9 +18,6 @@ extension FailoverDecision {
         /// The ids of the bypasses that a leader has recorded.
         var recordedBypasses: Set<UInt64> = []
 
-        // MARK: - The servers and the nodes
-
-        /// By name.
         var servers: [String: ServerRecord] = [:]
         /// The address at which replicas connect to this node.
         var address: HostPort?
@@ -31,17 +25,14 @@ extension FailoverDecision {
         /// Seconds since 1970.
         package var now: UInt64 = 0
 
-        // MARK: - The primary, and the dump from it
-
         /// Whether a quorum of the voters gets no response from the primary, and no reachable voter gets one.
         package var isPrimaryUnreachable = false
         /// The time since any voter last had contact with the primary, in seconds.
         var primaryQuietSeconds = Double.infinity
-        /// Whether the primary's host has refused the connections of a quorum of the voters for ``FailoverPolicy/crashMilliseconds``, and
-        /// no reachable voter gets a response.
+        /// Whether a quorum of the voters has had connections refused for ``FailoverPolicy/crashMilliseconds``, and no voter gets a
+        /// response.
         var isPrimaryRefusing = false
-        /// Why a failover could lose confirmed commits; nil if it cannot. The source is the primary's last response to any node, which may
-        /// be old.
+        /// Why a failover could lose confirmed commits, by the primary's last response to any node, however old; nil if it cannot.
         package var lossRisk: String?
         /// The time of the primary's last response, in seconds since 1970 by the primary's clock.
         package var respondedAt: UInt64?
@@ -58,14 +49,11 @@ extension FailoverDecision {
         /// Whether Kingbus has tried to enable scheduled events just now.
         var areEventsBackingOff = false
 
-        // MARK: - The current step of a change
-
         /// Whether this leader has written the current step itself.
         var isOwnStep = false
         /// For how long this node has known the current step, in seconds.
         var stepAge = 0.0
-        /// The time since this leader stopped acknowledging the primary in a switchover, in seconds; nil if the last change was not such a
-        /// switchover.
+        /// Seconds since this leader stopped acknowledging the primary in a switchover; nil if the last change was not such a switchover.
         var switchoverAge: Double?
         /// What a switchover has last waited for; empty if that is not known.
         var switchoverWait = ""
@@ -93,10 +81,8 @@ extension FailoverDecision {
             set { servers[name] = newValue }
         }
 
-        /// The ``ServerRecord/facts`` of all servers that have some, by name.
         package var allFacts: [String: ObservedServer] { servers.compactMapValues(\.facts) }
 
-        /// The names of the servers whose records meet a condition.
         func names(where condition: (ServerRecord) -> Bool) -> Set<String> { Set(servers.filter { condition($0.value) }.keys) }
     }
 }

@@ -14,23 +14,15 @@ package struct HealthCheck: Sendable {
     /// The server's last response; nil if it does not respond to this node.
     var response: ServerMonitor.Response?
     /// Seconds since 1970.
-    var now: UInt64
+    var now: UInt64 = 0
     /// The time since this node's log last had everything that a quorum had, in seconds.
     var logAgeSeconds = 0.0
     /// The last responses of all servers that respond to this node.
     var allFacts: [String: ObservedServer] = [:]
 
-    package init(settings: FailoverSettings, log: GTIDSet, response: ServerMonitor.Response? = nil, now: UInt64 = 0) {
-        self.now = now
-        self.settings = settings
-        self.log = log
-        self.response = response
-    }
-
-    /// - Parameter isWritableForOthers: whether another node has just seen the primary accept writes. Perhaps only this node's network is
-    ///   broken.
+    /// `isWritableForOthers`: another node has just seen the primary accept writes, so perhaps only this node's network is broken.
     package func reasonNotToWrite(to name: String, isWritableForOthers: @autoclosure () -> Bool = false) -> String? {
-        guard let server = settings[name] else { return Self.unknown }
+        guard let server = settings[name] else { return "it is not registered" }
         guard settings.openPrimary?.name == name else { return "it is not the primary" }
         guard logAgeSeconds < Double(settings.policy.detectSeconds) || isPrimaryUnrivalled else {
             return "this node is cut off from the cluster, and another server may be the primary by now"
@@ -39,14 +31,14 @@ package struct HealthCheck: Sendable {
         return server.reasonNotToWrite(latest)
     }
 
-    /// - Parameter maxLag: in seconds; nil for any.
+    /// `maxLag` is in seconds; nil allows any lag.
     package func reasonNotToRead(from name: String, maxLag: UInt64?) -> String? {
-        guard let server = settings[name] else { return Self.unknown }
+        guard let server = settings[name] else { return "it is not registered" }
         guard settings.openPrimary?.name != name else { return "it is the primary" }
         guard settings.maintenance(of: name, at: now) == nil else { return "it is in maintenance" }
         if let reason = server.reasonToSuspect(response?.facts) { return reason }
-        // A former primary or a held server may have rows that no other server has. The exception is a replica that is held for its
-        // replication filter, because its clients may rely on that filter.
+        // A former primary or a held server may have rows that no other server has. The exception is a held replica with a replication
+        // filter, because its clients may rely on that filter.
         guard server.standing == .member || server.standing == .held && response?.facts.filters.isEmpty == false else {
             return server.standing == .held
                 ? "it is held until an operator acts" : "it is a former primary and has not rejoined as a replica yet"
@@ -60,9 +52,7 @@ package struct HealthCheck: Sendable {
         let facts = response.facts
         guard !facts.isOffline else { return "it has offline_mode=ON" }
         guard facts.isReadOnly else { return "it is writable" }
-        guard facts.executed.committed(at: facts.serverUUID).isSubset(of: log) else {
-            return "it has errant transactions"
-        }
+        guard facts.executed.committed(at: facts.serverUUID).isSubset(of: log) else { return "it has errant transactions" }
         guard facts.channel?.isApplying == true else { return "its replication SQL thread is not running" }
         return response.progress.gap.isEmpty ? nil : "it has skipped transactions"
     }
@@ -86,18 +76,15 @@ package struct HealthCheck: Sendable {
             return facts.executed.committed(at: server.serverUUID).isSubset(of: log)
         }
     }
-
-    private static let unknown = "it is not registered"
 }
 
 extension FailoverSettings {
     /// Whether clients may have seen commits that the log lacks, as in a bypass. Lag is measured against the log, so it is not known then.
-    ///
-    /// - Parameter allFacts: the last responses of the servers that respond, by name.
-    package func isAhead(of log: GTIDSet, _ allFacts: [String: ObservedServer]) -> Bool {
+    package func isAhead(of log: GTIDSet, _ allFacts: [String: ObservedServer]) -> Bool {  // RENAME isAhead=mayClientsBeAhead
         let ended = Set(bypasses.filter { $0.step == .ended }.map(\.id))
-        let isBypassed =
-            bypasses.contains { $0.step != .ended } || allFacts.values.contains { $0.bypass.map { !ended.contains($0.record.id) } == true }
+        // The nodes may have been down when a bypass began, so only its marker at a server may show it.
+        let isMarked = allFacts.values.contains { $0.bypass.map { !ended.contains($0.record.id) } == true }
+        let isBypassed = isMarked || bypasses.contains { $0.step != .ended }
         guard let primary = openPrimary.flatMap({ allFacts[$0.name] }), !primary.isReadOnly else { return isBypassed }
         return (isBypassed || !primary.waitsWithoutLimit) && !primary.isStored(in: log)
     }

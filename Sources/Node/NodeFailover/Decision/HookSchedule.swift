@@ -1,25 +1,14 @@
 import LogFormat
 import NIOCore
 
-/// Decides for which history events the leader runs the operator's `--failover-hook`, and when a failover or switchover waits for it. It is
-/// a value without IO or a clock; ``HookRunner`` runs the program.
-///
-///     schedule.update(&view, settings, at: .now())  // before each decision
-///     schedule.wanted                               // the calls that should be running
-///     schedule.recordEnd(call, failure: nil, at: .now())
-///     schedule.record(in: &settings, at: now)       // one entry of the log, if it returns true
-///
-/// A primary change waits for two calls:
-///
+/// Decides for which history events the leader runs the operator's `--failover-hook`, and when a failover or switchover waits for it.
+/// ``HookRunner`` runs the ``wanted`` calls. A primary change waits for two calls:
 /// - `before-change` precedes a switchover, and can cancel it. It starts after all earlier calls have ended, while the primary still works.
 /// - `closed` starts as soon as Kingbus has stopped acknowledging the primary, so that no earlier call delays a failover. A `promoted` call
 ///   of an earlier epoch is stopped first, because it would send clients to the former primary.
 ///
 /// The other calls run one at a time, in the order of the history. The log records the end of each call, so the next leader repeats only
-/// the calls that have not ended.
-///
-/// If the hook is required, and `closed` fails in an automatic failover, the call does not count as ended. It stays due in the log, and
-/// this leader or the next one repeats it.
+/// the calls that have not ended. If the hook is required, a failed `closed` call of an automatic failover has not ended, and is repeated.
 struct HookSchedule: Sendable {
     /// The call that the current step waits for.
     private struct Gate {
@@ -28,7 +17,6 @@ struct HookSchedule: Sendable {
         var isDue = true
         var endedAt: NIODeadline?
         var failure: String?
-        /// Whether the step goes on only after a success.
         var mustSucceed: Bool = false
         /// When it is run again after a failure; nil while it runs.
         var repeatsAt: NIODeadline?
@@ -59,9 +47,7 @@ struct HookSchedule: Sendable {
         return [gate.call] + queue.prefix(1)
     }
 
-    /// Queues the calls for new events, and sets in the view whether the decision must wait for the hook.
-    ///
-    /// - Parameter settings: not older than those of the view.
+    /// Queues the calls for new events, and sets in the view whether the decision must wait. `settings` must not be older than the view.
     mutating func update(_ view: inout FailoverDecision.View, _ settings: ClusterSettings, at now: NIODeadline) {
         guard hasHook else { return }
         queueNewEvents(settings)
@@ -73,7 +59,7 @@ struct HookSchedule: Sendable {
         view.hookFailure = gate.mustSucceed ? gate.failure : nil
         // A switchover's timeout begins only after its hook has ended.
         guard gate.call.name == HookCall.beforeChange else { return }
-        view.stepAge = min(view.stepAge, Double((now - (gate.endedAt ?? now)).nanoseconds) / 1e9)
+        view.stepAge = min(view.stepAge, (now - (gate.endedAt ?? now)).inSeconds)
     }
 
     private mutating func queueNewEvents(_ settings: ClusterSettings) {
@@ -89,24 +75,21 @@ struct HookSchedule: Sendable {
         guard let step = view.settings.primary, step.step != .open, step.step != .leaving || view.isOwnStep else { return gate = nil }
         let name = step.step == .leaving ? HookCall.beforeChange : HistoryEvent.Kind.closed.rawValue
         guard gate?.call.name != name || gate?.call.epoch != step.epoch else { return }
-        let event: HistoryEvent =
+        let leaving = "\(step.server) is about to be replaced as the primary"
+        let closed = "Kingbus no longer acknowledges commits from \(step.former): \(step.cause.text)"
+        let event =
             if step.step == .leaving {
-                HistoryEvent(
-                    .leaving, "\(step.server) is about to be replaced as the primary", subject: step.server, from: step.server,
-                    to: step.target, cause: .request)
+                HistoryEvent(.leaving, leaving, subject: step.server, from: step.server, to: step.target, cause: .request)
             } else {
                 settings.history.events.last { $0.kind == .closed && $0.epoch == step.epoch }
-                    ?? HistoryEvent(
-                        .closed, "Kingbus no longer acknowledges commits from \(step.former): \(step.cause.text)", subject: step.former,
-                        from: step.former, to: step.target, cause: step.cause)
+                    ?? HistoryEvent(.closed, closed, subject: step.former, from: step.former, to: step.target, cause: step.cause)
             }
         // An earlier leader may have run this call already.
         let hasEnded = event.kind == .closed && event.hook != .due
         gate = Gate(call: HookCall(name, for: event, in: settings), isDue: step.step != .leaving, endedAt: hasEnded ? now : nil)
     }
 
-    /// Decides whether the awaited call must succeed. A failed call is repeated after its pause, or counts as ended if an operator has
-    /// waived it.
+    /// Decides whether the awaited call must succeed. A failed call is repeated after its pause, unless an operator has waived it.
     private mutating func updateRequirement(_ step: PrimaryStep, at now: NIODeadline) {
         let mustSucceed = isRequired && step.step != .leaving && step.cause.isAutomatic && waivedEpoch != step.epoch
         gate?.mustSucceed = mustSucceed
@@ -115,9 +98,7 @@ struct HookSchedule: Sendable {
         if now >= repeatsAt { gate?.repeatsAt = nil }
     }
 
-    /// Records that a call has ended.
-    ///
-    /// - Parameter failure: completes "the hook …"; nil if it has succeeded.
+    /// `failure` completes "the hook …", and is nil after a success.
     mutating func recordEnd(_ call: HookCall, failure: String?, at now: NIODeadline) {
         if gate?.call == call, gate?.mustSucceed == true, failure != nil {
             return gate = Gate(call: call, failure: failure, mustSucceed: true, repeatsAt: now + Self.repeatPause)
@@ -132,16 +113,12 @@ struct HookSchedule: Sendable {
         gate.flatMap { $0.isCancelling ? $0.failure : nil }.map { "the hook '\(HookCall.beforeChange)' canceled the switchover: it \($0)" }
     }
 
-    /// Writes the ends of calls into the settings, and aborts a switchover that the hook has canceled.
-    ///
-    /// - Parameter now: seconds since 1970.
-    /// - Returns: whether anything was changed.
+    /// Writes the ends of calls into the settings, and aborts a switchover that the hook has canceled. Returns whether anything changed.
     func record(in settings: inout ClusterSettings, at now: UInt64) -> Bool {
         var isChanged = false
         let step = settings.failover.primary
         for event in settings.history.awaitingHook {
-            // Drop a `closed` or `promoted` call that a later step has overtaken. Such a hook may power off a server, which may be the
-            // primary again by now.
+            // Drop a call that a later step has overtaken. Such a hook may power off a server, which may be the primary again by now.
             let isLate =
                 [.closed, .promoted].contains(event.kind) && event.epoch != step?.epoch
                 || event.kind == .closed && settings.failover.openPrimary != nil

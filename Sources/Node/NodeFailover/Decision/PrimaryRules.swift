@@ -4,8 +4,8 @@ import MySQLClient
 
 /// The rules for the current primary while it responds and no failover or switchover is under way. ``StepRules`` call them.
 ///
-/// A primary is read-only after its promotion and after each restart. These rules replace or repair it if it has lost data, and otherwise
-/// make it writable. Afterwards they restore the settings that somebody has changed.
+/// A primary is read-only after its promotion and after each restart (`isYetToBeMadeWritable`). These rules replace or repair it if it has
+/// lost data, and otherwise make it writable. Afterwards they restore changed settings, but not a `read_only` that an operator has set.
 struct PrimaryRules: ServerRuleList {
     static let rules: [Rule<Self>] = [
         Rule("let the primary's last task end") { $0.record.isReady ? nil : .idle },
@@ -29,39 +29,32 @@ struct PrimaryRules: ServerRuleList {
     let server: RegisteredServer
     let facts: ObservedServer
 
-    /// Whether Kingbus has not made the server writable since its promotion or its last restart. This is false if an operator has made it
-    /// read-only afterwards.
-    private var isNotYetWritable: Bool { facts.isYetToBeMadeWritable }
-    private var hasLostTransactions: Bool { isNotYetWritable && !view.required.isSubset(of: facts.executed) }
+    private var hasLostTransactions: Bool { facts.isYetToBeMadeWritable && !view.required.isSubset(of: facts.executed) }
     /// Whether the cluster log has all committed transactions of the server's binlog.
     private var isStored: Bool { facts.isStored(in: view.log) }
 
     /// Somebody has run RESET BINARY LOGS AND GTIDS. The server now gives the GTIDs of old transactions to new ones.
     private var replaceAfterReset: Action? { record.progress.forgotten.isEmpty ? nil : decision.replacePrimary(because: .loss) ?? .idle }
 
-    /// The primary ran with non-durable settings and may have crashed, so it may lack rows. A playbook has switched `read_only` off
-    /// nevertheless.
+    /// The primary may lack rows after a crash with non-durable settings. A playbook has switched `read_only` off nevertheless.
     private var makeSuspectReadOnly: Action? { server.isWritableWhileSuspect(facts) ? perform(.makeReadOnly) : nil }
 
     /// The primary has restarted after running with non-durable settings. It stays read-only until the leader knows whether it had crashed.
     /// If it had, it is suspect, and another server takes over if possible.
     private var replaceSuspect: Action? {
-        guard isNotYetWritable, server.mayLackRows(facts) else { return nil }
+        guard facts.isYetToBeMadeWritable, server.mayLackRows(facts) else { return nil }
         guard server.durability == .suspect else { return .idle }
         return decision.replacePrimary(because: .loss) ?? decision.reconcileReplicas()
             ?? .wait(for: "an operator to replace or accept \(name), which may be missing rows")
     }
 
-    /// The primary has lost the end of its binlog in a crash, and would use these GTIDs again. Another server that has the transactions can
-    /// become the primary at once.
+    /// The primary has lost the end of its binlog in a crash, and would use these GTIDs again. A server that has them can take over.
     private var replaceAfterLoss: Action? { hasLostTransactions ? decision.replacePrimary(because: .loss) : nil }
 
-    /// The primary has lost transactions in a crash, and no failover is possible. So the primary replicates the lost transactions back from
-    /// the cluster.
+    /// The primary has lost transactions in a crash, and no failover is possible. So it replicates them back from the cluster.
     private var recoverLoss: Action? {
         guard hasLostTransactions else { return nil }
-        // With semi-sync enabled, the applier would block at the first of these transactions, waiting for an ACK. The fence disables
-        // semi-sync.
+        // With semi-sync enabled, the applier would wait for an ACK at the first of these transactions. The fence disables semi-sync.
         if facts.waitsForACK { return perform(.fence) }
         let lost = decision.lostTransactions(of: server, facts)
         if facts.canRecover(lost) { return perform(.replicate(recovering: lost)) }
@@ -85,14 +78,13 @@ struct PrimaryRules: ServerRuleList {
 
     /// The server has just been promoted, or has restarted. The log must have all its earlier transactions before clients read them.
     private var makeWritable: Action? {
-        guard isNotYetWritable else { return nil }
+        guard facts.isYetToBeMadeWritable else { return nil }
         guard isStored else { return .wait(for: "the last transactions of \(name)") }
         return decision.makeOthersReadOnly(besides: name) ?? perform(.makeWritable)
     }
 
-    /// Somebody has disabled semi-sync, or has weakened its settings. Kingbus restores them only while it reads the binlog, because commits
-    /// would otherwise wait for an ACK that nobody sends. It enables semi-sync only after the log has caught up, because commits would
-    /// otherwise block until the whole backlog is stored.
+    /// Somebody has disabled or weakened semi-sync. Kingbus restores it only while it reads the binlog, or commits would wait for an ACK
+    /// that nobody sends. It enables semi-sync only after the log has caught up, or commits would block until the backlog is stored.
     private var restoreSemiSync: Action? {
         guard view.isReadingBinlog else { return nil }
         let isDue = facts.waitsForACK ? !facts.wrongSemiSyncSettings.isEmpty : isStored

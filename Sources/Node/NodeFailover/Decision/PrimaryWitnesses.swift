@@ -16,8 +16,6 @@ package protocol PrimaryWitnesses: Sendable {
     var sources: ReplicaSources { get }
 
     /// Why the cluster may lack commits that the primary has confirmed; nil if its last response to any member shows no reason.
-    ///
-    /// - Parameter log: every committed transaction.
     func lossRisk(about primary: String, log: GTIDSet) -> String?
 
     /// The time of the primary's last response, in seconds since 1970 by the primary's clock; nil if there is none.

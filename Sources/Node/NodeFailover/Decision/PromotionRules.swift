@@ -4,8 +4,6 @@ import MySQLClient
 
 /// The rules that prepare the chosen server of a failover or switchover, and then name it as the primary in the log. ``ChoiceRules`` call
 /// them while that server responds and can be promoted. ``PrimaryRules`` make it writable afterwards.
-///
-/// The server must be free of blocking locks, have all required transactions, and stop replicating. No other replica may be writable.
 struct PromotionRules: ServerRuleList {
     static let rules: [Rule<Self>] = [
         Rule("wait for the chosen server's task") { $0.decision.waitForTask(of: $0.name) },
@@ -31,14 +29,12 @@ struct PromotionRules: ServerRuleList {
 
     /// Whether this is a switchover that can still revert to the former primary.
     private var canRevert: Bool { view.switchoverAge ?? .infinity < FailoverDecision.revertTimeout }
-    /// Whether Kingbus may kill sessions that block the server. A switchover kills none, and reverts instead. A manually promoted server
-    /// keeps its clients, but a replica that a playbook has only made writable does not: a lock can keep it from becoming read-only. After
-    /// each attempt there is a pause.
+    /// Whether Kingbus may kill sessions that block the server; it pauses after each attempt. A switchover reverts instead. A manually
+    /// promoted server keeps its clients. A replica that a playbook has only made writable does not, as a lock can keep it writable.
     private var mayKillSessions: Bool { !decision.isPromotedByHand(name) && !canRevert && !record.justRanOptionalTask }
 
-    /// The other candidates that are worth changing to. A server that the application could not use, for example at `max_connections`, may
-    /// have caught up sooner, but would not end the outage. Such a server counts only if the chosen server is unusable, too, or lags far
-    /// behind.
+    /// The other candidates that are worth changing to. A server that the application could not use, for example at `max_connections`,
+    /// would not end the outage. Such a server counts only if the chosen server is unusable, too, or lags far behind.
     private var alternatives: [String] {
         guard decision.reasonForNoClients(at: name) == nil, decision.isNear(name) else { return others }
         return others.filter { decision.reasonForNoClients(at: $0) == nil }
@@ -51,12 +47,10 @@ struct PromotionRules: ServerRuleList {
     }
 
     /// A backup or a report blocks the chosen server, and writers would wait until it ends. Kingbus kills the blocking sessions if a global
-    /// read lock or a backup lock has lasted for some seconds. It also kills them if the applier runs but is stalled, and no alternative
-    /// has caught up.
+    /// read lock or backup lock has lasted for some seconds, or if the applier is stalled and no alternative has caught up.
     private var killLockHolders: Action? {
         let isLocked = facts.hasLock && record.progress.lockSeconds >= FailoverDecision.blockedSeconds
-        let isStalled =
-            decision.isStalled(name) && facts.channel?.isApplying == true && !alternatives.contains(where: decision.hasCaughtUp)
+        let isStalled = decision.isStalled(name) && facts.channel?.isApplying == true && !alternatives.contains(where: decision.hasCaughtUp)
         return mayKillSessions && (isLocked || isStalled) ? perform(.killLockHolders) : nil
     }
 
@@ -81,12 +75,8 @@ struct PromotionRules: ServerRuleList {
         return perform(isBlocked ? .killBackupAndStopReplication : .stopReplication)
     }
 
-    /// A playbook has switched `read_only` off. Clients would write there before its commits wait for an ACK. An adopted server, which an
-    /// operator has promoted manually, keeps its clients.
-    private var makeReadOnly: Action? {
-        let isAdopted = name == primary.target && decision.isPromotedByHand(name)
-        return facts.isReadOnly || isAdopted ? nil : perform(.makeReadOnly)
-    }
+    /// A playbook has switched `read_only` off, so clients could write before commits wait for an ACK. An adopted server keeps its clients.
+    private var makeReadOnly: Action? { facts.isReadOnly || decision.isAdoptedTarget(name) ? nil : perform(.makeReadOnly) }
 
     /// Somebody has enabled semi-sync at this replica. A read-only primary with semi-sync enabled looks as if an operator had made it
     /// read-only, so Kingbus would never make it writable after the promotion.
@@ -130,10 +120,8 @@ struct CatchUpRules: ServerRuleList {
     let decision: FailoverDecision
     let server: RegisteredServer
     let facts: ObservedServer
-    /// See ``PromotionRules/others``.
+    /// See ``PromotionRules/others`` and ``PromotionRules/alternatives``.
     let others: [String]
-    /// The ``others`` that the application could use. If the chosen server is unusable, too, or lags far behind, these are all of the
-    /// ``others``.
     let alternatives: [String]
 
     private var channel: ReplicationChannel { facts.channel ?? ReplicationChannel() }
@@ -143,13 +131,11 @@ struct CatchUpRules: ServerRuleList {
     /// Somebody has enabled semi-sync at this replica. Its applier then waits for ACKs that nobody sends. The fence ends that wait.
     private var disableSemiSync: Action? { facts.waitsForACK ? perform(.fence) : nil }
 
-    /// A power failure has hit the primary and this replica, and has corrupted the relay log. It is repaired now only if no other candidate
-    /// has caught up.
+    /// A power failure has hit the primary and corrupted this replica's relay log. It is repaired now only if no alternative has caught up.
     private var refetchRelayLog: Action? { caughtUp == nil ? decision.refetchRelayLog(at: name, facts) : nil }
 
-    /// The chosen server has not caught up in time, and another candidate has. If the chosen server's applier has stopped with an error or
-    /// waits for a global read lock, even a candidate that still lacks transactions is better. That candidate may only need another source,
-    /// or START REPLICA.
+    /// The chosen server has not caught up in time, and another candidate has. If its applier has stopped with an error or waits for a
+    /// global read lock, even a candidate that lacks transactions is better: that one may only need another source, or START REPLICA.
     private var chooseFaster: Action? {
         guard view.stepAge >= ChoiceRules.timeout else { return nil }
         if let caughtUp { return .change(.choose(caughtUp)) }
@@ -161,9 +147,8 @@ struct CatchUpRules: ServerRuleList {
     /// The node from which the server replicates has failed together with the primary. Or an earlier leader died while it changed the
     /// server's source, and left replication stopped. In both cases the server is pointed at this node.
     private var connect: Action? {
-        guard let address = view.address, view.stepAge >= Self.receivingTimeout || view.sources.lost.contains(channel.source) else {
-            return nil
-        }
+        let isDue = view.stepAge >= Self.receivingTimeout || view.sources.lost.contains(channel.source)
+        guard isDue, let address = view.address else { return nil }
         let isApplierStopped = !channel.isApplying && channel.error.isEmpty
         return !channel.isReceiving || isApplierStopped || channel.source != address ? perform(.receive(from: address)) : nil
     }

@@ -8,7 +8,6 @@ import NodeBase
 ///
 /// The server may have errant transactions: commits that it wrote to its binlog, but that the cluster never acknowledged. The log records
 /// each stage as the server's ``RegisteredServer/Standing``, so that the next leader can continue:
-///
 /// 1. `left`: the server may still be writable, and its commits block without an ACK.
 /// 2. `fenced`: it is made read-only, and its sessions are killed. A server that has restarted can skip this stage.
 /// 3. `undoing`: its errant transactions are rolled back, after a proof that no client saw them commit.
@@ -49,7 +48,6 @@ struct RejoinRules: ServerRuleList {
     let decision: FailoverDecision
     let server: RegisteredServer
     let facts: ObservedServer
-    private let state: RegisteredServer.Standing
     /// See ``FailoverDecision/rolledBackGTIDs(at:_:)``.
     private let rolledBack: GTIDSet
     /// The transactions that only this server has, without those that are rolled back already.
@@ -59,22 +57,20 @@ struct RejoinRules: ServerRuleList {
         self.decision = decision
         self.server = server
         self.facts = facts
-        state = server.standing
         rolledBack = decision.rolledBackGTIDs(at: server, facts)
         errant = server.errant(in: facts.executed, log: decision.view.log).subtracting(rolledBack)
     }
 
+    private var state: RegisteredServer.Standing { server.standing }
     private var isBeforeRollback: Bool { state == .left || state == .fenced }
     private var needsRollback: Bool { isBeforeRollback && !errant.isEmpty }
-    /// The transactions that the server committed itself, and that the log has but the server no longer has.
     private var lost: GTIDSet { decision.lostTransactions(of: server, facts) }
 
     private func become(_ standing: RegisteredServer.Standing, reason: String = "") -> Action {
         .change(.standing(standing, of: name, surplus: rolledBack, reason: reason))
     }
 
-    /// An operator has started a bypass on this server after the failover began. The server keeps its clients, unless a new primary is
-    /// writable already.
+    /// An operator has started a bypass on this server during the failover. It keeps its clients, unless a new primary is writable already.
     private var leaveBypassed: Action? {
         let isReplaced = view.settings.openPrimary.flatMap { decision.observed($0.name) }?.isReadOnly == false
         return decision.isBypassed(facts) && !isReplaced ? .idle : nil
@@ -83,16 +79,13 @@ struct RejoinRules: ServerRuleList {
     /// A restart switches `offline_mode` off, and crash recovery commits the transactions that had waited for an ACK. Clients would read
     /// these rows, so the mode is set again. The exception is a server that replicates and has no errant transactions.
     private var goOffline: Action? {
-        guard !facts.isOffline, !facts.actsAsPrimary, !record.justRanOptionalTask, facts.channel?.isReceiving != true || !errant.isEmpty
-        else {
-            return nil
-        }
+        guard !facts.isOffline, !facts.actsAsPrimary, !record.justRanOptionalTask else { return nil }
+        guard facts.channel?.isReceiving != true || !errant.isEmpty else { return nil }
         // A held server that was only ever a replica keeps its clients. Only a former primary has `skip_replica_start` persisted.
         return state != .held || facts.persisted?["skip_replica_start"] == "ON" && !facts.isReplicating ? perform(.goOffline) : nil
     }
 
-    /// The server ran with non-durable settings and may have crashed. It may lack the rows that a rollback would change, so it is only
-    /// fenced.
+    /// After a crash with non-durable settings, the server may lack the rows that a rollback would change. So it is only fenced.
     private var leaveSuspect: Action? { !facts.actsAsPrimary && server.mayLackRows(facts) ? .idle : nil }
 
     /// `servers trim` has removed transactions from the binlog, so the next write on the server would get one of their GTIDs. In each later
@@ -159,8 +152,7 @@ struct RejoinRules: ServerRuleList {
     /// An administrator has committed something while the server was writable for the rollback.
     private var beginAgain: Action? { state == .undone && !errant.isEmpty ? become(.fenced) : nil }
 
-    /// A rollback reverts the rows, but the GTIDs stay in `gtid_executed`. They would be errant forever, so the primary commits empty
-    /// transactions with them.
+    /// A rollback reverts the rows, but the GTIDs would stay errant forever. So the primary commits empty transactions with them.
     private var cover: Action? {
         let unused = server.surplus.subtracting(view.log)
         return unused.isEmpty ? nil : decision.cover(unused, of: server) ?? .idle
@@ -182,8 +174,7 @@ struct RejoinRules: ServerRuleList {
     /// The server has the `server_id` of another server. As a replica, it would skip the transactions of that server, and apply later ones.
     private var waitForServerID: Action? { decision.twin(of: name) != nil && !facts.isReplicating ? .idle : nil }
 
-    /// The server counts as a replica only if its I/O thread runs. If a node has refused it for its errant transactions, only its SQL
-    /// thread runs.
+    /// A replica's I/O thread must run. If a node has refused the server for its errant transactions, only its SQL thread runs.
     private var replicate: Action? {
         let isReplica = facts.channel?.isReceiving == true && !facts.isOffline && server.surplus.isSubset(of: facts.executed)
         return isReplica && lost.isEmpty ? nil : perform(.replicate(recovering: lost))

@@ -3,15 +3,14 @@ import LogFormat
 import MySQLClient
 import NodeBase
 
-/// The entry point for a server other than the primary that responds and has no running task. ``FailoverDecision/reconcileReplicas()``
-/// calls these rules for each such server. They lead to ``ReplicaRules`` for a replica, and to ``RejoinRules`` for a former primary or a
-/// held server.
+/// The entry point for each server other than the primary that responds and has no running task. These rules lead to ``ReplicaRules`` for a
+/// replica, and to ``RejoinRules`` for a former primary or a held server.
 struct ServerRules: ServerRuleList {
     static let rules: [Rule<Self>] = [
         Rule("hold a server whose task needs an operator", \.hold),
         Rule("back off after a failed task") { $0.record.isBackingOff ? .idle : nil },
         Rule("reconcile a replica", \.reconcileReplica),
-        Rule("let a former primary rejoin", \.rejoin),
+        Rule("let a former primary rejoin") { $0.server.standing == .member ? nil : RejoinRules($0.decision, $0.server, $0.facts).action },
     ]
 
     let decision: FailoverDecision
@@ -29,8 +28,6 @@ struct ServerRules: ServerRuleList {
     private var reconcileReplica: Action? {
         server.standing == .member ? ReplicaRules(decision: decision, server: server, facts: facts).action : nil
     }
-
-    private var rejoin: Action? { server.standing == .member ? nil : RejoinRules(decision, server, facts).action }
 }
 
 /// The rules for a replica. They hold it if its data may have diverged, and otherwise keep it read-only and replicating from a node.
@@ -74,13 +71,11 @@ struct ReplicaRules: ServerRuleList {
         guard !errant.isEmpty else { return nil }
         // A replica that reads from the primary itself can be ahead of the primary's last response.
         if facts.channel?.sourceUUID == primary.serverUUID, errant == errant.committed(at: primary.serverUUID) { return nil }
-        return decision.proveExpendable(errant, at: server, unprovedReason: FailoverDecision.writtenToReplica) ?? decision.cover(
-            errant, of: server)
-            ?? .idle
+        let proof = decision.proveExpendable(errant, at: server, unprovedReason: FailoverDecision.writtenToReplica)
+        return proof ?? decision.cover(errant, of: server) ?? .idle
     }
 
-    /// The primary has failed before it could cover a replica's errant transactions. The replica can still be promoted if they change no
-    /// data.
+    /// The primary has failed before it could cover a replica's errant transactions. If they change no data, the replica can be promoted.
     private var examine: Action? {
         view.settings.openPrimary == nil || view.isPrimaryUnreachable ? decision.examineErrantTransactions(of: server) : nil
     }
@@ -93,8 +88,7 @@ struct ReplicaRules: ServerRuleList {
     /// A power failure has corrupted the relay log. A suspect replica is not repaired, because it must not apply anything.
     private var refetchRelayLog: Action? { server.mayLackRows(facts) ? nil : decision.refetchRelayLog(at: name, facts) }
 
-    /// Somebody has run RESET PERSIST, so that the replica would start writable. Or somebody has enabled semi-sync, so
-    /// that its applier would wait for ACKs that nobody sends.
+    /// After RESET PERSIST, the replica would start writable. With semi-sync enabled, its applier would wait for ACKs that nobody sends.
     private var restore: Action? {
         guard facts.isReadOnly, !record.justRanOptionalTask else { return nil }
         return !facts.startsReadOnly || facts.waitsForACK ? perform(.restoreReplica) : nil

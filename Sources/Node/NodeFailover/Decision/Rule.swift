@@ -16,15 +16,13 @@ struct Rule<Subject>: Sendable {
 
 /// The rules for one situation, in the order of their priority. The first rule that does not return nil decides, so each rule can assume
 /// that no earlier rule of its list applies. A rule returns one of four things:
-///
 /// - `nil`: the rule does not apply, and the next rule is tried.
 /// - `.idle`: the rule applies, and the later rules of this list must not run. The list's ``action`` is then nil, so the calling list
 ///   continues with its own next rule. For example, a server that backs off after a failed task gets no new task, but other servers do.
 /// - `.wait`: the whole decision ends without a step, and the status shows what the leader waits for.
 /// - `.change` or `.perform`: the whole decision ends with this step.
 ///
-/// A rule can call another list by returning that list's ``action``. With `action ?? .idle`, the rule also ends its own list if the other
-/// list has nothing to do.
+/// A rule can call another list by returning that list's ``action``. With `action ?? .idle`, it ends its own list in any case.
 protocol RuleList {
     typealias Action = FailoverDecision.Action
 
@@ -61,8 +59,7 @@ extension ServerRuleList {
     func holdForReclone(_ problem: String) -> Action { decision.holdForReclone(server, facts, problem) }
 }
 
-/// Records which rules have applied in one decision, for the debug log and the tests. If a rule calls another list, the rule of that inner
-/// list is recorded first.
+/// Records which rules have applied in one decision, for the debug log and the tests. A rule of an inner list precedes its caller.
 final class RuleTrace {
     fileprivate(set) var applied: [(rule: String, action: FailoverDecision.Action)] = []
 

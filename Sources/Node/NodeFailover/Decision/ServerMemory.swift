@@ -3,9 +3,8 @@ import LogFormat
 import MySQLClient
 import NIOCore
 
-/// What the leader remembers about one server between failover decisions: its running task, the pauses after earlier tasks, and what those
-/// tasks have found. It is part of ``FailoverMemory``. Before each decision, most properties are copied to the ``ServerRecord``, which
-/// documents them.
+/// The part of ``FailoverMemory`` for one server: its running task, the pauses after earlier tasks, and what those tasks have found. Before
+/// each decision, most properties are copied to the ``ServerRecord``, which documents them.
 struct ServerMemory: Sendable {
     /// The pause after a failed task, before the same server is changed again.
     static let backoff = TimeAmount.seconds(2)
@@ -47,11 +46,8 @@ struct ServerMemory: Sendable {
         if new == .member, isInMaintenance { evidence = ServerRecord.Evidence() }
     }
 
-    /// Adds this memory to the server's record, and marks the record's facts as outdated or unsettled if the rules must not rely on them.
-    ///
-    /// - Parameters:
-    ///   - response: the response from which the record's facts come.
-    ///   - start: when this node began to lead.
+    /// Adds this memory to the server's record, whose facts come from `response`. Marks the facts as outdated or unsettled if the rules
+    /// must not rely on them. `start` is when this node began to lead.
     mutating func fillIn(
         _ record: inout ServerRecord, with response: ServerMonitor.Response?, notBefore start: NIODeadline, at now: NIODeadline
     ) {
@@ -83,10 +79,8 @@ struct ServerMemory: Sendable {
         if isReceiving, !hasTask { isMoveIncomplete = false }
     }
 
-    /// The transactions that a former primary must have before clients can read from it again. They are set at the first attempt. If the
-    /// set grew with the log, a server with a small constant lag would never accept clients.
-    ///
-    /// - Parameter required: the transactions that the next primary must have now.
+    /// The transactions that a former primary must have before clients can read from it again: those `required` at the first attempt. If
+    /// the set grew with the log, a server with a small constant lag would never accept clients.
     mutating func goal(required: GTIDSet) -> GTIDSet {
         // In the meantime, an operator may have accepted the loss of some transactions.
         let new = goal?.intersection(required) ?? required
@@ -99,9 +93,7 @@ struct ServerMemory: Sendable {
         standingAtTask = standing
     }
 
-    /// Records the outcome of the running task, and starts the pause before the next one.
-    ///
-    /// - Parameter isChosen: whether the server is to become the primary.
+    /// Records the outcome of the running task, and starts the pause before the next one. `isChosen`: the server is to be promoted.
     mutating func recordTaskEnd(with outcome: ServerTask.Outcome, isChosen: Bool, at now: NIODeadline) {
         guard let task = task.take() else { return }
         let isFailure = outcome.failure != nil
@@ -128,10 +120,9 @@ struct ServerMemory: Sendable {
     private mutating func recordEvidence(from outcome: ServerTask.Outcome, of task: ServerTask) {
         evidence.expendable.formUnion(outcome.expendable)
         if let failure = outcome.failure {
-            if failure.needsOperator {
-                evidence.reasonToHold = failure.reason
-                evidence.holdCause = failure.holdCause
-            }
+            guard failure.needsOperator else { return }
+            evidence.reasonToHold = failure.reason
+            evidence.holdCause = failure.holdCause
             return
         }
         switch task {

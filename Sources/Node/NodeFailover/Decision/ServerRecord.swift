@@ -2,8 +2,8 @@ import Common
 import LogFormat
 import MySQLClient
 
-/// Everything that the leader knows about one registered server, apart from its registration in the log: its last response, and
-/// the state of its tasks. The ``FailoverDecision/View`` has one record for each server, and the rules read it.
+/// What the leader knows about one registered server, apart from its registration in the log: its last response, and the state of its
+/// tasks. The rules read it from the ``FailoverDecision/View``.
 package struct ServerRecord: Sendable {
     /// The states of the drawing in docs/guides/rejoin.md. The state selects the rules for a server.
     enum State: Hashable, Sendable {
@@ -32,7 +32,7 @@ package struct ServerRecord: Sendable {
 
     /// What tasks have shown about this server, mostly about its errant transactions.
     struct Evidence: Hashable, Sendable {
-        /// Transactions that no client can miss: they were never confirmed to a client, or they change no data.
+        /// Transactions whose loss no client would notice: they were never confirmed to a client, or they change no data.
         var expendable = GTIDSet()
         /// The transactions that the last task has rolled back; nil if it was another task.
         var rolledBack: GTIDSet?
@@ -59,8 +59,6 @@ package struct ServerRecord: Sendable {
     /// The state follows from ``FailoverDecision/View/settings``.
     var state = State.replica
 
-    // MARK: - From the polls
-
     var response = Response.none
     /// What its responses have shown over time.
     package var progress: ServerProgress = ServerProgress()
@@ -73,9 +71,6 @@ package struct ServerRecord: Sendable {
     /// Whether an operator's request is changing the server; see ``RequestedChanges/servers(in:)``.
     var isRequested = false
 
-    // MARK: - From the leader's tasks
-
-    /// The task that is under way.
     var task: ServerTask?
     /// Whether a task has failed, and must not be repeated yet.
     var isBackingOff = false
@@ -88,22 +83,15 @@ package struct ServerRecord: Sendable {
     var evidence = Evidence()
     var crashCheck: CrashCheck?
 
-    /// The facts of a current ``response``; nil for any other one.
     package var facts: ObservedServer? {
         get { if case .current(let facts) = response { facts } else { nil } }
         set { response = newValue.map(Response.current) ?? .none }
     }
 
-    /// The facts of an unsettled ``response``; nil for any other one.
     var unsettledFacts: ObservedServer? { if case .unsettled(let facts) = response { facts } else { nil } }
 
     /// Whether the server responds, and a current ``response`` is on its way.
-    var awaitsResponse: Bool {
-        switch response {
-        case .outdated, .unsettled: true
-        case .none, .current: false
-        }
-    }
+    var awaitsResponse: Bool { if case .outdated = response { true } else { unsettledFacts != nil } }
 
     /// Whether a task may begin.
     var isReady: Bool { task == nil && !isBackingOff }

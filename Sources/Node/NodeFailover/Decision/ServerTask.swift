@@ -29,11 +29,11 @@ enum ServerTask: Hashable, Sendable {
     case receive(from: HostPort)
     /// Give a replica the current password for the nodes.
     case renewLogin
-    /// Delete a replica's corrupt relay log, so that it fetches these transactions again. The value is the server's start time.
+    /// Delete a replica's corrupt relay log, so that it fetches these transactions again. The start time limits that to once per run.
     case refetchRelayLog(inRun: UInt64)
-    /// Find out from the binlog whether the server has crashed between a run and the start at this time.
+    /// Find out from the binlog whether the server has crashed since a run. `before`, its latest start time, only labels the result.
     case findCrash(after: ServerRun, before: UInt64)
-    /// Give a trimmed server the GTIDs that were removed from its binlog, so that a write there cannot get one of them.
+    /// Reserve the GTIDs that `servers trim` has removed from the binlog, so that a write at that server cannot get one of them.
     case skip(GTIDSet)
     /// Stop replicating, and keep the settings for it. After its next start the server accepts no writes and receives nothing.
     case stopReplication
@@ -45,7 +45,7 @@ enum ServerTask: Hashable, Sendable {
     case findHarmless(GTIDSet)
     /// Kill all client sessions of a former primary without confirming their blocked commits, and make it read-only. See ``Fence``.
     case fence
-    /// Find out from the binlog whether a client can miss these transactions. See ``ErrantExamination``.
+    /// Prove from the binlog that no client would notice the loss of these transactions. See ``ErrantExamination``.
     case examine(GTIDSet, unprovedReason: String?)
     /// Save these transactions in a file, and roll back their row changes. The set lists the transactions to roll back, and not those to
     /// keep. An earlier leader may run this task late, when the server has newer transactions of the cluster, which must stay.
@@ -60,11 +60,10 @@ enum ServerTask: Hashable, Sendable {
     /// Enable these scheduled events at the primary, with their definers. If there are many, it enables some of them.
     case enableEvents([ScheduledEvents.Name])
 
-    /// How a task has ended.
     struct Outcome: Hashable, Sendable {
         /// Nil if it was carried out.
         var failure: ServerTaskError?
-        /// See ``ServerRecord/Evidence/expendable``. A task that fails may have proved that, too.
+        /// Transactions that were never confirmed to a client, or change no data. A task that fails may have proved that, too.
         var expendable = GTIDSet()
         /// What ``findCrash(after:before:)`` has found.
         var hasCrashed = false
@@ -74,14 +73,9 @@ enum ServerTask: Hashable, Sendable {
 }
 
 extension ServerTask {
-    /// The server whose record tracks this task. A server has one task at a time, and pauses after a failure. A ``cover(_:of:)`` runs at
-    /// the primary, but belongs to the server with the errant GTIDs, so that it never delays the primary's own tasks.
-    ///
-    /// - Parameter name: the server at which the task runs.
-    func owner(at name: String) -> String {
-        if case .cover(_, let owner) = self { return owner }
-        return name
-    }
+    /// The server whose record tracks this task, which runs at `name`. A server has one task at a time, and pauses after a failure. A
+    /// ``cover(_:of:)`` belongs to the server with the errant GTIDs, so that it never delays the primary's own tasks.
+    func owner(at name: String) -> String { if case .cover(_, let owner) = self { owner } else { name } }
 
     /// Whether the task only restores settings that somebody has changed.
     var isRestoring: Bool { [.restoreSemiSync, .restorePrimary, .restoreReplica].contains(self) }
@@ -164,7 +158,7 @@ extension ServerTask {
             outcome.expendable = errant
         case .findCrash(let last, _): outcome.hasCrashed = try ServerSession(at: target).hasCrashed(since: last)
         case .findHarmless(let gtids): outcome.harmless = try ErrantTransactions.harmless(among: gtids, at: target)
-        case .rollBack(let errant): try ErrantRollback(errant, at: target).run()
+        case .rollBack(let errant): try ErrantRollback(wanted: errant, target: target).run()
         case .fence: try Fence.run(at: target, unconfirmed: &outcome.expendable)
         case .resetBinlog(let seen, let kept, let rolledBack):
             try BinlogReset.run(at: target, from: seen, keeping: kept, emptying: rolledBack)
@@ -179,6 +173,7 @@ extension ServerTask {
     private func perform(in session: ServerSession) throws(ServerTaskError) {
         let target = session.target
         switch self {
+        // Acquiring the task lock for this session has killed the earlier task already. The other tasks open their own sessions.
         case .killEarlierTask, .examine, .findCrash, .findHarmless, .rollBack, .fence, .cover, .resetBinlog: break
         case .makeWritable: try session.makeWritable()
         case .makeWritableWithoutSemiSync: try session.makeWritableWithoutWaiting()
@@ -192,6 +187,7 @@ extension ServerTask {
         case .goOffline: try session.run("SET GLOBAL offline_mode = ON")
         case .receive(let address):
             let channel = try session.defaultChannel()
+            // The I/O thread ran when the task was decided, and an operator has stopped it since.
             if target.isReceiving, !channel.isReceiving, channel.error.isEmpty {
                 throw ServerTaskError(reason: "its replication I/O thread was stopped manually", isOutdated: true)
             }

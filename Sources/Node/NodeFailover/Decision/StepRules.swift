@@ -1,8 +1,8 @@
 import LogFormat
 import MySQLClient
 
-/// The main list of the ``FailoverDecision``. It takes a failover or switchover through the steps that the cluster log stores in
-/// ``PrimaryStep``, and manages the other servers in between.
+/// The main list of the ``FailoverDecision``; the first rule that applies wins. It takes a failover or switchover through the steps that
+/// the cluster log stores in ``PrimaryStep``, and manages the other servers in between.
 ///
 ///     open ── failover ──────────────────▶ closed ──▶ chosen ──▶ open
 ///       └──── switchover ──▶ leaving ──────▶┘
@@ -37,13 +37,14 @@ struct StepRules: RuleList {
     let decision: FailoverDecision
     let primary: PrimaryStep
 
+    /// Nil if the server of this step has no current response, or if Kingbus must leave it alone.
     private var facts: ObservedServer? { decision.changeable(primary.server) }
 
     /// An operator has started a bypass, in which the primary commits without waiting for the cluster.
     private var followBypass: Action? { view.bypasses.isEmpty ? nil : BypassRules(decision: decision, primary: primary).action }
 
-    /// An operator has named the next primary, and a task has just ended there, so its last response is outdated. The server may have
-    /// clients already. Without this rule it would count as unreachable, and another server could be chosen.
+    /// An operator has named the next primary, and may have promoted it manually, so that it has clients. After any task there, its last
+    /// response is outdated. Without this rule it would count as unreachable, and another server could be chosen.
     private var waitForNamed: Action? {
         view.settings.openPrimary == nil && view[primary.target].awaitsResponse ? .wait(for: primary.target) : nil
     }
@@ -120,9 +121,7 @@ struct StepRules: RuleList {
     private var prepare: Action? { primary.step == .chosen ? ChoiceRules(decision, primary).action : nil }
 
     /// Shows a running task, such as a rollback, in the status.
-    private var waitForTask: Action? {
-        primary.step == .open ? view.names { $0.task != nil }.min().flatMap(decision.waitForTask) : nil
-    }
+    private var waitForTask: Action? { primary.step == .open ? view.names { $0.task != nil }.min().flatMap(decision.waitForTask) : nil }
 
     /// A primary is needed, and no server can become it. The other nodes show this text.
     private var waitForCandidate: Action? {

@@ -2,11 +2,8 @@ import Common
 import LogFormat
 import MySQLClient
 
-/// The rules for the first half of a switchover, the step ``PrimaryStep/Step/leaving``. ``StepRules`` call them while the old primary
-/// responds.
-///
-/// They make the old primary read-only, and wait until the log and a target have all its transactions. Only then does Kingbus stop
-/// acknowledging the old primary. Until that step, the switchover can be aborted at any time.
+/// The rules for the first half of a switchover, while the old primary responds. They make it read-only, and wait until the log and a
+/// target have all its transactions. Only then does Kingbus stop acknowledging it; until then, the switchover can be aborted.
 struct SwitchoverRules: ServerRuleList {
     static let rules: [Rule<Self>] = [
         Rule("wait for the old primary's task") { $0.decision.waitForTask(of: $0.name) },

@@ -1,7 +1,6 @@
 import NIOCore
 
-/// Tracks for how long flow control has delayed the primary's commits, and for which candidate. ``FlowRule`` updates it after each poll,
-/// and the leader reports it in the status. It is a value without a clock.
+/// Tracks for how long flow control has delayed the primary's commits, and for which candidate. ``FlowRule`` updates it for the status.
 struct ThrottlingPeriod {
     /// A shorter time without a delay does not end the period.
     private static let maxGap = TimeAmount.seconds(5)
@@ -11,10 +10,7 @@ struct ThrottlingPeriod {
     private(set) var times: (first: NIODeadline, last: NIODeadline)?
     private(set) var aboveTargetSince: NIODeadline?
 
-    /// - Parameters:
-    ///   - server: the candidate whose apply rate sets the limit.
-    ///   - seconds: its catch-up time.
-    ///   - target: the target lag, in seconds.
+    /// `server` is the candidate whose apply rate sets the limit, `seconds` its catch-up time, and `target` the target lag in seconds.
     mutating func record(_ server: String, needing seconds: Double, of target: Double, delay: TimeAmount, at now: NIODeadline) {
         guard delay > .zero else { return }
         if !isActive(at: now) { self = ThrottlingPeriod() }

@@ -13,10 +13,7 @@ enum BinlogReset {
     /// The empty transactions must all be committed in one task, because the next attempt starts with the reset again.
     private static let coverTimeout = Duration.seconds(3600)
 
-    /// - Parameters:
-    ///   - seen: the server's `gtid_executed` when the task was decided.
-    ///   - kept: the GTIDs that become `gtid_purged`.
-    ///   - rolledBack: the GTIDs that get empty transactions.
+    /// `seen` is `gtid_executed` when the task was decided. `kept` becomes `gtid_purged`, and `rolledBack` gets empty transactions.
     static func run(at target: ServerTarget, from seen: GTIDSet, keeping kept: GTIDSet, emptying rolledBack: GTIDSet)
         throws(ServerTaskError)
     {
@@ -26,7 +23,9 @@ enum BinlogReset {
             try session.removeRollbackProgress()
             try session.run("SET SESSION sql_log_bin = ON")
             let words = ReplicationWords(of: ServerVersion(parsing: session.connection.serverVersion))
-            let next = try nextFileNumber(session)
+            // The numbering continues, so that a position in a deleted file cannot be mistaken for one in a new file.
+            let lastFile = try session.binlogEnd().file
+            let next = UInt64(lastFile.split(separator: ".").last.flatMap { UInt32($0) } ?? 0) + 1
             guard try session.gtidSet("gtid_executed") == seen else {
                 throw ServerTaskError(reason: "its gtid_executed has changed in the meantime", isOutdated: true)
             }
@@ -42,11 +41,5 @@ enum BinlogReset {
         }
         target.tools.logger.warning(
             "\(target.name): reset its binlog and injected empty transactions for the rolled-back GTIDs \(rolledBack)")
-    }
-
-    /// The numbering continues, so that a position in a deleted file cannot be mistaken for one in a new file.
-    private static func nextFileNumber(_ session: ServerSession) throws(ServerTaskError) -> UInt64 {
-        let file = try session.binlogEnd().file
-        return UInt64(file.split(separator: ".").last.flatMap { UInt32($0) } ?? 0) + 1
     }
 }

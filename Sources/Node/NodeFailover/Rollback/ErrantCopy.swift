@@ -3,10 +3,8 @@ import LogStore
 import MySQLClient
 import MySQLWire
 
-/// The errant transactions of a former primary, saved as binlog files in this node's data directory.
-///
-/// ``ErrantRollback`` makes the copy before it changes the server. `flashback` reads the files to roll the transactions back, and the files
-/// stay afterwards, so that an operator can inspect them or apply them again.
+/// The errant transactions of a former primary, saved as binlog files in this node's data directory before ``ErrantRollback`` changes the
+/// server. `flashback` reads the files to roll the transactions back. They stay, so that an operator can inspect or apply them again.
 struct ErrantCopy {
     /// Larger transactions are left to an operator, because their copy could fill the node's disk.
     private static let maxBytes = 1 << 30
@@ -28,7 +26,6 @@ struct ErrantCopy {
         directory = "\(target.tools.directory)/\(target.name)-\(first.map { "\($0)".replacing(":", with: "-") } ?? "")"
         do {
             let names = try save(gtids)
-            var outline = ErrantOutline()
             for (path, name) in zip(files, names) {
                 let file = try disk.open(path, .read)
                 var offset: UInt64 = 0
@@ -42,7 +39,6 @@ struct ErrantCopy {
                     return true
                 }
             }
-            self.outline = outline
         } catch { throw failure(error) }
     }
 
@@ -50,16 +46,13 @@ struct ErrantCopy {
     var place: String { target.tools.place(of: directory) }
 
     /// The first transaction in the server's binlog that changes data after the first change of this copy; nil if there is none.
-    ///
-    /// - Parameter ignored: transactions that do not count.
     func laterChange(besides ignored: GTIDSet) throws(ServerTaskError) -> GTID? {
         guard let start = outline.firstChange else { return nil }
         var found: GTID?
         do {
             let stream = try dump(start.file, from: start.offset)
             while found == nil, try stream.nextFile() != nil {
-                let reader = OutlineReader(read: stream.read)
-                try reader.forEach { transaction in
+                try OutlineReader(read: stream.read).forEach { transaction in
                     if transaction.changesData, !ignored.contains(transaction.gtid) { found = transaction.gtid }
                     return found == nil
                 }
@@ -68,11 +61,9 @@ struct ErrantCopy {
         return found
     }
 
-    /// Adds the XA PREPARE for each saved XA COMMIT or XA ROLLBACK whose transaction was prepared earlier. The rollback needs the rows, and
-    /// only the prepared part has them.
-    ///
-    /// - Parameter names: the server's binlog files, the oldest one first.
-    /// - Returns: the XID of a transaction whose XA PREPARE the server no longer has; nil if all are saved.
+    /// Adds the XA PREPARE for each saved XA COMMIT or XA ROLLBACK whose transaction was prepared earlier, because only that part has the
+    /// rows. `names` are the server's binlog files, the oldest first. Returns the XID of an XA PREPARE that the server no longer has, if
+    /// any.
     mutating func addPreparedXA(from names: [String]) throws(ServerTaskError) -> String? {
         guard let end = outline.firstChange, !outline.endedXIDs.isEmpty, let last = names.firstIndex(of: end.file) else { return nil }
         var prepared: [[UInt8]: GTID] = [:]
@@ -82,8 +73,7 @@ struct ErrantCopy {
                 _ = try stream.nextFile()
                 // An XID can be used again. Its last use before the errant transactions counts.
                 var inFile: [[UInt8]: GTID] = [:]
-                let reader = OutlineReader(read: stream.read)
-                try reader.forEach { transaction in
+                try OutlineReader(read: stream.read).forEach { transaction in
                     guard name != end.file || transaction.offset < end.offset else { return false }
                     if case .start(let xid) = transaction.xa, outline.endedXIDs.contains(xid) { inFile[xid] = transaction.gtid }
                     return true
@@ -103,9 +93,7 @@ struct ErrantCopy {
         return try DumpStream(DumpRequest(.file(file, position: offset), follows: false), on: connection)
     }
 
-    /// Downloads the transactions into ``files``.
-    ///
-    /// - Returns: the server's name of each file.
+    /// Downloads the transactions into ``files``, and returns the server's name of each file.
     private mutating func save(_ wanted: GTIDSet) throws -> [String] {
         for path in [target.tools.directory, directory] { try disk.createDirectory(path) }
         let binlog = try ServerBinlog(

@@ -5,18 +5,12 @@ import MySQLWire
 import NodeBase
 
 /// Finds out from a former primary's binlog whether its errant transactions may have been confirmed to a client. The leader rolls them back
-/// automatically only if no client can miss them. Otherwise the server is held for an operator.
+/// automatically only if no client would notice their loss. Otherwise the server is held for an operator.
 ///
-///     var examination = ErrantExamination(errant, executed: executed)
-///     examination.beginFile(); try examination.add(event); …
-///     examination.reasonToKeep(unprovedReason: nil)  // nil: they can be rolled back
-///
-/// No client can miss a transaction that changes no data. Nor can it miss one whose commit waited for an ACK until the server crashed. The
-/// binlog proves such a crash if all of the following hold:
-///
-/// - All errant changes are at the end of one file, after which the server has started another file. The file does not end with a STOP
-///   event, because a clean shutdown confirms all waiting commits. Nor does it end with a ROTATE event, which waits until all commits
-///   complete.
+/// No client notices the loss of a transaction that changes no data, or whose commit waited for an ACK until the server crashed. The binlog
+/// proves such a crash if all of the following hold:
+/// - All errant changes are at the end of one file, after which the server has started another file. The file ends neither with a STOP
+///   event (a clean shutdown confirms all waiting commits), nor with a ROTATE event (which waits until all commits complete).
 /// - The file has a transaction of the cluster before them. So the server did not write them after a restart that Kingbus has not seen.
 /// - No two are from the same connection. A client commits again only after its previous commit was confirmed.
 /// - They were written soon after the server's last response to Kingbus; see ``LastAnswer``.
@@ -42,9 +36,7 @@ struct ErrantExamination {
     /// The first reason that was found why a commit may have been confirmed.
     private var objection: String?
 
-    /// - Parameters:
-    ///   - executed: all transactions of the server.
-    ///   - respondedAt: see ``RegisteredServer/answeredAt``.
+    /// `executed` has all transactions of the server. For `respondedAt`, see ``RegisteredServer/answeredAt``.
     init(_ errant: GTIDSet, executed: GTIDSet, respondedAt: UInt64? = nil) {
         lastResponse = respondedAt.map(LastAnswer.init)
         self.errant = errant
@@ -58,9 +50,8 @@ struct ErrantExamination {
         order = CommitOrder()
     }
 
-    /// Adds the next event of a dump of the errant transactions. The dump may also have others, which the server has committed meanwhile.
-    ///
-    /// - Parameter event: the whole event, or its first ``StatementHead/eventBytes``.
+    /// Adds the next event of a dump of the errant transactions: the whole event, or its first ``StatementHead/eventBytes``. The dump may
+    /// also have other transactions, which the server has committed meanwhile.
     mutating func add(_ event: RawSpan) throws(CodecError) {
         let header = try EventHeader(decoding: event)
         switch header.type {
@@ -97,9 +88,8 @@ struct ErrantExamination {
         }
     }
 
-    /// Why an operator has to decide about the transactions; nil if no client can miss them.
-    ///
-    /// - Parameter unprovedReason: why a crash proves nothing; nil if the server's commits waited for the cluster when it was last seen.
+    /// Why an operator has to decide about the transactions; nil if they can be rolled back. `unprovedReason` says why a crash proves
+    /// nothing, and is nil if the server's commits waited for the cluster when it was last seen.
     func reasonToKeep(unprovedReason: String?) -> String? {
         let unseen = errant.subtracting(seen)
         guard unseen.isEmpty else {
@@ -117,9 +107,7 @@ struct ErrantExamination {
 }
 
 extension ErrantExamination {
-    /// Reads the transactions from the server, and examines them. This changes nothing there.
-    ///
-    /// - Throws: ``ServerTaskError`` that needs an operator if a client can miss them.
+    /// Reads the transactions from the server without changing it. Throws an error that needs an operator unless they can be rolled back.
     static func run(_ errant: GTIDSet, unprovedReason: String?, at target: ServerTarget) throws(ServerTaskError) {
         var examination = ErrantExamination(
             errant, executed: try ServerSession(at: target).gtidSet("gtid_executed"), respondedAt: target.respondedAt)

@@ -7,8 +7,8 @@ import MySQLWire
 import NodeBase
 
 /// Rolls back the errant transactions of a fenced former primary, so that it can rejoin as a replica. The leader runs this task once it is
-/// known that no client can miss them, or an operator has given them up. The task saves the transactions as an ``ErrantCopy``, and runs
-/// `flashback --rewind` against the server.
+/// known that no client would notice their loss, or an operator has given them up. The task saves the transactions as an ``ErrantCopy``,
+/// and runs `flashback --rewind` against the server.
 ///
 /// The rollback is not written to the server's binlog. So `gtid_executed` has the same errant GTIDs afterwards, and ``RollbackProgress``
 /// shows a repeated task what is already rolled back. The exceptions are XA transactions that are rolled back or prepared again. They get
@@ -21,16 +21,10 @@ struct ErrantRollback {
     /// How much of the output of `flashback` is kept, in bytes.
     private static let maxOutputBytes = 4 << 20
 
-    private let target: ServerTarget
-    private let wanted: GTIDSet
-    private let hold: HoldReason
-
-    /// - Parameter wanted: the transactions to roll back. GTIDs that the server does not have are ignored.
-    init(_ wanted: GTIDSet, at target: ServerTarget) {
-        self.target = target
-        self.wanted = wanted
-        hold = HoldReason(server: target.name)
-    }
+    /// The transactions to roll back. GTIDs that the server does not have are ignored.
+    let wanted: GTIDSet
+    let target: ServerTarget
+    private var hold: HoldReason { HoldReason(server: target.name) }
 
     /// Succeeds only if all wanted transactions that the server has are rolled back.
     func run() throws(ServerTaskError) {
@@ -71,17 +65,14 @@ struct ErrantRollback {
         if !written.isEmpty { target.tools.logger.warning("\(target.name): a client wrote to it during the rollback: \(written)") }
     }
 
-    /// A new session, which kills the previous one. Sessions are not reused: MySQL may close an idle one, and the stopper interrupts only
-    /// the newest connection.
+    /// A new session, which kills the previous one. MySQL may close an idle session, and the stopper interrupts only the newest one.
     private func connect() throws(ServerTaskError) -> ServerSession { try ServerSession(changing: target) }
 
-    /// Checks that nothing in the binlog forbids the rollback of the saved transactions.
+    /// Checks that nothing in the binlog forbids the rollback of the saved transactions. Only `known` transactions may follow them.
     ///
-    /// - Parameters:
-    ///   - known: the transactions that may follow them in the server's binlog.
-    ///   - isLate: whether they were written after the rollback of an earlier part had started. The parts are then not rolled back in
-    ///     reverse commit order. The result is still exact: each step removes a row only if all its columns are as a change left them, and
-    ///     adds the row that was there before. So any order that succeeds leads to the same rows. This does not hold for XA statements.
+    /// `isLate` means that they were written after the rollback of an earlier part had started, so the parts are not rolled back in reverse
+    /// commit order. The result is still exact: each step removes a row only if all its columns are as a change left them, and adds the row
+    /// that was there before. So any order that succeeds leads to the same rows. This does not hold for XA statements.
     private func check(_ copy: ErrantCopy, besides known: GTIDSet, isLate: Bool) throws(ServerTaskError) {
         guard !isLate || !copy.outline.hasXA else {
             throw hold.needsReclone("a client ran XA statements after the rollback had started: \(copy.gtids)", savedAt: copy.place)
@@ -145,11 +136,8 @@ struct ErrantRollback {
         return try result.get()
     }
 
-    // MARK: - flashback
-
-    /// - Parameter session: holds the ``TaskLock``. If the next leader has killed it, `flashback` does not start.
-    /// - Returns: nil if everything is rolled back.
-    /// - Throws: if another attempt may succeed.
+    /// Runs `flashback`, which does not start if the next leader has killed `session`, the holder of the ``TaskLock``. Returns nil if
+    /// everything is rolled back, and throws if another attempt may succeed.
     private func rewind(_ copy: ErrantCopy, during session: ServerSession) throws(ServerTaskError) -> RewindRefusal? {
         var url = target.url
         url.path = ""

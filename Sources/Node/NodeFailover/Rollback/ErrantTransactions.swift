@@ -32,9 +32,7 @@ package struct ErrantTransactions: Sendable {
     /// The transactions that the binlog no longer has, or that were not reached before the timeout. They may change anything.
     package var unread: GTIDSet { gtids.subtracting(read) }
 
-    /// Adds the next event of a binlog dump.
-    ///
-    /// - Parameter event: the whole event, or its first ``StatementHead/eventBytes``.
+    /// Adds the next event of a binlog dump: the whole event, or its first ``StatementHead/eventBytes``.
     mutating func add(_ event: RawSpan) throws(CodecError) {
         let header = try EventHeader(decoding: event)
         switch header.type {
@@ -71,9 +69,7 @@ package struct ErrantTransactions: Sendable {
 }
 
 extension ErrantTransactions {
-    /// The subset of `gtids` that changes no data, according to the server's binlog.
-    ///
-    /// - Throws: ``ServerTaskError`` if the binlog cannot be read completely.
+    /// The subset of `gtids` that changes no data, according to the server's binlog. Throws if the binlog cannot be read completely.
     static func harmless(among gtids: GTIDSet, at target: ServerTarget) throws(ServerTaskError) -> GTIDSet {
         var found = ErrantTransactions(gtids.subtracting(try ServerSession(at: target).gtidSet("gtid_purged")))
         try found.read(at: target)
@@ -82,8 +78,6 @@ extension ErrantTransactions {
     }
 
     /// Reads the transactions from the server, until all are read or the target's stopper interrupts the reading.
-    ///
-    /// - Throws: ``ServerTaskError`` if the binlog cannot be read.
     mutating func read(at target: ServerTarget) throws(ServerTaskError) {
         guard !gtids.isEmpty else { return }
         do {

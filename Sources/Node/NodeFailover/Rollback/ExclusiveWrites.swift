@@ -39,10 +39,7 @@ package struct ExclusiveWrites {
     let session: ServerSession
 
     /// Makes the server writable for this session, without binary logging. Other sessions can write only if they explicitly become
-    /// read-write.
-    ///
-    /// - Parameter logsCommits: whether Kingbus itself must write to the binlog, as for XA statements. Commits must not wait for an ACK
-    ///   then.
+    /// read-write. With `logsCommits`, Kingbus itself must write to the binlog, as for XA statements, so commits must not wait for an ACK.
     func begin(logsCommits: Bool = false) throws(ServerTaskError) {
         try session.run("STOP REPLICA")
         let (saved, current) = try values()
@@ -64,10 +61,8 @@ package struct ExclusiveWrites {
         try session.run("SET GLOBAL super_read_only = OFF")
     }
 
-    /// Makes the server read-only, and restores what ``begin(logsCommits:)`` has changed, even if another node called it.
-    ///
-    /// - Parameter keepsEventsOff: whether the scheduler stays off until the next call, because an operator must first disable
-    ///   `super_read_only` to grant a privilege.
+    /// Makes the server read-only, and restores what ``begin(logsCommits:)`` has changed, even if another node called it. `keepsEventsOff`
+    /// leaves the scheduler off until the next call, because an operator must disable `super_read_only` to grant a privilege.
     func end(keepsEventsOff: Bool = false) throws(ServerTaskError) {
         if try session.waitsForACK() == true {
             // The fence proves which commits were never confirmed to a client. That proof is dropped on purpose, so the server is held if a

@@ -1,11 +1,9 @@
 import MySQLClient
 
 /// Builds the errors for a former primary whose errant transactions cannot be rolled back. Such an error makes the server *held*: it stays
-/// out of the cluster until an operator acts. The status shows the text, so each text has the cause and what the operator can do.
-///
-/// In all functions, `place` completes "they are saved …", and is nil if the transactions are not saved.
+/// out of the cluster until an operator acts. The status shows the text, so each text has the cause and what the operator can do. `place`
+/// completes "they are saved …", and is nil if the transactions are not saved.
 struct HoldReason {
-    /// The name of the server.
     let server: String
 
     private var rejoin: String { "Run kingbus-ctl servers rejoin \(server)" }
@@ -29,7 +27,6 @@ struct HoldReason {
         }
     }
 
-    /// Only a re-clone of the server helps.
     func needsReclone(_ cause: String, savedAt place: String?) -> ServerTaskError { hold(cause, place, reclone) }
 
     /// An operator may be able to fix the cause.

@@ -1,11 +1,9 @@
 import Common
 import MySQLWire
 
-/// The sets of errant transactions whose rollback has started on a former primary. They are stored in a table on that server, beside the
-/// progress of `flashback`, so that any leader can continue an interrupted ``ErrantRollback``.
-///
-/// `flashback` can continue a run only if it gets the same set again. With a larger set, it would roll back some transactions twice. So
-/// errant transactions that appear later become a part of their own.
+/// The sets of errant transactions whose rollback has started on a former primary. They are stored in a table on that server, so that any
+/// leader can continue an interrupted ``ErrantRollback``. `flashback` can continue a run only with the same set; with a larger one, it
+/// would roll back some transactions twice. So errant transactions that appear later become a part of their own.
 struct RollbackProgress {
     static let database = "kingbus_flashback_local"
     /// The privileges that the node and `flashback` need in that database.
@@ -42,7 +40,7 @@ struct RollbackProgress {
         try session.run("DROP TABLE \(Self.database).flushed")
     }
 
-    /// Stores a part. The session must have ``ExclusiveWrites``.
+    /// The session must have ``ExclusiveWrites``.
     func store(_ part: Part) throws(ServerTaskError) {
         try session.run("CREATE DATABASE IF NOT EXISTS \(Self.database)")
         try session.run(

@@ -32,28 +32,23 @@ struct OutlineReader {
 
     private let source: Source
 
-    /// - Parameter read: fills a buffer with the next bytes of the file, from its magic number on. It returns their count, and 0 at the
-    ///   end.
+    /// `read` fills a buffer with the next bytes of the file, from its magic number on. It returns their count, and 0 at the end.
     init(read: @escaping (UnsafeMutableRawBufferPointer) throws -> Int) { source = Source(read) }
 
-    /// Calls `body` with each transaction, until `body` returns false.
-    ///
-    /// - Returns: whether the file was read to its end.
-    /// - Throws: ``CodecError`` if the bytes are not a binlog, and the errors of `read`.
-    @discardableResult
-    func forEach(_ body: (TransactionOutline) -> Bool) throws -> Bool {
+    /// Calls `body` with each transaction, until it returns false. Throws the errors of `read`, or a ``CodecError`` for a corrupt file.
+    func forEach(_ body: (TransactionOutline) -> Bool) throws {
         var input = ByteInput(path: "", source: source, readBytes: StatementHead.eventBytes)
         let skipped: UInt64
         do { skipped = try input.skip(UInt64(BinlogMagic.byteCount)) } catch { throw source.failure ?? error }
         guard skipped == 0 || skipped == BinlogMagic.byteCount else { throw Self.truncated }
         var reader = EventReader(events: input)
-        do { return try Self.forEach(in: &reader, body) } catch let error as ToolError {
+        do { try Self.forEach(in: &reader, body) } catch let error as ToolError {
             if let failure = source.failure { throw failure }
             throw reader.isTruncated ? Self.truncated : CodecError(.invalid, at: 0, error.reason)
         }
     }
 
-    private static func forEach(in reader: inout EventReader, _ body: (TransactionOutline) -> Bool) throws -> Bool {
+    private static func forEach(in reader: inout EventReader, _ body: (TransactionOutline) -> Bool) throws {
         var current: TransactionOutline?
         while let header = try reader.next() {
             try reader.loadHead(upTo: StatementHead.eventBytes)
@@ -64,7 +59,7 @@ struct OutlineReader {
                 reader.adopt(format)
             case .previousGTIDs, .rotate, .stop: break
             case .gtid, .gtidTagged, .anonymousGTID:
-                if let current, !body(current) { return false }
+                if let current, !body(current) { return }
                 let offset = UInt64(header.endPosition &- header.eventLength)
                 current = try GTIDEvent(decoding: reader.head, checksum: checksum).gtid.map { TransactionOutline(gtid: $0, offset: offset) }
             case .query, .transactionPayload:
@@ -75,7 +70,7 @@ struct OutlineReader {
             }
             try reader.finish(verifying: false)
         }
-        return current.map(body) ?? true
+        if let current { _ = body(current) }
     }
 
     private static func add(_ statement: StatementHead, to current: inout TransactionOutline?) {
@@ -97,9 +92,7 @@ struct ErrantOutline: Hashable {
     private(set) var endedXIDs: Set<[UInt8]> = []
     private var startedXIDs: Set<[UInt8]> = []
 
-    /// Adds the next transaction.
-    ///
-    /// - Parameter file: the server's name of its file.
+    /// Adds the next transaction. `file` is the server's name of its file.
     mutating func add(_ transaction: TransactionOutline, in file: String) {
         if transaction.changesData, firstChange == nil { firstChange = BinlogPosition(file: file, offset: transaction.offset) }
         guard let xa = transaction.xa else { return }
