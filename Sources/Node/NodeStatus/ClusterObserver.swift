@@ -14,10 +14,9 @@ import NodeResources
 import NodeServing
 import NodeUpstream
 
-/// The source of this node's status. Any thread may use it.
-///
-/// It builds the ``ClusterReport`` that this node sends to the other members once a second. It also combines that report with the other
-/// members' reports into a ``ClusterView``, which the admin API, the metrics, the failover and the purge of the log read.
+/// The source of this node's status. Any thread may use it. It builds the ``ClusterReport`` that this node sends to the other members once
+/// a second. It also combines that report with the other members' reports into a ``ClusterView``, which the admin API, the metrics, the
+/// failover and the purge of the log read.
 package struct ClusterObserver: Sendable {
     /// Where others reach this node's ports, as `host:port`.
     package typealias Addresses = (peer: String, mysql: String, admin: String)
@@ -55,14 +54,11 @@ package struct ClusterObserver: Sendable {
     /// Announces each change of the settings, and each response of a registered server that differs from its previous one.
     package let serverChanges: ChangeSignal = ChangeSignal()
 
-    /// - Parameters:
-    ///   - priority: `--leader-priority`.
-    ///   - zone: `--zone`.
+    /// `priority` is `--leader-priority`, and `zone` is `--zone`.
     package init(
         identity: MemberIdentity, priority: Int, zone: String?, addresses: Addresses, reports: ClusterReports, log: Log, sealer: Sealer,
-        consensus: Consensus, peers: Peers,
-        upstream: Upstream, failover: Failover, mysql: MySQLService, diskGuard: DiskGuard, limits: ReachedLimits,
-        repairStatus: @escaping @Sendable () -> RepairStatus, isRemoved: @escaping @Sendable () -> Bool
+        consensus: Consensus, peers: Peers, upstream: Upstream, failover: Failover, mysql: MySQLService, diskGuard: DiskGuard,
+        limits: ReachedLimits, repairStatus: @escaping @Sendable () -> RepairStatus, isRemoved: @escaping @Sendable () -> Bool
     ) {
         self.identity = identity
         self.priority = priority
@@ -90,24 +86,20 @@ package struct ClusterObserver: Sendable {
         let state = committed.snapshot.state
         return ClusterView(
             own: report(), membership: state.membership, featureLevel: state.settings.featureLevel,
-            leader: role.isLeader ? identity.name : role.leaderName,
-            received: reports.all, refusals: peers.refusals, now: .now(),
+            leader: role.isLeader ? identity.name : role.leaderName, received: reports.all, refusals: peers.refusals, now: .now(),
             unreached: Set(peers.unreached.filter { .now() - $0.since > ClusterReports.reportTimeout }.map(\.id)))
     }
 
     /// The registered servers as this node sees them.
     package func serverOverview(_ cluster: ClusterView? = nil) -> ServerOverview {
         let state = committed.snapshot.state
-        var overview = ServerOverview(
-            view: failover.view(), cluster: cluster ?? clusterView(), clusterUUID: "\(state.serverUUID)",
+        let view = failover.view()
+        return ServerOverview(
+            view: view, cluster: cluster ?? clusterView(), clusterUUID: "\(state.serverUUID)",
             loginFailures: failover.monitor.loginFailures, withPrivilegedRoles: failover.monitor.withPrivilegedRoles,
-            history: state.settings.history,
-            hasServerLogin: !state.settings.sealedServerLogin.isEmpty)
-        overview.readers = overview.view.allFacts.mapValues { $0.readers.besides(state) }
-        overview.openRun = state.openRun
-        overview.isUpstreamStarted = state.settings.upstream.isStarted
-        overview.tls = state.settings.tls
-        return overview
+            history: state.settings.history, hasServerLogin: !state.settings.sealedServerLogin.isEmpty,
+            readers: view.allFacts.mapValues { $0.readers.besides(state) }, openRun: state.openRun,
+            isUpstreamStarted: state.settings.upstream.isStarted, tls: state.settings.tls)
     }
 
     /// The cluster's TLS settings, and whether this node's MySQL and admin ports use the same certificate.
@@ -151,46 +143,37 @@ package struct ClusterObserver: Sendable {
         let state = committed.snapshot.state
         let role = consensus.currentRole
         let secret = sealer.report
-        var report = ClusterReport(
+        let status = upstream.status
+        let space = diskGuard.space
+        let received = reports.all
+        let others = state.membership.members.filter { $0.name != identity.name }
+        let needs = LogNeeds(
+            of: mysql.registry.connections, consumers: Set(state.settings.consumers.map(\.name)), isDiskLow: space.isLow, at: .now())
+        var alerts = alerts(state)
+        for index in alerts.indices where alerts[index].subject == nil { alerts[index].subject = identity.name }
+        return ClusterReport(
             name: identity.name, incarnation: identity.incarnation, version: kingbusVersion,
             featureLevel: FeatureLevel.supported.rawValue, term: role.term, role: ownRole(role, state.membership),
             // A node with a damaged log or a wrong secret must not be preferred as the leader.
             priority: repairStatus().damaged.isEmpty && !secret.isWrong ? priority : 0,
-            appliedIndex: state.index,
-            commitIndex: max(role.commitIndex, state.index),
-            diskFreeBytes: diskGuard.space.freeBytes,
-            kept: (log.durableBallot, min(role.durableIndex, state.index)),
-            addresses: addresses,
-            matches: matches(role, state.membership),
-            upstream: UpstreamStatusAnswer(upstream.status, state.settings.upstream, at: .now(), time: UnixTime.now.seconds),
-            alerts: alerts(state).map { alert in
-                var named = alert
-                named.subject = alert.subject ?? identity.name
-                return named
-            },
-            replicas: replicaStatuses(state), needs: logNeeds(state), secret: secret)
-        report.clock = UnixTime.now.seconds
-        let status = upstream.status
-        report.canPull = status.hasStandby && !status.fullDisks.contains(.own)
-        report.standbyProblem = status.standbyProblem
-        report.failover = failover.report
-        report.diskStalledSeconds = Double(log.stalledNanoseconds / 1_000_000) / 1000
-        report.zone = zone
-        report.proxies = proxies.contacts()
-        report.registered = mysql.registeredReplicas
-        let received = reports.all
-        let others = state.membership.members.filter { $0.name != identity.name }
-        report.unheard = others.filter { received[memberID($0)]?.isFresh(.now()) != true }.map(\.name)
-        report.fingerprints = sharedFiles.value.reduce(into: [:]) { $0[$1.key.rawValue] = sealer.fingerprint(of: $1.value) }
-        report.diskMinimumBytes = diskGuard.space.minimumBytes
-        report.logRoomBytes = logRoom(diskGuard.space).byteCount
-        report.archive = state.settings.archive.flatMap { settings in
-            guard let archive = archiver.value?.report else { return nil }
-            let parts = archive.writing == nil ? [] : log.catalog.segments().filter { $0.firstIndex >= settings.archivedBelow }
-            return ReportedArchive(archive, settings, parts.map(LogPart.init), at: UnixTime.now.seconds)
-        }
-        report.refused = mysql.refusals.all().map { RefusedReader($0, by: identity.name) }
-        return report
+            appliedIndex: state.index, commitIndex: max(role.commitIndex, state.index), diskFreeBytes: space.freeBytes,
+            ballot: log.durableBallot, keptIndex: min(role.durableIndex, state.index),
+            peer: addresses.peer, mysql: addresses.mysql, admin: addresses.admin, matches: matches(role, state.membership),
+            upstream: UpstreamStatusAnswer(status, state.settings.upstream, at: .now(), time: UnixTime.now.seconds),
+            alerts: alerts, replicas: replicaStatuses(state), needs: needs, clock: UnixTime.now.seconds,
+            refused: mysql.refusals.all().map { RefusedReader($0, by: identity.name) },
+            canPull: status.hasStandby && !status.fullDisks.contains(.own), standbyProblem: status.standbyProblem,
+            failover: failover.report, diskStalledSeconds: Double(log.stalledNanoseconds / 1_000_000) / 1000, secret: secret,
+            fingerprints: sharedFiles.value.reduce(into: [:]) { $0[$1.key.rawValue] = sealer.fingerprint(of: $1.value) },
+            diskMinimumBytes: space.minimumBytes, logRoomBytes: logRoom(space).byteCount, archive: reportedArchive(state), zone: zone,
+            unheard: others.filter { received[memberID($0)]?.isFresh(.now()) != true }.map(\.name),
+            registered: mysql.registeredReplicas, proxies: proxies.contacts())
+    }
+
+    private func reportedArchive(_ state: LogState) -> ReportedArchive? {
+        guard let settings = state.settings.archive, let archive = archiver.value?.report else { return nil }
+        let unarchived = archive.writing == nil ? [] : log.catalog.segments().filter { $0.firstIndex >= settings.archivedBelow }
+        return ReportedArchive(archive, settings, unarchived: unarchived.map(LogPart.init), at: UnixTime.now.seconds)
     }
 
     private func ownRole(_ role: Consensus.Role, _ membership: Membership) -> MemberStatus.Role {
@@ -210,25 +193,23 @@ package struct ClusterObserver: Sendable {
     /// The binlog clients that this node is serving, with their lag.
     func replicaStatuses(_ state: LogState) -> [ReplicaStatus] {
         mysql.registry.connections.filter(\.isDumping).map { connection in
-            // A waiting connection has not always caught up: an entry may have been committed just now, or the replica may still owe an
-            // ACK.
-            let isWaiting = connection.activity == .waiting && connection.sentIndex >= state.visibleIndex && !connection.owesACK
+            // A waiting connection may still lag: an entry may have been committed just now, or the replica may owe an ACK.
+            let hasCaughtUp = connection.activity == .waiting && connection.sentIndex >= state.visibleIndex && !connection.owesACK
+            let missingCount = connection.heldTransactions.map { atStart -> UInt64 in
+                let (received, overflow) = atStart.addingReportingOverflow(connection.receivedTransactions)
+                return overflow ? 0 : state.executed.count - min(state.executed.count, received)
+            }
+            let sentAge = connection.sentTimestamp > 0 ? max(0, Double(UnixTime.now.seconds) - Double(connection.sentTimestamp)) : nil
             var status = ReplicaStatus(
                 id: UInt64(connection.id), node: identity.name, user: connection.boundedName ?? connection.user,
-                address: connection.address,
-                serverID: connection.serverID, serverUUID: connection.serverUUID.isEmpty ? nil : connection.serverUUID,
-                state: isWaiting ? .waiting : .streaming, sentGTID: connection.sentGTID.map { "\($0)" },
-                acknowledgedGTID: connection.acknowledgedGTID.map { "\($0)" },
-                lagTransactions: isWaiting
-                    ? 0
-                    : connection.heldTransactions.map {
-                        let (received, overflow) = $0.addingReportingOverflow(connection.receivedTransactions)
-                        return overflow ? 0 : state.executed.count - min(state.executed.count, received)
-                    }, lagSeconds: isWaiting ? 0 : lagSeconds(connection), since: UnixTime.text(connection.beganAt))
+                address: connection.address, serverID: connection.serverID, serverUUID: connection.serverUUID.nonEmpty,
+                state: hasCaughtUp ? .waiting : .streaming, sentGTID: connection.sentGTID.map { "\($0)" },
+                acknowledgedGTID: connection.acknowledgedGTID.map { "\($0)" }, lagTransactions: hasCaughtUp ? 0 : missingCount,
+                lagSeconds: hasCaughtUp ? 0 : sentAge, since: UnixTime.text(connection.beganAt))
             let registered = state.settings.failover.servers.first { $0.serverUUID == connection.serverUUID }
-            status.name = registered?.name ?? (connection.reportedHost.isEmpty ? nil : connection.reportedHost)
+            status.name = registered?.name ?? connection.reportedHost.nonEmpty
             if connection.boundedName != nil {
-                // A bounded reader is not meant to get the whole log, so it has no lag.
+                // A bounded login reads the log only up to a given point, as for a restore, so it has no lag.
                 status.bounded = true
                 status.lagTransactions = nil
                 status.lagSeconds = nil
@@ -236,20 +217,6 @@ package struct ClusterObserver: Sendable {
             }
             return status
         }
-    }
-
-    /// The age of the last event that was sent to a replica, if there are more events for it.
-    private func lagSeconds(_ connection: ReplicaRegistry.Connection) -> Double? {
-        guard connection.sentTimestamp > 0 else { return nil }
-        return max(0, Double(UnixTime.now.seconds) - Double(connection.sentTimestamp))
-    }
-
-    /// The part of this node's log that its readers still need.
-    private func logNeeds(_ state: LogState) -> LogNeeds {
-        LogNeeds(
-            of: mysql.registry.connections, consumers: Set(state.settings.consumers.map(\.name)), isDiskLow: diskGuard.space.isLow,
-            at: .now()
-        )
     }
 
     // MARK: - This node's alerts
@@ -260,13 +227,12 @@ package struct ClusterObserver: Sendable {
         let isLeader = consensus.currentRole.isLeader
         let space = diskGuard.space
         if space.isLow {
-            alerts.append(
-                AlertAnswer(
-                    code: .diskSpace,
-                    message: "\(log.directory) has \(space.shortage)\(isLeader ? ": reading from the upstream is paused" : "")",
-                    hint: isLeader
-                        ? "Free up space on that disk; reading then resumes automatically. \(Self.spaceHint(state))"
-                        : "Free up space on that disk. Once it is full, this node stops storing events, and its replicas stop receiving."))
+            let paused = isLeader ? ": reading from the upstream is paused" : ""
+            let hint =
+                isLeader
+                ? "Free up space on that disk; reading then resumes automatically. \(Self.spaceHint(state))"
+                : "Free up space on that disk. Once it is full, this node stops storing events, and its replicas stop receiving."
+            alerts.append(AlertAnswer(code: .diskSpace, message: "\(log.directory) has \(space.shortage)\(paused)", hint: hint))
         }
         if let alert = smallDiskAlert(state.settings, space) { alerts.append(alert) }
         if log.stalledNanoseconds > DiskGuard.alertNanoseconds {
@@ -287,9 +253,9 @@ package struct ClusterObserver: Sendable {
                     hint: "Check that this node can reach the upstream and log in. "
                         + "Until then, clients that query this node for table definitions wait or fail."))
         }
-        alerts += repairStatus().damaged.map {
-            AlertAnswer($0, directory: log.directory, isAlone: isOnlyVoter, hasArchive: state.settings.archive != nil)
-        }
+        let isOnlyVoter = state.membership.voters.allSatisfy { memberID($0) == memberID(identity) }
+        let hasArchive = state.settings.archive != nil
+        alerts += repairStatus().damaged.map { AlertAnswer($0, directory: log.directory, isAlone: isOnlyVoter, hasArchive: hasArchive) }
         guard isLeader else { return alerts }
         if upstream.status.fullDisks.contains(.others) {
             alerts.append(
@@ -299,14 +265,12 @@ package struct ClusterObserver: Sendable {
                         "reading from the upstream is paused: too many members are low on disk space for a quorum to store more events",
                     hint: "Free up space on their disks; reading then resumes automatically. \(Self.spaceHint(state))"))
         }
-        alerts += oneWayAlerts(state)
-        alerts += consumerAlerts(state)
+        alerts += oneWayAlerts(state) + consumerAlerts(state)
         let status = upstream.status
         let primary = state.settings.failover.primary?.server
         // While the upstream is stopped, any failures are left over from an earlier time as the leader.
         let failures = state.settings.upstream.isStarted ? status.failures : []
-        alerts += (failures + status.warnings).map { AlertAnswer($0, primary: primary) }
-        return alerts
+        return alerts + (failures + status.warnings).map { AlertAnswer($0, primary: primary) }
     }
 
     /// The hint on how to end a pause for lack of disk space, apart from deleting other files.
@@ -324,11 +288,11 @@ package struct ClusterObserver: Sendable {
         guard let limit = settings.sizeLimit, space.freeBytes > 0, !space.isLow, case let room = logRoom(space), limit > room.byteCount
         else { return nil }
         let effect = settings.archive == nil ? "" : ", unless the oldest segments are already archived"
+        let roomText = ByteAmount.text(room.byteCount)
         return AlertAnswer(
             code: .diskTooSmall,
-            message:
-                "the cluster log may grow to \(ByteAmount.text(limit)), but \(log.directory) has room for only "
-                + "\(ByteAmount.text(room.byteCount)); when the disk is full, no more events are stored, and semi-sync commits block\(effect)",
+            message: "the cluster log may grow to \(ByteAmount.text(limit)), but \(log.directory) has room for only "
+                + "\(roomText); when the disk is full, no more events are stored, and semi-sync commits block\(effect)",
             hint: "\(room.advice) Or give the node a larger disk.")
     }
 
@@ -342,8 +306,7 @@ package struct ClusterObserver: Sendable {
             else { return nil }
             return AlertAnswer(
                 code: .memberOneWay, subject: member.name,
-                message:
-                    "member \(member.name) sends reports, but is unreachable at \(unreached.address) "
+                message: "member \(member.name) sends reports, but is unreachable at \(unreached.address) "
                     + "and receives no events: \(unreached.reason)",
                 hint: "If it has moved, set its new address: kingbus-ctl members add \(member.name) HOST:PORT.")
         }
@@ -356,28 +319,17 @@ package struct ClusterObserver: Sendable {
         return state.settings.consumers.filter { $0.neededIndex < first }.map { consumer in
             AlertAnswer(
                 code: .consumerPurged, subject: consumer.name,
-                message:
-                    "the binlogs that consumer '\(consumer.name)' needs next were purged: "
+                message: "the binlogs that consumer '\(consumer.name)' needs next were purged: "
                     + "it lagged by more than the \(ByteAmount.text(consumer.holdBytes)) retained for it, or a purge was forced",
-                hint:
-                    "Reinitialize the consumer and reconnect it, or remove it with "
+                hint: "Reinitialize the consumer and reconnect it, or remove it with "
                     + "kingbus-ctl consumers remove \(ShellText.word(consumer.name)). "
-                    + "To retain more in the future, raise --hold-bytes with kingbus-ctl consumers add."
-            )
+                    + "To retain more in the future, raise --hold-bytes with kingbus-ctl consumers add.")
         }
-    }
-
-    /// Whether no other member could lead.
-    private var isOnlyVoter: Bool {
-        let voters = committed.snapshot.state.membership.members.filter { $0.role != .learner }
-        return voters.allSatisfy { memberID($0) == memberID(identity) }
     }
 }
 
 extension UpstreamStatusAnswer {
-    /// The upstream, as this node sees it while it leads.
-    ///
-    /// - Parameter time: seconds since 1970.
+    /// The upstream, as this node sees it while it leads. `time` is in seconds since 1970.
     init(_ status: Upstream.Status, _ settings: UpstreamSettings, at now: NIODeadline, time: UInt64) {
         let isRunning = status.state == .running
         // While the leader does not replicate, show the address of the first candidate. The reason names all of them.
@@ -386,26 +338,20 @@ extension UpstreamStatusAnswer {
         let isTakingOver = status.state == .stopped && settings.isStarted && !settings.urls.isEmpty
         let isConnecting = status.state == .connecting && status.failures.isEmpty
         let progress = isTakingOver ? "a new leader is taking over" : isConnecting ? "the leader is connecting to the upstream" : nil
+        let state: UpstreamState =
+            switch status.state {
+            case .running: .running
+            case .connecting: .connecting
+            case .stopped: isTakingOver ? .connecting : .stopped
+            case .blocked: .blocked
+            }
         self.init(
-            state: isTakingOver ? .connecting : UpstreamState(status.state), host: server?.host, port: server?.port,
-            reason: progress ?? status.failure?.message, semiSync: status.isSemiSync,
-            missingGTIDSet: "\(status.failure?.missing ?? GTIDSet())",
-            errantGTIDSet: "\(status.failure?.errant ?? GTIDSet())", lagBytes: isRunning ? UInt64(status.pendingBytes) : nil,
-            lagSeconds: isRunning ? status.lagSeconds(at: now, time: time) : nil)
+            state: state, host: server?.host, port: server?.port, reason: progress ?? status.failure?.message, semiSync: status.isSemiSync,
+            missingGTIDSet: "\(status.failure?.missing ?? GTIDSet())", errantGTIDSet: "\(status.failure?.errant ?? GTIDSet())",
+            lagBytes: isRunning ? UInt64(status.pendingBytes) : nil, lagSeconds: isRunning ? status.lagSeconds(at: now, time: time) : nil)
         serverID = settings.facts["server_id"].flatMap { UInt32($0) }
         serverUUID = settings.facts["server_uuid"]
         listens = settings.acknowledging == .off ? true : nil
-    }
-}
-
-extension UpstreamState {
-    fileprivate init(_ state: Upstream.State) {
-        switch state {
-        case .running: self = .running
-        case .connecting: self = .connecting
-        case .stopped: self = .stopped
-        case .blocked: self = .blocked
-        }
     }
 }
 
@@ -414,10 +360,8 @@ extension AlertAnswer {
     package init(removed name: String) {
         self.init(
             code: .memberRemoved, subject: name, message: "\(name) was removed from the cluster and receives no new transactions",
-            hint:
-                "Stop kingbus-node on that host. To add the node again, start it with an empty data directory and --join. "
-                + "If it runs with --rejoin, restart it twice instead: the first start renames its data directory, and the second joins."
-        )
+            hint: "Stop kingbus-node on that host. To add the node again, start it with an empty data directory and --join. "
+                + "If it runs with --rejoin, restart it twice instead: the first start renames its data directory, and the second joins.")
     }
 
     /// - Parameter primary: the name of the registered server that is the upstream; nil if none is registered.
@@ -433,9 +377,8 @@ extension RefusedReader {
     fileprivate init(_ refusal: Refusals.Refusal, by node: String) {
         let reader = refusal.reader
         self.init(
-            node: node, user: reader.user, address: reader.address, host: refusal.host.isEmpty ? nil : refusal.host,
-            serverID: reader.serverID, serverUUID: reader.serverUUID.isEmpty ? nil : reader.serverUUID,
-            first: UnixTime.text(refusal.first), last: UnixTime.text(refusal.last), count: refusal.count, code: refusal.code,
-            reason: refusal.reason)
+            node: node, user: reader.user, address: reader.address, host: refusal.host.nonEmpty, serverID: reader.serverID,
+            serverUUID: reader.serverUUID.nonEmpty, first: UnixTime.text(refusal.first), last: UnixTime.text(refusal.last),
+            count: refusal.count, code: refusal.code, reason: refusal.reason)
     }
 }

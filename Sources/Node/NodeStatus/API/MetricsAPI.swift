@@ -25,8 +25,7 @@ package struct MetricsAPI: MetricsBackend {
     private let diskGuard: DiskGuard
     private let budgets: Budgets
     private let observer: ClusterObserver
-    private let heldBytes: @Sendable (LogState) -> [String: UInt64]
-    /// Seconds since 1970.
+    private let retainedBytes: @Sendable (LogState) -> [String: UInt64]
     private let startTime = UnixTime.now.seconds
 
     /// - Parameter heldBytes: returns the size of the log that exceeds the retention and is kept for each consumer, by its name.
@@ -43,7 +42,7 @@ package struct MetricsAPI: MetricsBackend {
         self.diskGuard = diskGuard
         self.budgets = budgets
         self.observer = observer
-        self.heldBytes = heldBytes
+        retainedBytes = heldBytes
     }
 
     package func writeMetrics(_ metrics: inout MetricsWriter) {
@@ -56,7 +55,7 @@ package struct MetricsAPI: MetricsBackend {
         writeDrill(state.settings.drill, view, &metrics)
         writeUpstream(state, &metrics)
         writeServers(state, &metrics)
-        if state.settings.failover.primary != nil { writeLag(observer.serverOverview(view), &metrics) }
+        if state.settings.failover.primary != nil { writeFlowControl(observer.serverOverview(view), &metrics) }
         writeReaders(state, &metrics)
         writeBudgets(&metrics)
         writeProcess(&metrics)
@@ -70,8 +69,7 @@ package struct MetricsAPI: MetricsBackend {
         metrics.gauge("kingbus_leader", "1 if this node is the leader.", role.isLeader ? 1 : 0)
         metrics.counter(
             "kingbus_leader_changes_total", "Leader changes seen by this node, including new terms of the same leader.", role.leaderChanges)
-        metrics.gauge(
-            "kingbus_members_reachable", "Members that this node can reach, itself included.", view.members.count(where: \.reachable))
+        metrics.gauge("kingbus_members_reachable", "Members that this node can reach, itself included.", view.reachableMembers.count)
         for member in view.members {
             guard let index = member.matchIndex else { continue }
             metrics.gauge(
@@ -95,24 +93,20 @@ package struct MetricsAPI: MetricsBackend {
             repair.replaced)
         metrics.gauge(
             "kingbus_scrub_last_round_timestamp_seconds",
-            "Time when the last check of all closed segments finished; 0 before the first check.",
-            repair.lastRound ?? 0)
+            "Time when the last check of all closed segments finished; 0 before the first check.", repair.lastRound ?? 0)
         metrics.gauge("kingbus_queued_bytes", "Bytes that are written but not durable yet.", log.queuedBytes)
         metrics.histogram("kingbus_fsync_seconds", "Duration of an fsync of the cluster log.", log.syncTimes)
         metrics.gauge(
-            "kingbus_disk_stalled_seconds", "How long a disk write has been stalled.", Double(log.stalledNanoseconds / 1_000_000) / 1000
-        )
+            "kingbus_disk_stalled_seconds", "How long a disk write has been stalled.", Double(log.stalledNanoseconds / 1_000_000) / 1000)
         let space = diskGuard.space
         metrics.gauge("kingbus_disk_free_bytes", "Free bytes on the data directory's disk.", space.freeBytes)
-        metrics.gauge(
-            "kingbus_disk_minimum_free_bytes", "Free bytes below which reading from the upstream pauses.", space.minimumBytes)
+        metrics.gauge("kingbus_disk_minimum_free_bytes", "Free bytes below which reading from the upstream pauses.", space.minimumBytes)
     }
 
     private func writeArchive(_ state: LogState, _ view: ClusterView, _ metrics: inout MetricsWriter) {
         guard let archive = state.settings.archive else { return }
         if let writer = view.own.archive?.writer {
-            metrics.gauge(
-                "kingbus_archive_lag_seconds", "How long the oldest unarchived transaction has waited.", writer.lagSeconds)
+            metrics.gauge("kingbus_archive_lag_seconds", "How long the oldest unarchived transaction has waited.", writer.lagSeconds)
             metrics.gauge("kingbus_archive_pending_bytes", "Size of the part of the log that is not archived.", writer.pendingBytes)
             if let age = writer.checkAgeSeconds {
                 metrics.gauge("kingbus_archive_check_age_seconds", "Time since the leader last checked all archived segments.", age)
@@ -160,8 +154,7 @@ package struct MetricsAPI: MetricsBackend {
                 "kingbus_upstream_lag_transactions", "Transactions that the upstream had at the last poll and that are not stored yet.",
                 status.serverExecuted.subtracting(state.executed).count)
         }
-        metrics.histogram(
-            "kingbus_commit_seconds", "How long the leader took to store events on a quorum of nodes.", upstream.commitTimes)
+        metrics.histogram("kingbus_commit_seconds", "How long the leader took to store events on a quorum of nodes.", upstream.commitTimes)
         metrics.counter("kingbus_upstream_connections_total", "Binlog dumps started on upstreams.", status.connections)
         metrics.counter("kingbus_upstream_transactions_total", "Transactions received from upstreams.", status.transactions)
         metrics.counter("kingbus_upstream_events_total", "Events received from upstreams and stored.", status.events)
@@ -180,34 +173,31 @@ package struct MetricsAPI: MetricsBackend {
                 registered.maintenance(of: "", at: now) == nil ? 0 : 1)
         }
         for server in registered.servers {
+            let labels: KeyValuePairs = ["server": server.name]
+            let isPrimary = registered.openPrimary?.name == server.name
             metrics.gauge(
                 "kingbus_server_info", "Always 1; the labels contain the name and server_uuid of a registered MySQL server.",
                 labels: ["server": server.name, "server_uuid": server.serverUUID], 1)
             metrics.gauge(
-                "kingbus_server_maintenance", "1 while a registered MySQL server is in maintenance.", labels: ["server": server.name],
+                "kingbus_server_maintenance", "1 while a registered MySQL server is in maintenance.", labels: labels,
                 registered.maintenance(of: server.name, at: now) == nil ? 0 : 1)
+            let response = responses[server.name]
             metrics.gauge(
-                "kingbus_server_up", "1 if a registered MySQL server responds to this node.", labels: ["server": server.name],
-                responses[server.name] == nil ? 0 : 1)
-            metrics.gauge(
-                "kingbus_server_primary", "1 if a registered MySQL server is the primary.", labels: ["server": server.name],
-                registered.openPrimary?.name == server.name ? 1 : 0)
-            guard registered.openPrimary?.name != server.name, let response = responses[server.name] else { continue }
+                "kingbus_server_up", "1 if a registered MySQL server responds to this node.", labels: labels, response == nil ? 0 : 1)
+            metrics.gauge("kingbus_server_primary", "1 if a registered MySQL server is the primary.", labels: labels, isPrimary ? 1 : 0)
+            guard !isPrimary, let response else { continue }
             let channel = response.facts.channel
             metrics.gauge(
-                "kingbus_server_replicating", "1 if a registered replica receives and applies transactions.",
-                labels: ["server": server.name],
+                "kingbus_server_replicating", "1 if a registered replica receives and applies transactions.", labels: labels,
                 channel?.isConnected == true && channel?.isApplying == true ? 1 : 0)
-            metrics.gauge(
-                "kingbus_server_lag_seconds", "Replication lag of a registered replica (a lower bound).", labels: ["server": server.name],
-                response.progress.lagSeconds(of: response.facts, behind: state.executed) ?? response.progress.behindSeconds)
-            metrics.gauge(
-                "kingbus_server_delay_seconds", "The SOURCE_DELAY of a registered replica.", labels: ["server": server.name],
-                channel?.delaySeconds ?? 0)
+            let lag = response.minimumLagSeconds(behind: state.executed)
+            metrics.gauge("kingbus_server_lag_seconds", "Replication lag of a registered replica (a lower bound).", labels: labels, lag)
+            let delay = channel?.delaySeconds ?? 0
+            metrics.gauge("kingbus_server_delay_seconds", "The SOURCE_DELAY of a registered replica.", labels: labels, delay)
         }
     }
 
-    private func writeLag(_ overview: ServerOverview, _ metrics: inout MetricsWriter) {
+    private func writeFlowControl(_ overview: ServerOverview, _ metrics: inout MetricsWriter) {
         metrics.gauge("kingbus_flow_control_delay_seconds", "Delay that flow control adds to a commit.", overview.commitDelaySeconds)
         guard let seconds = overview.failoverSeconds else { return }
         metrics.gauge("kingbus_failover_expected_seconds", "Estimated write downtime if the primary crashed now.", seconds)
@@ -216,7 +206,7 @@ package struct MetricsAPI: MetricsBackend {
     private func writeReaders(_ state: LogState, _ metrics: inout MetricsWriter) {
         metrics.gauge("kingbus_connections", "Connections to the MySQL port.", mysql.registry.count)
         metrics.writeReaders(mysql.registry.readers, observer.replicaStatuses(state))
-        let held = heldBytes(state)
+        let retained = retainedBytes(state)
         for consumer in observer.consumersAnswer().consumers {
             let labels: KeyValuePairs = ["consumer": consumer.name]
             metrics.gauge(
@@ -227,7 +217,7 @@ package struct MetricsAPI: MetricsBackend {
             metrics.gauge(
                 "kingbus_consumer_held_bytes",
                 "Size of the log that is kept beyond the retention because the consumer (a binlog client) still needs it.",
-                labels: labels, held[consumer.name] ?? 0)
+                labels: labels, retained[consumer.name] ?? 0)
             metrics.gauge(
                 "kingbus_consumer_hold_bytes", "Maximum size of the log that is kept for the consumer.", labels: labels, consumer.holdBytes)
         }
@@ -259,10 +249,9 @@ package struct MetricsAPI: MetricsBackend {
 }
 
 extension MetricsWriter {
-    /// The readers of this node's MySQL port, by names that stay the same when they connect again.
-    ///
-    /// Several tools may log in as the same user. Two samples with the same labels would make the whole response invalid, so their
-    /// connections are combined, with the highest lag.
+    /// The readers of this node's MySQL port, by names that stay the same when they connect again. Several tools may log in as the same
+    /// user. Two samples with the same labels would make the whole response invalid, so their connections are combined, with the highest
+    /// lag.
     mutating func writeReaders(_ readers: [ReplicaRegistry.Reader: ReplicaRegistry.Sent], _ replicas: [ReplicaStatus]) {
         let statuses = Dictionary(grouping: replicas) { ReplicaRegistry.Reader(user: $0.user, serverUUID: $0.serverUUID ?? "") }
         for (reader, sent) in readers.sorted(by: { ($0.key.user, $0.key.serverUUID) < ($1.key.user, $1.key.serverUUID) }) {

@@ -24,16 +24,14 @@ package struct ProbesAPI: ProbesBackend {
 
     package func reasonNotReady() -> String? {
         let state = consensus.committed.snapshot.state
-        let identity = observer.identity
+        let ownID = memberID(observer.identity)
         if observer.isRemoved() { return "this node is not a member of the cluster: it was removed" }
         guard consensus.hasLeader else {
-            let isMember = state.membership.members.contains { memberID($0) == memberID(identity) }
-            return isMember
+            return state.membership.members.contains { memberID($0) == ownID }
                 ? "there is no leader yet" : "this node is not a member of the cluster: it was removed, or has not been added yet"
         }
-        // An orchestrator counts a ready node as part of the quorum, and may stop the next node. So a rejoining node is ready only as a
-        // voter.
-        if rejoins, !state.membership.members.contains(where: { memberID($0) == memberID(identity) && $0.role != .learner }) {
+        // An orchestrator counts a ready node as part of the quorum, and may stop the next node. So a rejoining node must be a voter.
+        if rejoins, !state.membership.voters.contains(where: { memberID($0) == ownID }) {
             return "this node is still copying the cluster log and is not a voter yet"
         }
         guard state.epoch > 0 || state.settings.upstream.urls.isEmpty else {

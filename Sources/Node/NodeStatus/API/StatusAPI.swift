@@ -9,8 +9,7 @@ import NodeFailover
 
 /// `GET /v1/status`, which `kingbus-ctl status` shows, and the lists of replicas and load samples. Any node responds from its own view.
 package struct StatusAPI: StatusBackend {
-    /// How long a request waits for a leader. A leader change takes some milliseconds, and a status without a leader would cause needless
-    /// alarm.
+    /// How long a request waits for a leader. A leader change takes some milliseconds, and must not cause needless alarm.
     private static let electionTimeout = Duration.milliseconds(200)
 
     private let consensus: Consensus
@@ -32,32 +31,28 @@ package struct StatusAPI: StatusBackend {
         let view = observer.clusterView()
         var answer = StatusAnswer(
             version: kingbusVersion, featureLevel: state.settings.featureLevel.rawValue, clusterID: "\(state.clusterID)",
-            node: observer.identity.name, leader: view.leader, term: role.term,
-            commitIndex: max(role.commitIndex, state.index), appliedIndex: state.index, serverID: state.serverID,
-            serverUUID: "\(state.serverUUID)", executedGTIDSet: "\(state.executed)", purgedGTIDSet: "\(snapshot.purged)",
-            alerts: observer.allAlerts(view), members: view.members,
-            upstream: view.upstream, replicas: view.replicas, refused: view.refused)
-        answer.maintenance = state.settings.failover.maintenanceStatuses(at: UnixTime.now.seconds)
+            node: observer.identity.name, leader: view.leader, term: role.term, commitIndex: max(role.commitIndex, state.index),
+            appliedIndex: state.index, serverID: state.serverID, serverUUID: "\(state.serverUUID)", executedGTIDSet: "\(state.executed)",
+            purgedGTIDSet: "\(snapshot.purged)", alerts: observer.allAlerts(view), members: view.members, upstream: view.upstream,
+            replicas: view.replicas, refused: view.refused)
         let failover = state.settings.failover
-        let suspension = failover.isAutomatic ? failover.maintenanceOfPrimary(at: UnixTime.now.seconds) : nil
+        answer.maintenance = failover.maintenanceStatuses(at: UnixTime.now.seconds)
+        var warnings = [view.pairWarning, view.zoneWarning(serverZones: failover.servers.map(\.zone))].compactMap(\.self)
+        if failover.isAutomatic, let maintenance = failover.maintenanceOfPrimary(at: UnixTime.now.seconds) {
+            warnings.append("automatic failover is paused, because \(maintenance.subject) is in maintenance")
+        }
+        if state.settings.upstream.acknowledging == .off {
+            warnings.append(
+                "the cluster only listens: it reads the binlog, but sends no semi-sync ACKs; "
+                    + "to enable them, run kingbus-ctl servers add, or kingbus-ctl upstream acknowledge on")
+        }
         let servers = observer.serverOverview(view)
-        let warnings =
-            [
-                view.pairWarning, view.zoneWarning(serverZones: failover.servers.map(\.zone)),
-                suspension.map { "automatic failover is paused, because \($0.subject) is in maintenance" },
-                state.settings.upstream.acknowledging == .off
-                    ? "the cluster only listens: it reads the binlog, but sends no semi-sync ACKs; "
-                        + "to enable them, run kingbus-ctl servers add, or kingbus-ctl upstream acknowledge on"
-                    : nil,
-            ]
-            .compactMap(\.self) + servers.readerWarnings
-        answer.warnings = warnings.isEmpty ? nil : warnings
-        answer.clusterName = state.settings.name.isEmpty ? nil : state.settings.name
+        answer.warnings = (warnings + servers.readerWarnings).nonEmpty
+        answer.clusterName = state.settings.name.nonEmpty
         answer.goneReplicas = sampler.goneReplicas(view, state)
         answer.archive = observer.archiveOverview(view)?.answer
         answer.drill = observer.drillOverview(view).answer
-        let proxies = observer.proxies.statuses()
-        answer.proxies = proxies.isEmpty ? nil : proxies
+        answer.proxies = observer.proxies.statuses().nonEmpty
         if case let tls = observer.tlsAnswer, tls != TLSAnswer(TLSSettings(), sharedCertificate: false) { answer.tls = tls }
         if !answer.complaints.isEmpty, !answer.isTakingOver { answer.triage = Triage(answer, servers: servers.answer.servers) }
         return answer

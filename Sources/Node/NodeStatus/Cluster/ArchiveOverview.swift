@@ -3,10 +3,8 @@ import Common
 import LogFormat
 import NodeBase
 
-/// The state and alerts of the archive, for `kingbus-ctl status` and `archive status`.
-///
-/// The leader uploads the cluster log to the archive's store, and all nodes read from there. Any node builds this value from the cluster's
-/// settings and the members' reports.
+/// The state and alerts of the archive, for `kingbus-ctl status` and `archive status`. The leader uploads the cluster log to the archive's
+/// store, and all nodes read from there. Any node builds this value from the cluster's settings and the members' reports.
 struct ArchiveOverview {
     /// The archive lags if a transaction has waited for its upload this long, and also for three upload intervals.
     static let behindSeconds: Double = 60
@@ -23,8 +21,6 @@ struct ArchiveOverview {
     private let reports: [String: ReportedArchive]
 
     /// Nil if the cluster has no archive.
-    ///
-    /// - Parameter now: seconds since 1970.
     init?(_ settings: ClusterSettings, _ view: ClusterView, at now: UInt64) {
         guard let archive = settings.archive else { return nil }
         self.settings = archive
@@ -37,8 +33,6 @@ struct ArchiveOverview {
     }
 
     private var writer: ReportedArchive.Writer? { view.leader.flatMap { reports[$0]?.writer } }
-
-    // MARK: - State
 
     var answer: ArchiveAnswer {
         let (state, reason) = state
@@ -60,15 +54,17 @@ struct ArchiveOverview {
         answer.pendingBytes = writer?.pendingBytes
         answer.archivedGTIDSet = writer?.archivedGTIDSet
         answer.lostGTIDSet = writer?.lostGTIDSet
-        answer.publicKeys = reports.sorted { $0.key < $1.key }.compactMap(\.value.publicKeys).first {
-            $0.count == settings.sealedKeys.count
-        }
+        let publicKeys = reports.sorted { $0.key < $1.key }.compactMap(\.value.publicKeys)
+        answer.publicKeys = publicKeys.first { $0.count == settings.sealedKeys.count }
         answer.accessKeyID = reports.values.filter { $0.writer != nil }.compactMap(\.accessKeyID).first
         answer.checkAgeSeconds = writer?.checkAgeSeconds
         answer.checkRate = settings.checkRate
         answer.readTime = settings.findings.readAt.map(UnixTime.text)
         answer.deletionDenied = writer?.isDeletionDenied
-        answer.holes = settings.holes.map(ArchiveHoleAnswer.init)
+        answer.holes = settings.holes.map { gap in
+            ArchiveHoleAnswer(
+                firstIndex: gap.indexes.lowerBound, gtidSet: gap.gtids.map { "\($0)" }, reason: gap.reason, accepted: gap.isAccepted)
+        }
         answer.alerts = alerts
         answer.nodes = view.membership.members.map { member in
             let report = reports[member.name]
@@ -88,10 +84,14 @@ struct ArchiveOverview {
 
     private var pauseReason: String? {
         guard !settings.isDetached else { return "this cluster is a detached copy (recover --detached), which only reads the archive" }
-        return settings.pause.map { $0.reason + (writer?.conflict.map { " (\($0))" } ?? "") }
+        let reason: String? =
+            switch settings.pause {
+            case nil: nil
+            case .newCluster: "this cluster was recovered or restored, and the original cluster may still be writing to the archive"
+            case .conflict: "the store contains objects from another cluster with the same ID, such as a copy of this cluster"
+            }
+        return reason.map { $0 + (writer?.conflict.map { " (\($0))" } ?? "") }
     }
-
-    // MARK: - Alerts
 
     var alerts: [AlertAnswer] {
         [pauseAlert, behindAlert].compactMap(\.self) + accessAlerts + unreadableAlerts + damageAlerts + [gapAlert].compactMap(\.self)
@@ -184,13 +184,10 @@ struct ArchiveOverview {
                 + "list shows the timelines that contain the older history.")
     }
 
-    /// Groups the members that have reported the same text.
-    ///
-    /// - Parameter texts: by the members' names.
+    /// Groups the members that have reported the same text. `texts` is keyed by the members' names.
     private static func namesByText(_ texts: [String: String]) -> [(text: String, names: String)] {
-        Dictionary(grouping: texts, by: \.value).map { ($0.key, $0.value.map(\.key).sorted().joined(separator: ", ")) }.sorted {
-            $0.1 < $1.1
-        }
+        let groups = Dictionary(grouping: texts, by: \.value)
+        return groups.map { (text: $0.key, names: $0.value.map(\.key).sorted().joined(separator: ", ")) }.sorted { $0.names < $1.names }
     }
 
     /// `90 s`, `12 minutes`, `3 days`.
@@ -201,22 +198,7 @@ struct ArchiveOverview {
     }
 }
 
-extension ArchiveHoleAnswer {
-    fileprivate init(_ hole: ArchiveFindings.Hole) {
-        self.init(firstIndex: hole.indexes.lowerBound, gtidSet: hole.gtids.map { "\($0)" }, reason: hole.reason, accepted: hole.isAccepted)
-    }
-}
-
 extension ClusterView {
     /// The archived segments that other members cannot read, by their first indexes.
     package var archiveSuspects: [UInt64] { freshReports.filter { $0.name != own.name }.compactMap(\.archive?.damagedIndex) }
-}
-
-extension ArchiveSettings.Pause {
-    fileprivate var reason: String {
-        switch self {
-        case .newCluster: "this cluster was recovered or restored, and the original cluster may still be writing to the archive"
-        case .conflict: "the store contains objects from another cluster with the same ID, such as a copy of this cluster"
-        }
-    }
 }

@@ -18,30 +18,25 @@ package enum SharedFile: String, CaseIterable, Sendable {
     }
 }
 
-/// Compares the members' secret files, tokens and CAs by the fingerprints in their reports.
-///
-/// The passwords in the cluster log are encrypted with a secret from `--secret-file`. To rotate it, an operator puts a new secret into the
-/// first line of that file on each node. The leader then re-encrypts the passwords, and alerts show what the rotation waits for.
+/// Compares the members' secret files, tokens and CAs by the fingerprints in their reports. The passwords in the cluster log are encrypted
+/// with a secret from `--secret-file`. To rotate it, an operator puts a new secret into the first line of that file on each node. The
+/// leader then re-encrypts the passwords, and alerts show what the rotation waits for.
 extension ClusterView {
     /// The report of a member; nil if the member is unreachable, or may have restarted since it reported.
     private func currentReport(_ member: LogFormat.Member) -> ClusterReport? {
-        if member.name == own.name, member.incarnation == own.incarnation { return own }
+        if isSelf(member) { return own }
         guard let last = received[memberID(member)], last.isConnected, last.isFresh(now) else { return nil }
         return last.report
     }
 
-    /// Whether this node may encrypt the passwords in the log with the first secret of its file, if it leads.
-    ///
-    /// All members must have the same first line. Otherwise a member could not decrypt the passwords any more, or the next leader would
-    /// change the secret back. If the cluster's secret is lost, a quorum is enough, because no member loses a password that it can decrypt
-    /// now.
+    /// Whether this node may encrypt the passwords in the log with the first secret of its file, if it leads. All members must have the
+    /// same first line. Otherwise a member could not decrypt the passwords any more, or the next leader would change the secret back. If
+    /// the cluster's secret is lost, a quorum is enough, because no member loses a password that it can decrypt now.
     package var agreesOnSecret: Bool {
         let reports = membership.members.compactMap(currentReport)
         guard reports.allSatisfy({ $0.secret.first == own.secret.first }) else { return false }
         return reports.count == membership.members.count || own.secret.lacksClusterSecret && 2 * reports.count > membership.members.count
     }
-
-    // MARK: - Alerts
 
     private typealias Holder = (name: String, secret: SecretReport)
 
@@ -77,9 +72,7 @@ extension ClusterView {
             ("archive key", "kingbus-ctl archive set --key-file FILE"),
         ].filter { kind, _ in names.contains { $0.hasPrefix(kind) } }.map(\.1)
         var hints: [String] = []
-        if Set(holders.map(\.secret.first)).count > 1 {
-            hints.append("Use the same secret file (--secret-file) on all nodes.")
-        }
+        if Set(holders.map(\.secret.first)).count > 1 { hints.append("Use the same secret file (--secret-file) on all nodes.") }
         if !commands.isEmpty {
             hints.append(
                 "If you have the previous secret, add it as another line to the secret file on all nodes. Otherwise, set the passwords "
@@ -104,12 +97,10 @@ extension ClusterView {
         return AlertAnswer(
             code: .secretChange, subject: AlertSubject.cluster,
             message: "the secret file has a new secret in its first line, but the old secrets are still needed: "
-                + (reasons.isEmpty ? "the leader is re-encrypting the passwords" : reasons.joined(separator: "; ")),
-            hint: Self.bundleHint)
+                + (reasons.isEmpty ? "the leader is re-encrypting the passwords" : reasons.joined(separator: "; ")), hint: Self.bundleHint)
     }
 
-    /// The alert if members have different contents of a ``SharedFile``. The nodes cannot know which is newer, so it names the smaller
-    /// group.
+    /// The alert if members have different contents of a ``SharedFile``. It names the smaller group, as it is unknown which is newer.
     private var differenceAlert: AlertAnswer? {
         // Fingerprints depend on the secret, so only those of members with this node's secret can be compared.
         let reports = membership.members.compactMap(currentReport).filter { $0.secret.first == own.secret.first }

@@ -5,36 +5,34 @@ import NIOCore
 import NodeConsensus
 import NodeFailover
 
-/// Combines what all members have observed at the registered MySQL servers.
-///
-/// Each node polls the servers itself, and reports the results. The leader uses the combination to distinguish a failed primary from a
-/// problem of its own network, to judge whether a failover could lose commits, and to find a member that would be a better leader.
+/// Combines what all members have observed at the registered MySQL servers. Each node polls the servers itself, and reports the results.
+/// The leader uses the combination to distinguish a failed primary from a problem of its own network, to judge whether a failover could
+/// lose commits, and to find a member that would be a better leader.
 extension ClusterView: PrimaryWitnesses {
     /// Whether a quorum of the voters cannot reach a server, and no voter that could lead reaches it. Contact with any other voter does not
-    /// count: it would prevent the failover of a primary from which no leader can replicate.
-    ///
-    /// A member that cannot decrypt the server's password does not count. If this node is such a member, the result is false: as the
-    /// leader, it would not know whether commits can be lost.
+    /// count: it would prevent the failover of a primary from which no leader can replicate. A member that cannot decrypt the server's
+    /// password does not count. If this node is such a member, the result is false: as the leader, it would not know whether commits can be
+    /// lost.
     package func isUnreachable(_ server: String) -> Bool {
-        let voters = membership.members.filter { $0.role != .learner }
-        let reaching = voters.filter { isReachable($0) && report(of: $0)?.cannotPoll(server) != true && !isUnreachable(server, from: $0) }
+        let reaching = pollingVoters(of: server).filter { !isUnreachable(server, from: $0) }
         return !own.cannotPoll(server) && isUnreachableForQuorum(server) && !reaching.contains(where: couldLead)
     }
 
     /// Whether the server's host refuses the connections of a quorum of the voters, and the remaining voters that poll it cannot reach it
     /// either. That is how a crash of MySQL looks, so the failover can start sooner.
     package func isRefusing(_ server: String) -> Bool {
-        let voters = membership.members.filter { $0.role != .learner }
-        let polling = voters.filter { isReachable($0) && report(of: $0)?.cannotPoll(server) != true }
+        let polling = pollingVoters(of: server)
         let others = polling.filter { report(of: $0)?.failover.refusing.contains(server) != true }
-        return !own.cannotPoll(server) && 2 * (polling.count - others.count) > voters.count
-            && others.allSatisfy { isUnreachable(server, from: $0) }
+        return !own.cannotPoll(server) && isQuorum(polling.count - others.count) && others.allSatisfy { isUnreachable(server, from: $0) }
+    }
+
+    private func pollingVoters(of server: String) -> [Member] {
+        membership.voters.filter { isReachable($0) && report(of: $0)?.cannotPoll(server) != true }
     }
 
     /// Whether a quorum of the voters reports that it cannot reach a server.
     func isUnreachableForQuorum(_ server: String) -> Bool {
-        let voters = membership.members.filter { $0.role != .learner }
-        return 2 * voters.count { isReachable($0) && isUnreachable(server, from: $0) } > voters.count
+        isQuorum(membership.voters.count { isReachable($0) && isUnreachable(server, from: $0) })
     }
 
     private func isUnreachable(_ server: String, from member: Member) -> Bool {
@@ -44,10 +42,9 @@ extension ClusterView: PrimaryWitnesses {
     /// Whether a member's reports have been on time for some seconds. Leadership is transferred only to such a member.
     private func isSteady(_ member: Member) -> Bool { received[memberID(member)]?.isSteady(now) ?? false }
 
-    /// Whether a member could store events, and this node could transfer leadership to it, at the latest once it ``isSteady(_:)`` again.
-    ///
-    /// A member with a flapping link could not. A node on the primary's host still reaches the primary while that host's link flaps, and
-    /// must not prevent the failover.
+    /// Whether a member could store events, and this node could transfer leadership to it, at the latest once it ``isSteady(_:)`` again. A
+    /// member with a flapping link could not. A node on the primary's host still reaches the primary while that host's link flaps, and must
+    /// not prevent the failover.
     private func couldLead(_ member: Member) -> Bool {
         isSelf(member)
             || isSound(member) && received[memberID(member)]?.isFlapping(now) == false && !unreached.contains(memberID(member))
@@ -76,10 +73,9 @@ extension ClusterView: PrimaryWitnesses {
         return ReplicaSources(serving: serving, lost: lost.subtracting(serving), all: known.count == membership.members.count ? all : [])
     }
 
-    /// The seconds since any voter last had contact with a server. The old report of an unreachable voter counts, too. A reachable voter
-    /// that could not lead does not count.
+    /// The seconds since any voter had contact with a server. An unreachable voter counts; a reachable one only if it could lead.
     package func quietSeconds(of server: String) -> Double {
-        membership.members.filter { $0.role != .learner && (!isReachable($0) || couldLead($0)) }.compactMap { member in
+        membership.voters.filter { !isReachable($0) || couldLead($0) }.compactMap { member in
             report(of: member)?.failover.quietSeconds[server].map { $0 + (reportAgeSeconds(member) ?? 0) }
         }.min() ?? 0
     }
@@ -96,13 +92,12 @@ extension ClusterView: PrimaryWitnesses {
     }
 
     /// Why the cluster may lack commits that the primary has confirmed; nil if its newest response to any member shows no reason.
-    ///
     /// - Parameter log: every committed transaction.
     package func lossRisk(about primary: String, log: GTIDSet) -> String? {
         guard let seen = lastResponses(of: primary).first else { return "it has not responded to any node since the nodes started" }
         // While commits wait for the cluster, the server executes no transaction before the log has it.
         let isStored = (try? GTIDSet(parsing: seen.unstored))?.isSubset(of: log) == true
-        return seen.lossRisk ?? shutdownRisk(about: primary, responseAge: seen.ageSeconds)
+        return seen.lossRisk ?? shutdownRisk(about: primary, newestResponseAge: seen.ageSeconds)
             ?? (isStored ? nil : "it has committed transactions that the cluster does not have")
     }
 
@@ -110,14 +105,11 @@ extension ClusterView: PrimaryWitnesses {
     /// report that was delayed in transit makes a response look newer than it is.
     private static let restartSeconds = 2.0
 
-    /// The loss risk of a clean shutdown; nil if there is none.
-    ///
-    /// If MySQL shuts down with no binlog dump connected, it confirms all commits that wait for an ACK. So commits may be lost if a member
-    /// has seen a shutdown, the primary has not responded since, and the leader's dump did not stay connected throughout.
-    ///
-    /// - Parameter responseAge: the age of the newest response to any member, in seconds.
-    private func shutdownRisk(about primary: String, responseAge: Double) -> String? {
-        let isShutDown = lastResponses(of: primary).contains { $0.shutdown?.ageSeconds ?? .infinity < responseAge + Self.restartSeconds }
+    /// The loss risk of a clean shutdown; nil if there is none. If MySQL shuts down with no binlog dump connected, it confirms all commits
+    /// that wait for an ACK. So commits may be lost if a member has seen a shutdown, the primary has not responded since, and the leader's
+    /// dump did not stay connected throughout.
+    private func shutdownRisk(about primary: String, newestResponseAge age: Double) -> String? {
+        let isShutDown = lastResponses(of: primary).contains { $0.shutdown?.ageSeconds ?? .infinity < age + Self.restartSeconds }
         let isAcknowledged = failover.primary.map { $0.name == primary && $0.shutdown?.isAcknowledged == true } ?? false
         return isShutDown && !isAcknowledged ? FailoverReport.Shutdown.risk : nil
     }
@@ -129,10 +121,7 @@ extension ClusterView: PrimaryWitnesses {
 
     /// The names of the reachable members that have contact with a server.
     func members(reaching server: String) -> [String] {
-        membership.members.filter { member in
-            guard isReachable(member), let report = report(of: member) else { return false }
-            return !report.failover.silent.contains(server) && !report.cannotPoll(server)
-        }.map(\.name)
+        reachableMembers.filter { report(of: $0)?.cannotPoll(server) == false && !isUnreachable(server, from: $0) }.map(\.name)
     }
 
     /// If a server dies, the last contacts of two nodes differ by at most this many seconds, because each node polls once a second.
@@ -159,11 +148,8 @@ extension ClusterView: PrimaryWitnesses {
         guard let leaderReport else { return true }
         guard leader == own.name else { return leaderReport.failover.primary?.name != primary }
         // A leader that was paused still believes that it leads. It can be sure only if a quorum has recently reported no newer term.
-        let voters = membership.members.filter { $0.role != .learner }
-        return 2 * voters.count { isReachable($0) && report(of: $0)?.term ?? 0 <= own.term } <= voters.count
+        return !isQuorum(membership.voters.count { isReachable($0) && report(of: $0)?.term ?? 0 <= own.term })
     }
-
-    // MARK: - The preferred leader
 
     /// The other voters that could replicate from a semi-sync primary immediately if they became the leader.
     package var votersWithStandby: [Member] {
@@ -178,8 +164,6 @@ extension ClusterView: PrimaryWitnesses {
     ///
     /// Two kinds of members are left out: a member without a standby connection while the primary uses semi-sync, and a member that cannot
     /// reach a server which this node reaches. Such a member would give leadership up, and get it back again and again.
-    ///
-    /// - Parameter primaryZone: empty if it is not known.
     package func preferredLeader(primaryZone: String = "") -> Member? {
         let unreachable = own.failover.silent
         let reachingMore = unreachable.flatMap(voters).map(\.name)
@@ -188,8 +172,7 @@ extension ClusterView: PrimaryWitnesses {
         }
         let better = membership.members.compactMap { member -> (member: Member, rank: (Int, Int, Int))? in
             guard member.role == .voter, !isSelf(member), isReachable(member), isSteady(member), let report = report(of: member),
-                !own.upstream.semiSync || report.canPull, Set(report.failover.silent).isSubset(of: unreachable),
-                rank(report) > rank(own)
+                !own.upstream.semiSync || report.canPull, Set(report.failover.silent).isSubset(of: unreachable), rank(report) > rank(own)
             else { return nil }
             return (member, rank(report))
         }
@@ -197,10 +180,8 @@ extension ClusterView: PrimaryWitnesses {
     }
 
     /// The warning about a zone whose failure would leave no quorum; nil if there is no such zone, or if everything is in one zone.
-    ///
-    /// - Parameter serverZones: the zones of the registered servers.
     func zoneWarning(serverZones: [String]) -> String? {
-        let voters = membership.members.filter { $0.role != .learner }
+        let voters = membership.voters
         let byZone = Dictionary(grouping: voters) { report(of: $0)?.zone ?? "" }.filter { !$0.key.isEmpty }
         guard voters.count > 1, Set(byZone.keys).union(serverZones.filter { !$0.isEmpty }).count > 1,
             let (zone, members) = byZone.filter({ 2 * $0.value.count >= voters.count }).min(by: { $0.key < $1.key })

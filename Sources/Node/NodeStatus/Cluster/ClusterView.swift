@@ -7,10 +7,9 @@ import NodePeers
 import NodeServing
 import Raft
 
-/// A snapshot of the Kingbus cluster as one node sees it, from its own state and the other members' last reports.
-///
-/// ``ClusterObserver`` builds one for each use. This file derives the members, replicas and alerts that `kingbus-ctl status` shows.
-/// Extensions derive what the failover, the purge of the log and the rotation of the secret need to know about the members.
+/// A snapshot of the Kingbus cluster as one node sees it, from its own state and the other members' last reports. ``ClusterObserver``
+/// builds one for each use. This file derives the members, replicas and alerts that `kingbus-ctl status` shows. Extensions derive what the
+/// failover, the purge of the log and the rotation of the secret need to know about the members.
 package struct ClusterView: Sendable {
     /// The report that this node would send now.
     package var own: ClusterReport
@@ -37,8 +36,7 @@ package struct ClusterView: Sendable {
                 name: member.name, role: role(of: member), reachable: isReachable(member), matchIndex: matches[member.name],
                 appliedIndex: report?.appliedIndex, peer: report?.peer ?? member.peerAddress, mysql: report?.mysql ?? member.mysqlAddress,
                 admin: report?.admin ?? member.adminAddress, diskFreeBytes: report?.diskFreeBytes, version: report?.version,
-                featureLevel: report?.featureLevel, silentSeconds: reportAgeSeconds(member),
-                diskStalledSeconds: report?.diskStalledSeconds)
+                featureLevel: report?.featureLevel, silentSeconds: reportAgeSeconds(member), diskStalledSeconds: report?.diskStalledSeconds)
             status.zone = report?.zone
             return status
         }
@@ -61,6 +59,10 @@ package struct ClusterView: Sendable {
 
     package func isReachable(_ member: Member) -> Bool { isSelf(member) || received[memberID(member)]?.isFresh(now) ?? false }
 
+    var reachableMembers: [Member] { membership.members.filter(isReachable) }
+
+    func isQuorum(_ voterCount: Int) -> Bool { 2 * voterCount > membership.voters.count }
+
     /// Whether a member is reachable and has not reported any damage to its log.
     package func isSound(_ member: Member) -> Bool {
         isReachable(member) && report(of: member)?.alerts.contains { $0.has(.segmentDamaged) } == false
@@ -71,21 +73,23 @@ package struct ClusterView: Sendable {
     /// The last report, even if it is old: the member's addresses and its last entry are still useful.
     func report(of member: Member) -> ClusterReport? { isSelf(member) ? own : received[memberID(member)]?.report }
 
+    /// The report of this node, and the recent reports of other members.
+    var freshReports: [ClusterReport] {
+        [own] + membership.members.compactMap { member in received[memberID(member)].flatMap { $0.isFresh(now) ? $0.report : nil } }
+    }
+
     private func role(of member: Member) -> MemberStatus.Role {
         if member.name == leader { return .leader }
         if member.role == .learner { return .learner }
-        let isCandidate = isReachable(member) && report(of: member)?.role == .candidate
-        return isCandidate ? .candidate : .follower
+        return isReachable(member) && report(of: member)?.role == .candidate ? .candidate : .follower
     }
 
     // MARK: - The leader's report
 
     /// Nil if there is no leader, or it has not reported yet that it leads.
     var leaderReport: ClusterReport? {
-        guard let leader, let member = membership.members.first(where: { $0.name == leader }), isReachable(member),
-            let report = report(of: member), report.role == .leader
-        else { return nil }
-        return report
+        guard let member = membership.members.first(where: { $0.name == leader }), isReachable(member) else { return nil }
+        return report(of: member).flatMap { $0.role == .leader ? $0 : nil }
     }
 
     /// The upstream, as the leader reports it.
@@ -98,28 +102,23 @@ package struct ClusterView: Sendable {
     }
 
     /// The replicas of all nodes, in the order of the members.
-    package var replicas: [ReplicaStatus] {
-        membership.members.filter(isReachable).flatMap { report(of: $0)?.replicas ?? [] }
-    }
+    package var replicas: [ReplicaStatus] { reachableMembers.flatMap { report(of: $0)?.replicas ?? [] } }
 
     /// The rows of SHOW REPLICAS from all nodes, in the order of the members.
-    package var registeredReplicas: [ReplicaFacts] {
-        membership.members.filter(isReachable).flatMap { report(of: $0)?.registered ?? [] }
-    }
+    package var registeredReplicas: [ReplicaFacts] { reachableMembers.flatMap { report(of: $0)?.registered ?? [] } }
 
     /// Binlog clients that a node has refused and no node serves now, the newest first.
     var refused: [RefusedReader] {
         let served = replicas
-        return membership.members.filter(isReachable).flatMap { report(of: $0)?.refused ?? [] }
-            .filter { reader in !served.contains(where: reader.isSame) }
-            .sorted { $0.last > $1.last }
+        let all = reachableMembers.flatMap { report(of: $0)?.refused ?? [] }
+        return all.filter { !served.contains(where: $0.isSame) }.sorted { $0.last > $1.last }
     }
 
     /// Whether so many other voters lack disk space that nothing could be committed, even if this node has space.
     package var isFullElsewhere: Bool {
-        let voters = membership.members.filter { $0.role != .learner && isReachable($0) }
-        let full = voters.filter { !isSelf($0) && report(of: $0)?.needs.isDiskLow == true }
-        return !full.isEmpty && 2 * (voters.count - full.count) <= membership.members.count { $0.role != .learner }
+        let voters = membership.voters.filter(isReachable)
+        let fullCount = voters.count { !isSelf($0) && report(of: $0)?.needs.isDiskLow == true }
+        return fullCount > 0 && !isQuorum(voters.count - fullCount)
     }
 
     // MARK: - Alerts
@@ -155,12 +154,12 @@ package struct ClusterView: Sendable {
     package var alerts: [AlertAnswer] { alerts(at: .unregistered) }
 
     func alerts(at primary: PrimaryState) -> [AlertAnswer] {
-        leaderAlerts(at: primary) + membership.members.flatMap(alerts(of:)) + linkAlerts + standbyAlerts + refusalAlerts + secretAlerts
+        let noLeader = leader == nil ? [noLeaderAlert(at: primary)] : []
+        return noLeader + membership.members.flatMap(alerts(of:)) + linkAlerts + standbyAlerts + refusalAlerts + secretAlerts
     }
 
-    private func leaderAlerts(at state: PrimaryState) -> [AlertAnswer] {
-        guard leader == nil else { return [] }
-        let voters = membership.members.filter { $0.role != .learner }
+    private func noLeaderAlert(at state: PrimaryState) -> AlertAnswer {
+        let voters = membership.voters
         let missing = voters.filter { !isReachable($0) }
         let needed = voters.count / 2 + 1 - (voters.count - missing.count)
         let names = missing.map(\.name).joined(separator: ", ")
@@ -175,9 +174,8 @@ package struct ClusterView: Sendable {
         let likely = own.canPull ? "the primary" : needed > 0 ? "a semi-synchronous primary" : nil
         let primary = state == .blocked ? "the primary" : state == .unregistered ? likely : nil
         let effect = primary.map { ", so commits on \($0) block until a quorum of nodes is running" } ?? ""
-        return [
-            AlertAnswer(code: .noLeader, subject: AlertSubject.cluster, message: "there is no leader" + effect, hint: hint + state.advice)
-        ]
+        return AlertAnswer(
+            code: .noLeader, subject: AlertSubject.cluster, message: "there is no leader" + effect, hint: hint + state.advice)
     }
 
     /// The alert about an outdated or unreachable member; otherwise the alerts that the member has reported.
@@ -201,8 +199,7 @@ package struct ClusterView: Sendable {
                     hint: "Check that kingbus-node is running on that host, and that \(own.name) can connect to \(member.peerAddress).")
             ]
         }
-        let alerts = report(of: member)?.alerts ?? []
-        return alerts.map { alert in
+        return (report(of: member)?.alerts ?? []).map { alert in
             var named = alert
             named.message = "\(member.name): \(alert.message)"
             return named
@@ -211,8 +208,7 @@ package struct ClusterView: Sendable {
 
     /// Alerts if one running member gets no reports from another one. If the leader fails, these two cannot elect the next leader.
     private var linkAlerts: [AlertAnswer] {
-        // The other members need a moment to notice that a member has started or stopped. So only members count whose last report is on
-        // time, and that have reported for a while without a pause.
+        // Members need a moment to notice a start or a stop. So only those count that have reported on time for a while.
         let steady = membership.members.filter { member in
             guard !isSelf(member), let last = received[memberID(member)] else { return false }
             return now - last.at < .milliseconds(1500) && last.since.map { now - $0 > ClusterReports.reportTimeout * 2 } != false
@@ -235,8 +231,7 @@ package struct ClusterView: Sendable {
             report(of: member)?.standbyProblem.map {
                 AlertAnswer(
                     code: .noStandby, subject: member.name,
-                    message:
-                        "\(member.name) has no standby connection to the primary: \($0); "
+                    message: "\(member.name) has no standby connection to the primary: \($0); "
                         + "if this node becomes the leader and cannot log in, all commits block",
                     hint: "Do not restart another node until this alert clears. "
                         + "If it persists, check the Kingbus account and its connection limits on the primary.")
@@ -246,7 +241,7 @@ package struct ClusterView: Sendable {
 
     /// A sentence if the cluster needs both of its voters; otherwise nil.
     var pairWarning: String? {
-        guard membership.members.count(where: { $0.role != .learner }) == 2 else { return nil }
+        guard membership.voters.count == 2 else { return nil }
         return "the cluster has only two voters, so losing either one loses quorum and blocks all semi-sync commits; add a third node"
     }
 
@@ -261,6 +256,16 @@ package struct ClusterView: Sendable {
                 hint: $0.code == PeerError.Code.notFounded.rawValue ? featureLevel.beginningHint : "")
         }
     }
+}
+
+extension Membership {
+    /// The members that count for a quorum: all but the learners.
+    var voters: [Member] { members.filter { $0.role != .learner } }
+}
+
+extension Collection {
+    /// Nil if the collection is empty. The API leaves out empty texts and lists.
+    var nonEmpty: Self? { isEmpty ? nil : self }
 }
 
 extension FeatureLevel {

@@ -4,41 +4,26 @@ import NodeConsensus
 
 extension ConsumersAnswer {
     /// The state of each consumer, for `kingbus-ctl consumers list`. A connected consumer has the position that its node reports. Any other
-    /// has the position that is stored in the settings.
-    ///
-    /// - Parameter parts: the whole log.
-    init(_ view: ClusterView, _ parts: [LogPart], _ settings: ClusterSettings) {
-        let places = view.consumerPlaces
+    /// has the position that is stored in the settings. Its state is `held` while the log or the archive still has that position.
+    init(_ view: ClusterView, _ segments: [LogPart], _ settings: ClusterSettings) {
+        let reportedIndexes = view.consumerPlaces
         let readers = Dictionary(grouping: view.replicas, by: \.user)
-        let first = settings.firstReadable(withLogFrom: parts.first?.firstIndex ?? 0)
-        // Without users, a consumer can log in with any name.
+        let firstReadableIndex = settings.firstReadable(withLogFrom: segments.first?.firstIndex ?? 0)
         let users = Set(settings.users.map(\.name))
-        self.init(
-            consumers: settings.consumers.map { consumer in
-                var status = ConsumerStatus(
-                    consumer, connectedAt: places[consumer.name], in: parts, readableFrom: first,
-                    isUser: users.isEmpty || users.contains(consumer.name))
-                // A consumer's lag is that of its slowest connection.
-                let lags = readers[consumer.name, default: []].map(\.lagTransactions)
-                status.lagTransactions = lags.contains(nil) ? nil : lags.compactMap(\.self).max()
-                return status
-            })
-    }
-}
-
-extension ConsumerStatus {
-    /// - Parameters:
-    ///   - place: the first entry that it needs, as reported by the node that serves it; nil if it is not connected.
-    ///   - parts: the whole log.
-    ///   - readable: the first segment that the log or the archive has.
-    fileprivate init(
-        _ consumer: ClusterSettings.Consumer, connectedAt place: UInt64?, in parts: [LogPart], readableFrom readable: UInt64, isUser: Bool
-    ) {
-        let needed = place ?? consumer.neededIndex
-        let first = parts.lastIndex { $0.firstIndex <= needed }
-        self.init(
-            name: consumer.name, state: needed < readable ? .purged : .held, connected: place != nil, holdBytes: consumer.holdBytes,
-            neededIndex: needed, behindBytes: parts[(first ?? 0)...].reduce(0) { $0 + $1.byteCount },
-            expandCompressed: consumer.expandCompressed, isUser: isUser)
+        let statuses = settings.consumers.map { consumer in
+            let neededIndex = reportedIndexes[consumer.name] ?? consumer.neededIndex
+            let unread = segments[(segments.lastIndex { $0.firstIndex <= neededIndex } ?? 0)...]
+            var status = ConsumerStatus(
+                name: consumer.name, state: neededIndex < firstReadableIndex ? .purged : .held,
+                connected: reportedIndexes[consumer.name] != nil, holdBytes: consumer.holdBytes, neededIndex: neededIndex,
+                behindBytes: unread.reduce(0) { $0 + $1.byteCount }, expandCompressed: consumer.expandCompressed,
+                // If the cluster has no user accounts, a consumer can log in with any name.
+                isUser: users.isEmpty || users.contains(consumer.name))
+            // A consumer's lag is that of its slowest connection.
+            let lags = readers[consumer.name, default: []].map(\.lagTransactions)
+            status.lagTransactions = lags.contains(nil) ? nil : lags.compactMap(\.self).max()
+            return status
+        }
+        self.init(consumers: statuses)
     }
 }

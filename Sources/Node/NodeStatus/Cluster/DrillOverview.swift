@@ -4,10 +4,9 @@ import LogFormat
 import NodeBase
 import NodeConsensus
 
-/// The status and alerts of the restore drills (`kingbus-ctl restore --drill`), which verify backups.
-///
-/// The cluster log records the drills of each selection of tables separately, and ``SelectionOverview`` judges each selection. The
-/// cluster's state is that of the worst selection.
+/// The status and alerts of the restore drills (`kingbus-ctl restore --drill`), which verify backups. The cluster log records the drills of
+/// each selection of tables separately, and ``SelectionOverview`` judges each selection. The cluster's state is that of the worst
+/// selection.
 struct DrillOverview {
     /// The worst first.
     private static let states: [DrillAnswer.State] = [.failed, .broken, .unknown, .recoverable, .untried]
@@ -17,10 +16,7 @@ struct DrillOverview {
     /// The worst first. There is at least one.
     private let selections: [SelectionOverview]
 
-    /// - Parameters:
-    ///   - first: the first segment of this node's log.
-    ///   - lost: the transactions that the log never had.
-    ///   - now: seconds since 1970.
+    /// `first` is the first segment of this node's log, `lost` what the log never had, and `now` is in seconds since 1970.
     init(_ settings: ClusterSettings, first: LogPart, lost: GTIDSet, _ view: ClusterView, at now: UInt64) {
         drill = settings.drill
         isInArchive = settings.isBackupInArchive
@@ -58,8 +54,7 @@ struct DrillOverview {
         let hasWindow = drill.selections.contains { $0.backups.dropLast().contains(backup) }
         return AlertAnswer(
             code: .drillHoldsLog, subject: AlertSubject.drill,
-            message:
-                "the \(keeper) exceeds its retention limits, because the verified backup \(backup.name) needs its oldest segments; "
+            message: "the \(keeper) exceeds its retention limits, because the verified backup \(backup.name) needs its oldest segments; "
                 + "they are purged after \(UnixTime.text(until)), or earlier if a disk is nearly full",
             hint: (hasWindow ? "Run the restore drill with a shorter --window." : SelectionOverview.advice)
                 + " Or raise the limits with kingbus-ctl \(command).")

@@ -39,26 +39,20 @@ package struct LogHolder: Hashable, Sendable {
 }
 
 extension LogHolder {
-    /// The archive as a holder. It has no size limit, because only an operator may accept a gap in the archive.
-    ///
-    /// - Parameter acceptsGap: whether an operator has accepted a gap.
+    /// The archive as a holder. It has no size limit, unless an operator accepts a gap in the archive.
     package init(archiveNeeding index: UInt64, acceptsGap: Bool) {
         self.init(kind: .archive, name: "archive", neededIndex: index, maxBytes: acceptsGap ? 0 : .max)
     }
 
     /// The oldest verified backup, for a purge that an operator requests. Nil if there is none, or if it needs more than `parts` have.
-    ///
     /// - Parameter isForced: whether the operator gives the backup up.
     package init?(backupOf drill: DrillRecord, in parts: [LogPart], isForced: Bool) {
         guard let needed = parts.firstNeeded(by: drill) else { return nil }
         self.init(kind: .backup, name: needed.backup, neededIndex: parts[needed.place].firstIndex, maxBytes: isForced ? 0 : .max)
     }
 
-    /// The running `restore` and `pitr` commands.
-    ///
-    /// - Parameters:
-    ///   - now: seconds since 1970.
-    ///   - isForced: whether an operator gives them up, or a disk is nearly full.
+    /// The `restore` and `pitr` commands that run at `now`, in seconds since 1970.
+    /// - Parameter isForced: whether an operator gives them up, or a disk is nearly full.
     package static func recoveries(_ holds: [RecoveryHold], at now: UInt64, isForced: Bool) -> [LogHolder] {
         holds.filter { $0.until > now }.map {
             LogHolder(kind: .recovery, name: $0.name, neededIndex: $0.neededIndex, maxBytes: isForced ? 0 : .max)

@@ -4,10 +4,9 @@ import LogFormat
 import NodeBase
 import NodeConsensus
 
-/// The status and alerts of the restore drills of one selection of tables, as a part of ``DrillOverview``.
-///
-/// A drill that passes has verified a backup. The tables stay recoverable only while the cluster log or the archive has all transactions
-/// since that backup, so this is checked again for each status.
+/// The status and alerts of the restore drills of one selection of tables, as a part of ``DrillOverview``. A drill that passes has verified
+/// a backup. The tables stay recoverable only while the cluster log or the archive has all transactions since that backup, so this is
+/// checked again for each status.
 struct SelectionOverview {
     /// Whether all transactions since a verified backup are available.
     private enum Reach: Equatable {
@@ -22,7 +21,6 @@ struct SelectionOverview {
     private static let behindSeconds: Double = 60
     /// The longest part of a GTID set in a phrase.
     private static let maxSetBytes = 200
-
     /// Without `--max-age`, a backup may be this old, or twice the time between two drills. That allows weekly backups.
     private static let defaultMaxAgeSeconds: UInt64 = 8 * 86_400
 
@@ -34,7 +32,6 @@ struct SelectionOverview {
     /// The oldest verified backup that can be rolled forward to now.
     private let oldest: DrillRecord.ProvedBackup?
 
-    /// See ``DrillOverview/init(_:first:lost:_:at:)``.
     init(_ drill: DrillRecord.Selection, _ settings: ClusterSettings, first: LogPart, lost: GTIDSet, _ view: ClusterView, at now: UInt64) {
         self.drill = drill
         self.view = view
@@ -42,8 +39,6 @@ struct SelectionOverview {
         reach = drill.passed.map { Self.reach(from: $0.backupGTIDs, settings, first: first, lost: lost, view) }
         oldest = drill.backups.first { Self.reach(from: $0.gtids, settings, first: first, lost: lost, view) == .whole }
     }
-
-    // MARK: - The log since the backup
 
     private static func reach(from backup: GTIDSet, _ settings: ClusterSettings, first: LogPart, lost: GTIDSet, _ view: ClusterView)
         -> Reach
@@ -73,15 +68,13 @@ struct SelectionOverview {
         return isSound ? .whole : .unknown("every reachable node has a damaged segment")
     }
 
-    // MARK: - State
-
     var state: DrillAnswer.State {
-        guard drill.failed == nil else { return .failed }
         switch reach {
-        case nil: return .untried
-        case .whole: return .recoverable
-        case .broken: return .broken
-        case .unknown: return .unknown
+        case _ where drill.failed != nil: .failed
+        case nil: .untried
+        case .whole: .recoverable
+        case .broken: .broken
+        case .unknown: .unknown
         }
     }
 
@@ -146,8 +139,6 @@ struct SelectionOverview {
         return began - min(began, made) > limit ? now - min(now, made) : nil
     }
 
-    // MARK: - Alerts
-
     var alerts: [AlertAnswer] { [lossAlert, failureAlert, overdueAlert, ageAlert].compactMap(\.self) }
 
     static let advice: String = "Take a new backup, and verify it with kingbus-ctl restore --drill."
@@ -192,8 +183,6 @@ struct SelectionOverview {
             message: "the newest verified backup\(ofTables) is \(Self.text(age)) old: \(passed.backup)",
             hint: "Check the backup job, and repeat the restore drill. If this age is expected, run the drill with a higher --max-age.")
     }
-
-    // MARK: - Words
 
     private static func text(_ seconds: UInt64) -> String { ArchiveOverview.text(seconds: Double(seconds)) }
 

@@ -23,12 +23,11 @@ package struct CertificateDates: Hashable, Sendable {
     }
 
     /// Refuses files that were replaced by certificates which cannot be used now.
-    ///
     /// - Parameter inUse: the certificates that are loaded already. If one of them has expired, other files can still be reloaded.
     package static func check(_ next: [CertificateDates], inUse: [CertificateDates], at now: Int64) throws(NodeError) {
         for dates in next where !inUse.contains(dates) {
             guard now < dates.end else {
-                throw NodeError("the certificate \(dates.file) (--\(dates.option)) expired on \(dates.endText)")
+                throw NodeError("the certificate \(dates.file) (--\(dates.option)) expired on \(text(dates.end))")
             }
             if let earliness = dates.notYetValidMessage(at: now) { throw NodeError(earliness) }
         }
@@ -42,11 +41,9 @@ package struct CertificateDates: Hashable, Sendable {
     /// Nil unless the certificate expires soon or has expired.
     package func alert(at now: Int64) -> AlertAnswer? {
         guard let expiry = Self.expiry(from: begin, to: end, at: now) else { return nil }
-        let isPeer = option.hasPrefix("peer-")
-        let effect = now >= end && isPeer ? ", so this node cannot connect to the other nodes" : ""
+        let effect = now >= end && option.hasPrefix("peer-") ? ", so this node cannot connect to the other nodes" : ""
         return AlertAnswer(
-            code: .certificateExpires,
-            message: "the certificate \(file) (--\(option)) \(expiry)\(effect)",
+            code: .certificateExpires, message: "the certificate \(file) (--\(option)) \(expiry)\(effect)",
             hint: renewal ?? "Replace the file; the node reloads it automatically.", variant: now < end ? nil : .expired)
     }
 
@@ -64,13 +61,10 @@ package struct CertificateDates: Hashable, Sendable {
         now < end - min(warningSeconds, (end - begin) / 4) ? nil : "\(now < end ? "expires" : "has expired") on \(text(end))"
     }
 
-    private var endText: String { Self.text(end) }
-
     private static func text(_ time: Int64) -> String { UnixTime.text(UInt64(clamping: time)) }
 }
 
-/// A certificate on which a connection of this node depends, such as a CA or a client's certificate, and that no ``CertificateDates``
-/// covers.
+/// A certificate that this node's connections depend on, and that no ``CertificateDates`` covers, such as a CA or a client's certificate.
 package struct LinkCertificate: Hashable, Sendable {
     /// The most alerts about such certificates from one node. The limit is needed because each binlog client can have its own certificate.
     static let maxAlerts: Int = 10

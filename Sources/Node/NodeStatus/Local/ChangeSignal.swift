@@ -1,7 +1,6 @@
 import Synchronization
 
-/// Wakes the admin API's long-polling requests, such as those of proxies, when the state that they wait for may have changed. Any thread
-/// may use it.
+/// Wakes the admin API's long-polling requests, such as those of proxies, when the state may have changed. Any thread may use it.
 ///
 ///     let count = signal.count
 ///     if !isDone() { await signal.wait(after: count, atMost: .seconds(1)) }

@@ -30,9 +30,7 @@ struct RecentReplicas {
 
     private var seen: [Identity: Contact] = [:]
 
-    /// Records the replicas that are connected now.
-    ///
-    /// - Parameter time: seconds since 1970.
+    /// Records the replicas that are connected at `time`, in seconds since 1970.
     mutating func record(_ connected: [ReplicaStatus], at time: UInt64) {
         let gone = contacts(without: connected).filter { time < $0.value.time + Self.maxAgeSeconds }
         seen = Dictionary(uniqueKeysWithValues: gone.prefix(Self.maxGone).map { ($0.key, $0.value) })
@@ -41,9 +39,7 @@ struct RecentReplicas {
         }
     }
 
-    /// The replicas that are not connected any more, the latest first.
-    ///
-    /// - Parameter servers: the `server_uuid` of servers to leave out.
+    /// The replicas that are not connected any more, the latest first, except those with a `server_uuid` in `servers`.
     func gone(from connected: [ReplicaStatus], except servers: Set<String>) -> [GoneReplica] {
         contacts(without: connected).map(\.value).filter { !servers.contains($0.replica.serverUUID ?? "") }.prefix(Self.maxGone)
             .map { GoneReplica($0.replica, lastSeen: UnixTime.text($0.time)) }

@@ -3,11 +3,7 @@ import Common
 import LogFormat
 import LogStore
 
-/// The load and the lags of the last hour, one sample per second, for the admin API. It is only in memory, and the caller passes the time.
-///
-///     var samples = RecentSamples()
-///     samples.add(LoadSample(time: now), totals: totals, at: .now)  // once a second
-///     samples.all(after: 0)
+/// The load and the lags of the last hour, one sample per second, for the admin API. It is only in memory; ``Sampler`` passes the time.
 struct RecentSamples {
     /// Older samples are forgotten. No two have the same second, so this also limits their number.
     static let maxAgeSeconds: UInt64 = 3600
@@ -55,8 +51,7 @@ struct RecentSamples {
 }
 
 extension LogState {
-    /// The number of transactions that came through the log. At the first contact, ``executed`` gets all that the primary has ever purged,
-    /// and that is not load.
+    /// The transactions that came through the log. ``executed`` also has all that the primary had purged at the first contact.
     var storedTransactions: UInt64 { executed.subtracting(lost).count }
 }
 

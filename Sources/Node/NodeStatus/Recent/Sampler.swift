@@ -1,4 +1,5 @@
 import ClusterAPI
+import Common
 import LogFormat
 import LogStore
 import MySQLClient
@@ -36,10 +37,7 @@ package final class Sampler: Sendable {
 
         var sample = LoadSample(time: time)
         sample.upstreamLagSeconds = view.upstream.lagSeconds
-        var lags = appliedLags(state)
-        for replica in replicas {
-            if let seconds = replica.lagSeconds { lags.append((replica.shownName, seconds)) }
-        }
+        let lags = appliedLags(state) + replicas.compactMap { replica in replica.lagSeconds.map { (replica.shownName, $0) } }
         if let slowest = lags.max(by: { $0.seconds < $1.seconds }) {
             sample.replicaLagSeconds = slowest.seconds
             sample.slowestReplica = slowest.seconds > 0 ? slowest.name : nil
@@ -57,8 +55,7 @@ package final class Sampler: Sendable {
             guard server.standing == .member, server.name != settings.primary?.server, let response = responses[server.name],
                 response.facts.channel?.delaySeconds == 0
             else { return nil }
-            let seconds = response.progress.lagSeconds(of: response.facts, behind: state.executed) ?? response.progress.behindSeconds
-            return (name: server.name, seconds: Double(seconds))
+            return (name: server.name, seconds: Double(response.minimumLagSeconds(behind: state.executed)))
         }
     }
 
@@ -66,11 +63,15 @@ package final class Sampler: Sendable {
         SamplesAnswer(now: UnixTime.now.seconds, samples: recentSamples.withLock { $0.all(after: time) })
     }
 
-    /// The replicas that have disconnected in the last hour. Registered servers are left out, because they stay in their own list. A
-    /// replica that has become the upstream is left out, too.
+    /// The replicas that have disconnected in the last hour, except the upstream and the registered servers, which have their own list.
     func goneReplicas(_ view: ClusterView, _ state: LogState) -> [GoneReplica] {
         let servers = state.settings.failover.servers.map(\.serverUUID) + [view.upstream.serverUUID].compactMap(\.self)
         let connected = view.replicas
         return recentReplicas.withLock { $0.gone(from: connected, except: Set(servers)) }
     }
+}
+
+extension ServerMonitor.Response {
+    /// The replica's lag. If that is unknown, as while its replication is stopped, the age of its oldest missing transaction so far.
+    func minimumLagSeconds(behind log: GTIDSet) -> UInt64 { progress.lagSeconds(of: facts, behind: log) ?? progress.behindSeconds }
 }

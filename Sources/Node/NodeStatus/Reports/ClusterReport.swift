@@ -6,9 +6,8 @@ import NodeFailover
 import NodeServing
 
 /// What a node reports to the other members once a second, as JSON and outside the Raft log. The members use it for their status, to detect
-/// a failed primary, to choose the leader, and to decide what may be purged.
-///
-/// Members may run different releases. So new fields must be optional, and existing ones must stay.
+/// a failed primary, to choose the leader, and to decide what may be purged. Members may run different releases. So new fields must be
+/// optional, and existing ones must stay.
 package struct ClusterReport: Codable, Hashable, Sendable {
     /// The maximum size of an encoded report.
     static let maxBytes = 256 << 10
@@ -45,7 +44,7 @@ package struct ClusterReport: Codable, Hashable, Sendable {
     var clock: UInt64 = 0
     /// Nil if the list did not fit into the report.
     var refused: [RefusedReader]?
-    /// Whether the node has a standby connection and disk space, so that it could replicate from the primary immediately as the leader.
+    /// Whether the node could replicate from the primary immediately as the leader: it has a standby connection and disk space.
     var canPull: Bool = false
     /// Why the node has no standby connection. See ``Upstream/Status/standbyProblem``.
     var standbyProblem: String?
@@ -58,7 +57,7 @@ package struct ClusterReport: Codable, Hashable, Sendable {
     var fingerprints: [String: String] = [:]
     /// The free space that `--min-free` requires.
     var diskMinimumBytes: UInt64 = 0
-    /// See `LogRoom`. Release 0.8.0 does not report it.
+    /// The size that the cluster log can reach on the node's disk. Release 0.8.0 does not report it.
     var logRoomBytes: UInt64?
     /// Nil if the node knows no archive.
     var archive: ReportedArchive?
@@ -74,9 +73,7 @@ package struct ClusterReport: Codable, Hashable, Sendable {
     func cannotPoll(_ server: String) -> Bool { secret.isWrong && failover.quietSeconds[server] == nil }
 
     /// The highest level that both the node and this build support.
-    package var supportedLevel: FeatureLevel {
-        FeatureLevel(rawValue: min(featureLevel, FeatureLevel.supported.rawValue)) ?? .one
-    }
+    package var supportedLevel: FeatureLevel { FeatureLevel(rawValue: min(featureLevel, FeatureLevel.supported.rawValue)) ?? .one }
 
     /// The report as JSON. While it exceeds ``maxBytes``, parts are dropped in this order: the refused readers, the archive's GTID sets,
     /// the replicas, and then the upstream's GTID sets and the alerts. Empty if it still does not fit.
@@ -103,43 +100,12 @@ package struct ClusterReport: Codable, Hashable, Sendable {
             }
         }
     }
-
-    /// Nil if the bytes are not a report.
-    init?(decoding bytes: [UInt8]) {
-        guard bytes.count <= Self.maxBytes, let report = try? JSONDecoder().decode(ClusterReport.self, from: Data(bytes)) else {
-            return nil
-        }
-        self = report
-    }
 }
 
 extension ClusterReport {
-    init(
-        name: String, incarnation: UInt64, version: String, featureLevel: UInt64, term: UInt64, role: MemberStatus.Role, priority: Int,
-        appliedIndex: UInt64, commitIndex: UInt64, diskFreeBytes: UInt64, kept: (ballot: UInt64, index: UInt64),
-        addresses: (peer: String, mysql: String, admin: String), matches: [String: UInt64],
-        upstream: UpstreamStatusAnswer, alerts: [AlertAnswer], replicas: [ReplicaStatus], needs: LogNeeds, secret: SecretReport
-    ) {
-        self.name = name
-        self.incarnation = incarnation
-        self.version = version
-        self.featureLevel = featureLevel
-        self.term = term
-        self.role = role
-        self.priority = priority
-        self.appliedIndex = appliedIndex
-        self.commitIndex = commitIndex
-        self.diskFreeBytes = diskFreeBytes
-        ballot = kept.ballot
-        keptIndex = kept.index
-        peer = addresses.peer
-        mysql = addresses.mysql
-        admin = addresses.admin
-        self.matches = matches
-        self.upstream = upstream
-        self.alerts = alerts
-        self.replicas = replicas
-        self.needs = needs
-        self.secret = secret
+    /// Nil if the bytes are not a report.
+    init?(decoding bytes: [UInt8]) {
+        guard bytes.count <= Self.maxBytes, let report = try? JSONDecoder().decode(Self.self, from: Data(bytes)) else { return nil }
+        self = report
     }
 }

@@ -5,16 +5,14 @@ import NodeConsensus
 import Raft
 import Synchronization
 
-/// The last ``ClusterReport`` that this node has received from each other member. Any thread may use it.
-///
-/// The arrival times are kept, too. They show whether a member is reachable, whether its link flaps, and how current this node's log is.
+/// The last ``ClusterReport`` that this node has received from each other member. Any thread may use it. The arrival times are kept, too.
+/// They show whether a member is reachable, whether its link flaps, and how current this node's log is.
 package final class ClusterReports: Sendable {
     /// A member that has not reported for this time counts as unreachable.
     package static let reportTimeout = TimeAmount.seconds(3)
     /// Older reports are deleted. Their senders may not be members any more.
     private static let maxAge = TimeAmount.hours(1)
-    /// Limits ``Received/earlier``. If this node's log lags by more reports, ``ageSeconds(at:in:applied:hasLeader:now:)`` overestimates its
-    /// age.
+    /// Limits ``Received/earlier``. If this node's log lags by more reports, its age is overestimated.
     private static let maxEarlierReports = 16
     /// After a pause, the reports that were queued in a socket arrive within this time.
     private static let maxDrainTime = TimeAmount.milliseconds(900)
@@ -69,10 +67,8 @@ package final class ClusterReports: Sendable {
 
     package init() {}
 
-    /// Stores a member's report. Bytes that are not a report, or are another member's, are ignored.
-    ///
+    /// Stores and returns a member's report. Bytes that are not a report, or are another member's, are ignored.
     /// - Parameter applied: the last entry that this node has applied.
-    /// - Returns: the report, if it was stored.
     @discardableResult
     package func record(_ bytes: [UInt8], from member: MemberID, applied: UInt64 = 0, at now: NIODeadline = .now()) -> ClusterReport? {
         guard let report = ClusterReport(decoding: bytes), MemberID(name: report.name, incarnation: report.incarnation) == member else {
@@ -81,16 +77,15 @@ package final class ClusterReports: Sendable {
         reports.withLock { reports in
             reports = reports.filter { now - $0.value.at <= Self.maxAge }
             let last = reports[member]
-            var lateAt = last?.lateAt
-            var wasLateBefore = last?.wasLateBefore ?? false
+            let wasFresh = last?.isFresh(now)
+            var next = Received(
+                report: report, at: now, since: wasFresh == true ? last?.since : now, resumedAt: wasFresh == false ? now : last?.resumedAt,
+                lateAt: last?.lateAt, wasLateBefore: last?.wasLateBefore ?? false, earlier: last?.history(with: applied) ?? [])
             if let last, now - last.at > Self.maxInterval {
-                lateAt = now
-                wasLateBefore = !last.isSteady(last.at)
+                next.lateAt = now
+                next.wasLateBefore = !last.isSteady(last.at)
             }
-            let resumedAt = last?.isFresh(now) == false ? now : last?.resumedAt
-            reports[member] = Received(
-                report: report, at: now, since: last?.isFresh(now) == true ? last?.since : now, resumedAt: resumedAt, lateAt: lateAt,
-                wasLateBefore: wasLateBefore, earlier: last?.history(with: applied) ?? [])
+            reports[member] = next
         }
         return report
     }
@@ -98,15 +93,13 @@ package final class ClusterReports: Sendable {
     package var all: [MemberID: Received] { reports.withLock { $0 } }
 
     /// How out of date this node's log may be: the seconds since it last had every entry that a quorum of the voters had applied.
-    ///
     /// A failover needs a quorum, so this node knows of every failover before that time.
-    ///
     /// - Parameter hasLeader: a node that has just started has no reports yet. It counts as current if it knows a leader.
     package func ageSeconds(at node: MemberID, in membership: Membership, applied: UInt64, hasLeader: Bool, now: NIODeadline = .now())
         -> Double
     {
         let reports = all
-        let ages = membership.members.filter { $0.role != .learner }.map { member -> Double in
+        let ages = membership.voters.map { member -> Double in
             guard memberID(member) != node else { return 0 }
             guard let received = reports[memberID(member)] else { return hasLeader && reports.isEmpty ? 0 : .infinity }
             return received.lastMatch(with: applied).map { Double((now - $0).nanoseconds) / 1e9 } ?? .infinity
@@ -121,8 +114,7 @@ package final class ClusterReports: Sendable {
         return clocks[(clocks.count - 1) / 2]
     }
 
-    /// Records that a connection with the member was closed. The member may return with another release, so its last level no longer
-    /// counts.
+    /// Records a closed connection with the member. It may return with another release, so its last feature level no longer counts.
     package func connectionClosed(with member: MemberID) { reports.withLock { $0[member]?.isConnected = false } }
 
     /// The feature levels that the reachable members have reported, for the leader of `term`.

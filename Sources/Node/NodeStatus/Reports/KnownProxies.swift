@@ -7,10 +7,9 @@ import NodeFailover
 import Synchronization
 
 /// The last poll of each `kingbus-ctl proxy`, at this node or at another member. The status lists the proxies, and raises an alert for one
-/// that has stopped polling or whose clients are refused. Any thread may use it.
-///
-/// The members exchange this list in their reports. So a node knows a proxy that reaches only other nodes, and gets the list back after a
-/// restart. The list is not in the cluster log, because a client with only a read token must not make the log grow.
+/// that has stopped polling or whose clients are refused. Any thread may use it. The members exchange this list in their reports. So a node
+/// knows a proxy that reaches only other nodes, and gets the list back after a restart. The list is not in the cluster log, because a
+/// client with only a read token must not make the log grow.
 package final class KnownProxies: Sendable {
     /// A proxy's last poll, in a member's report.
     package struct Contact: Codable, Hashable, Sendable {
@@ -61,8 +60,7 @@ package final class KnownProxies: Sendable {
         entries.withLock { $0.values.filter { now - $0.at < Self.maxAge } }.sorted { $0.sender.name < $1.sender.name }
     }
 
-    /// The list for this node's report. It includes stopped proxies, because another member may have missed the poll that announced the
-    /// stop.
+    /// The list for this node's report. It includes stopped proxies, because another member may have missed their last poll.
     func contacts(at now: NIODeadline = .now()) -> [Contact] {
         recent(at: now).map {
             Contact(sender: $0.sender, epoch: $0.epoch, ageMilliseconds: UInt32(clamping: (now - $0.at).nanoseconds / 1_000_000))
@@ -100,8 +98,7 @@ package final class KnownProxies: Sendable {
             )
         }
         return switch code {
-        case .hostBlocked:
-            ("\(server) has blocked the proxy's host (max_connect_errors)", ConnectErrors.remedy.hint(at: server))
+        case .hostBlocked: ("\(server) has blocked the proxy's host (max_connect_errors)", ConnectErrors.remedy.hint(at: server))
         case .tooManyConnections: ("\(server) has too many connections", "Raise max_connections on \(server), or use smaller pools.")
         default: ("\(server) returns error \(code.rawValue)", "Check that \(server) has an account for the proxy's host.")
         }
@@ -114,8 +111,7 @@ package final class KnownProxies: Sendable {
                 code: .proxySilent, subject: proxy.name,
                 message: "the proxy \(proxy.name) has not polled any node for \(proxy.silentSeconds) s; if it is still running, it keeps "
                     + "routing clients to the last primary that it knew of (epoch \(proxy.epoch))",
-                hint:
-                    "Check that the proxy is running and can reach the nodes' admin ports. If the tokens or the CA have changed, install "
+                hint: "Check that the proxy is running and can reach the nodes' admin ports. If the tokens or the CA have changed, install "
                     + "the new client.bundle on its host. If the host is gone, this alert clears after an hour.")
         }
     }

@@ -11,12 +11,13 @@ struct LogNeeds: Codable, Hashable, Sendable {
     var archiveReaders: [UInt64]?
     /// For each named consumer that is connected, the first segment that it needs.
     var consumers: [String: UInt64] = [:]
-    /// Whether the disk has less free space than `--min-free` requires.
+    /// Whether the disk has less free space than `--min-free` requires. The leader then keeps no segments for readers and lagging members.
     var isDiskLow = false
 }
 
 extension LogNeeds {
-    /// - Parameter names: the names of the cluster's consumers. Other connections count only as readers.
+    /// A bounded login reads only a part of the log, as for a restore. It counts as a reader, but must not move its consumer's position.
+    /// A consumer's position depends on `now`, because events that were sent just now may not have arrived.
     init(of connections: [ReplicaRegistry.Connection], consumers names: Set<String>, isDiskLow: Bool, at now: NIODeadline) {
         self.isDiskLow = isDiskLow
         func segments(archived: Bool) -> [UInt64] {
@@ -24,7 +25,7 @@ extension LogNeeds {
         }
         let archived = segments(archived: true)
         readers = segments(archived: false)
-        archiveReaders = archived.isEmpty ? nil : archived
+        archiveReaders = archived.nonEmpty
         for connection in connections {
             guard let place = connection.place, connection.boundedName == nil, names.contains(connection.user) else { continue }
             consumers[connection.user] = min(consumers[connection.user] ?? .max, place.neededIndex(at: now))

@@ -48,16 +48,13 @@ struct ReportedArchive: Codable, Hashable, Sendable {
 }
 
 extension ReportedArchive {
-    /// - Parameters:
-    ///   - parts: the segments of this node's log that are not recorded as archived.
-    ///   - now: seconds since 1970.
-    init(_ report: ArchiveReport, _ settings: ArchiveSettings, _ parts: [LogPart], at now: UInt64) {
+    /// `now` is in seconds since 1970.
+    init(_ report: ArchiveReport, _ settings: ArchiveSettings, unarchived: [LogPart], at now: UInt64) {
         self.init(
             timeline: settings.timeline.id, reachesStore: report.reachesStore, failure: report.accessFailure?.message,
-            damage: report.damage,
-            damagedIndex: report.damagedIndex, publicKeys: report.publicKeys, accessKeyID: report.accessKeyID)
+            damage: report.damage, damagedIndex: report.damagedIndex, publicKeys: report.publicKeys, accessKeyID: report.accessKeyID)
         guard let writing = report.writing else { return }
-        let pending = parts.drop { $0.beganAt == 0 }
+        let pending = unarchived.drop { $0.beganAt == 0 }
         let seconds = pending.first.map { now - min(now, $0.beganAt) } ?? 0
         writer = Writer(
             hasCompared: writing.isCompared, failure: writing.failure?.message, archivedGTIDSet: writing.archivedGTIDs.map { "\($0)" },

@@ -5,8 +5,7 @@ import MySQLClient
 import NodeBase
 import NodeFailover
 
-/// Alerts about the work that follows a failover or switchover: Kingbus enables the former primary's scheduled events on the new primary,
-/// and runs the operator's hook.
+/// Alerts about Kingbus's work after a failover or switchover: enabling scheduled events on the new primary, and running the hook.
 extension ServerOverview {
     /// How long a failed hook raises an alert. The alert must expire, because Kingbus cannot see when an operator has done the hook's work.
     private static let hookAlertSeconds: UInt64 = 3600
@@ -37,15 +36,12 @@ extension ServerOverview {
                 + "Or leave the events to an operator with kingbus-ctl failover settings --no-enable-events.")
     }
 
-    /// The statement that lets Kingbus see events, and enable them with their definers; nil if it can.
-    ///
-    /// The statement replicates. MySQL 8.0 does not know SET_ANY_DEFINER, and 8.4 does not know SET_USER_ID, so either would stop the
-    /// applier of the other release. All releases know SUPER.
+    /// The statement that lets Kingbus see events, and enable them with their definers; nil if it can. The statement replicates. MySQL 8.0
+    /// does not know SET_ANY_DEFINER, and 8.4 does not know SET_USER_ID, so either would stop the applier of the other release. All
+    /// releases know SUPER.
     private func grantForEvents(_ facts: ObservedServer) -> String? {
         guard let grants = facts.grants else { return nil }
-        guard !["SUPER", "SET_ANY_DEFINER", "SET_USER_ID"].contains(where: { grants.has($0) }) else {
-            return grants.statement(for: ["EVENT"])
-        }
+        if ["SUPER", "SET_ANY_DEFINER", "SET_USER_ID"].contains(where: { grants.has($0) }) { return grants.statement(for: ["EVENT"]) }
         let hasOldServer = view.allFacts.values.contains { $0.release < ServerVersion(8, 2, 0) }
         return grants.statement(for: ["EVENT", hasOldServer ? "SUPER" : "SET_ANY_DEFINER"])
     }

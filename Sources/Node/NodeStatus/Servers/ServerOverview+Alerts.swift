@@ -5,33 +5,29 @@ import MySQLClient
 import NodeFailover
 
 /// Collects the alerts about the registered servers, for `kingbus-ctl status`, `servers list` and the metrics. The other extensions of
-/// ``ServerOverview`` detect the single alerts. This one decides which of them apply to a server, and in which order.
-///
-/// The status is `healthy` if there is no alert, and that must mean that each condition of a lossless failover was verified. So a server
-/// that has not responded raises an alert, too. A hint has one step in each sentence.
+/// ``ServerOverview`` detect the single alerts. This one decides which of them apply to a server, and in which order. The status is
+/// `healthy` if there is no alert, and that must mean that each condition of a lossless failover was verified. So a server that has not
+/// responded raises an alert, too. A hint has one step in each sentence.
 extension ServerOverview {
     /// All alerts. Those about the primary come before those about other servers.
     var alerts: [AlertAnswer] {
         guard let primary = settings.primary else { return replicaServerIDAlerts }
         let servers = settings.servers.filter(isPrimary) + settings.servers.filter { !isPrimary($0) }
         let ofServers: [AlertAnswer] = servers.flatMap { server in alerts(about: server).map { $0.answer(about: server.name) } }
+        let ofPrimary = [noPrimaryAlert(primary), bypassAlert].compactMap(\.self)
         let ofFailover = [flowControlAlert, pausedFailoverAlert ?? noSuccessorAlert].compactMap(\.self)
-        return [noPrimaryAlert(primary), bypassAlert].compactMap(\.self) + ofServers + ofFailover + replicaServerIDAlerts
-            + directReplicaAlerts
-            + hookAlerts
+        return ofPrimary + ofServers + ofFailover + replicaServerIDAlerts + directReplicaAlerts + hookAlerts
     }
 
     /// The alerts about one server, with their final hints. A server that is being detached or cloned has only the alert about that.
     func alerts(about server: RegisteredServer) -> [ServerAlert] {
         guard !server.isLeaving else { return [leavingAlert(server)] }
         guard view[server.name].facts?.hasUnfinishedCopy != true else {
-            return [
-                ServerAlert(
-                    code: .serverOther, predicate: "is not being managed by Kingbus: a clone to this server has not finished",
-                    hint: "If the command is no longer running, run it again: \(Self.cloneCommand(server))")
-            ]
+            let hint = "If the command is no longer running, run it again: \(Self.cloneCommand(server))"
+            let predicate = "is not being managed by Kingbus: a clone to this server has not finished"
+            return [ServerAlert(code: .serverOther, predicate: predicate, hint: hint)]
         }
-        return detectAlerts(at: server).map { alert in
+        return detectAlerts(at: server).compactMap(\.self).map { alert in
             var alert = alert
             if mayBeOutdated(alert, about: server) {
                 alert.hint =
@@ -44,8 +40,7 @@ extension ServerOverview {
         }
     }
 
-    /// Whether another server could be the donor of a clone. A clone also needs a primary, because the copy replicates before it is
-    /// registered.
+    /// Whether another server could be the donor of a clone. A primary is needed, too: the copy replicates before it is registered.
     private func hasDonor(for server: RegisteredServer) -> Bool {
         guard let primary = settings.openPrimary, !view.isPrimaryUnreachable else { return false }
         return settings.servers.contains { other in
@@ -54,10 +49,9 @@ extension ServerOverview {
         }
     }
 
-    /// Whether the alert's hint would do harm if this node has missed a failover.
-    ///
-    /// A partitioned node still has the former primary as the primary in its log. Its hints would advise the operator to make the former
-    /// primary writable, and to make the new primary a replica again.
+    /// Whether the alert's hint would do harm if this node has missed a failover. A partitioned node still has the former primary as the
+    /// primary in its log. Its hints would advise the operator to make the former primary writable, and to make the new primary a replica
+    /// again.
     private func mayBeOutdated(_ alert: ServerAlert, about server: RegisteredServer) -> Bool {
         guard !alert.hint.isEmpty, cluster.mayHaveMissedChange(from: settings.openPrimary?.name) else { return false }
         let rivals = apparentPrimaries
@@ -84,59 +78,37 @@ extension ServerOverview {
                 + "To keep the server, run kingbus-ctl servers add \(server.name) \(ShellText.word(server.url)) --yes.")
     }
 
-    /// Runs the checks that apply to the server's role and state.
-    private func detectAlerts(at server: RegisteredServer) -> [ServerAlert] {
+    /// Runs the checks that apply to the server's role and state. A check that finds nothing yields nil.
+    private func detectAlerts(at server: RegisteredServer) -> [ServerAlert?] {
+        let suspect = suspectAlert(server)
         guard view.maintenance(of: server.name) == nil else {
-            return (alertsInMaintenance(about: server) + [isolationAlert(server), suspectAlert(server)]).compactMap(\.self)
+            return alertsInMaintenance(about: server) + [isolationAlert(server), suspect]
         }
-        var alerts = [
-            heldAlert(server), loginAlert(server), primaryLoginAlert(server), isolationAlert(server),
-            weakLinkAlert(server, view[server.name].facts),
-        ]
-        guard let facts = view[server.name].facts else {
-            return (alerts + [noResponseAlert(server), suspectAlert(server)]).compactMap(\.self)
-        }
+        var alerts = [heldAlert(server), loginAlert(server), primaryLoginAlert(server), isolationAlert(server), weakLinkAlert(server)]
+        guard let facts = view[server.name].facts else { return alerts + [noResponseAlert(server), suspect] }
         if let alert = unmanagedAlert(server, facts) { return [alert] }
         alerts.append(certificateAlert(server, facts))
         // A suspect server must be re-cloned or accepted first. Hints about its transactions and its replication would not help.
-        if let alert = suspectAlert(server) {
-            if isPrimary(server), facts.isReadOnly {
-                alerts.append(
-                    ServerAlert(
-                        code: .primaryClosed, predicate: "is the primary, but stays read-only because it may be missing rows",
-                        hint: alert.hint))
-            } else if isPrimary(server) {
-                alerts.append(blockedWritesAlert(server, facts))
-            }
-            alerts += [
-                alert, isPrimary(server) ? semiSyncAlert(server, facts) : writableAlert(server, facts), settingsAlert(server, facts),
-            ]
-            return alerts.compactMap(\.self)
+        if let suspect {
+            guard isPrimary(server) else { return alerts + [suspect, writableAlert(server, facts), settingsAlert(server, facts)] }
+            let staysReadOnly = ServerAlert(
+                code: .primaryClosed, predicate: "is the primary, but stays read-only because it may be missing rows", hint: suspect.hint)
+            alerts.append(facts.isReadOnly ? staysReadOnly : blockedWritesAlert(server, facts))
+            return alerts + [suspect, semiSyncAlert(server, facts), settingsAlert(server, facts)]
         }
-        alerts +=
-            isPrimary(server)
-            ? [
-                blockedWritesAlert(server, facts), semiSyncAlert(server, facts), purgedAlert(server, facts),
-                stoppedEventsAlert(server, facts),
-            ]
-            : [writableAlert(server, facts)]
-        alerts += [
-            serverIDAlert(server, facts), settingsAlert(server, facts), missingChannelAlert(server, facts),
-            eventPrivilegesAlert(server, facts),
-        ]
-        alerts.append(packageUpdateAlert(server, facts))
+        let primaryChecks = [blockedWritesAlert, semiSyncAlert, purgedAlert, stoppedEventsAlert]
+        let commonChecks = [serverIDAlert, settingsAlert, missingChannelAlert, eventPrivilegesAlert, packageUpdateAlert]
+        for check in (isPrimary(server) ? primaryChecks : [writableAlert]) + commonChecks { alerts.append(check(server, facts)) }
         if isChosen(server) {
             alerts.append(catchUpAlert(server, facts))
         } else if !isPrimary(server) {
             alerts.append(server.standing == .member ? replicationAlert(server, facts) : formerPrimaryAlert(server, facts))
         }
-        return alerts.compactMap(\.self)
+        return alerts
     }
 
-    /// Why the server that a failover or switchover has chosen does not catch up.
-    ///
-    /// Kingbus itself stops the replication of that server once it has all required transactions. So stopped replication is an alert only
-    /// if transactions are missing, or if the applier has failed.
+    /// Why the server that a failover or switchover has chosen does not catch up. Kingbus itself stops the replication of that server once
+    /// it has all required transactions. So stopped replication is an alert only if transactions are missing, or if the applier has failed.
     private func catchUpAlert(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         guard let alert = replicationAlert(server, facts) else { return nil }
         let hasStoppedEarly = alert.code == .serverReplication && !view.required.isSubset(of: facts.executed)

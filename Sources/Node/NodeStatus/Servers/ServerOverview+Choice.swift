@@ -7,7 +7,8 @@ import NodeFailover
 /// Explains which server a failover would promote, and why not the others, for `servers list` and for the dry run of `switchover` and
 /// `failover`. ``FailoverDecision`` ranks the candidates; nothing here changes the leader's choice.
 extension ServerOverview {
-    /// The candidates, the best one first. A server that a running failover has already chosen stays first.
+    /// The candidates in all zones, the best one first. A server that a running failover has already chosen stays first. While there is no
+    /// current primary, the former primary is a candidate, too.
     var successors: [String] {
         guard let primary = settings.primary else { return [] }
         let candidates = decision.candidates(besides: settings.openPrimary == nil ? [] : [primary.server])
@@ -15,45 +16,43 @@ extension ServerOverview {
         return candidates.filter { $0 == primary.server } + candidates.filter { $0 != primary.server }
     }
 
-    /// The server that would become the primary if no operator names one.
+    /// The server that would become the primary if no operator names one: ``firstChoice``, or a faster server that would replace it.
     var nextPrimary: String? { expectedFailover?.server ?? firstChoice }
 
-    /// The server that a failover would choose first; nil if the best candidate is a former primary that has not rejoined. Another server
-    /// replaces the first choice if it catches up too slowly.
+    /// The best of the ``successors`` that an automatic failover may choose; nil if that is a former primary that has not rejoined.
     var firstChoice: String? {
         let best = settings.isAutomatic && settings.openPrimary != nil ? decision.automaticCandidates.first : successors.first
         return best.flatMap { settings[$0] }.flatMap { decision.isRejoining($0) ? nil : $0.name }
     }
 
-    /// The explanation for the two servers concerned if a faster server would replace the first choice; otherwise nil.
-    func lagChoice(of server: RegisteredServer, first: String?, next: String?) -> String? {
-        guard let first, let next, next != first else { return nil }
-        if server.name == first { return "it would take too long to catch up, so \(next) would take over" }
-        return server.name == next ? "it would catch up long before \(first)" : nil
+    /// Why `servers list` shows a server as the next primary, or why not, as a clause.
+    func listedReason(for server: RegisteredServer) -> String {
+        let first = firstChoice
+        let successors = successors
+        // The first choice lags so much that a faster server would replace it.
+        if let first, let next = nextPrimary, next != first {
+            if server.name == first { return "it would take too long to catch up, so \(next) would take over" }
+            if server.name == next { return "it would catch up long before \(first)" }
+        }
+        // The best candidate is passed over, usually because `--no-cross-zones` keeps an automatic failover out of its zone.
+        if first != successors.first, !decision.isRejoining(server), successors.contains(server.name) {
+            if let zoneReason = decision.zoneToStayIn(server) { return zoneReason }
+            if let first { return first == server.name ? "it is the best candidate in zone \(server.zone)" : "\(first) is preferred" }
+        }
+        return reasonForRank(of: server, best: successors.first)
     }
 
-    /// The explanation for a candidate if the best one is in a zone that an automatic failover may not enter; otherwise nil.
-    func zoneChoice(of server: RegisteredServer) -> String? {
-        guard firstChoice != successors.first, !decision.isRejoining(server), successors.contains(server.name) else { return nil }
-        return decision.zoneToStayIn(server)
-            ?? firstChoice.map { $0 == server.name ? "it is the best candidate in zone \(server.zone)" : "\($0) is preferred" }
-    }
-
-    /// Why a server would be the next primary, or why not, as a clause.
-    ///
-    /// - Parameter next: the first of ``successors``.
-    func choice(of server: RegisteredServer, next: String?) -> String {
-        let decision = decision
-        if server.name == next {
+    /// Why a server is the `best` of the ``successors``, or why not, as a clause.
+    private func reasonForRank(of server: RegisteredServer, best: String?) -> String {
+        if server.name == best {
             return decision.reasonToPrefer(server.name, besides: Set([settings.openPrimary?.name].compactMap(\.self)))
         }
         if let reason = decision.reasonNotToChoose(server) { return reason }
-        let first = next ?? "another server"
+        let first = best ?? "another server"
         return decision.reasons(for: first, before: server.name).map { "\($0.worse), so \(first) is preferred" } ?? "\(first) is chosen"
     }
 
     /// The dry run of a switchover or failover: which server it would promote now, or why it would be refused.
-    ///
     /// - Throws: 404 for an unknown server, 409 if no server is registered.
     package func plan(for request: FailoverRequest) throws(AdminError) -> FailoverPlan {
         guard settings.primary != nil else { throw .noServers }
@@ -68,14 +67,14 @@ extension ServerOverview {
         let next = refusal == nil ? request.to ?? best : nil
         let isForced = request.force == true || settings.openPrimary == nil
         let servers = settings.servers.filter { !isPrimary($0) }.map { server in
-            let obstacle = reason(notToPromote: server, isForced: isForced, isNamed: request.to == server.name)
+            let objection = reason(notToPromote: server, isForced: isForced, isNamed: request.to == server.name)
             let text =
                 if request.to != nil {
-                    obstacle ?? (server.name == request.to ? "it was requested" : "it was not requested")
+                    objection ?? (server.name == request.to ? "it was requested" : "it was not requested")
                 } else if server.name == next {
-                    choice(of: server, next: best) + (obstacle.map { "; \($0), so writes may have to wait for it" } ?? "")
+                    reasonForRank(of: server, best: best) + (objection.map { "; \($0), so writes may have to wait for it" } ?? "")
                 } else {
-                    obstacle ?? choice(of: server, next: best)
+                    objection ?? reasonForRank(of: server, best: best)
                 }
             return ServerChoice(name: server.name, reason: text)
         }
@@ -86,8 +85,7 @@ extension ServerOverview {
         if let next, !isForced, decision.mustCatchUp(next) {
             warnings.append("\(next) would first have to catch up, and flow control may throttle writes until then")
         }
-        return FailoverPlan(
-            next: next, refusal: refusal, servers: servers, warning: warnings.isEmpty ? nil : warnings.joined(separator: "; "))
+        return FailoverPlan(next: next, refusal: refusal, servers: servers, warning: warnings.joined(separator: "; ").nonEmpty)
     }
 
     /// Whether maintenance prevents a failover: that of the cluster, of the primary, or of all servers that could be promoted.
@@ -100,14 +98,12 @@ extension ServerOverview {
 }
 
 extension FailoverSettings {
-    /// The maintenance periods that have not expired.
-    ///
-    /// - Parameter now: seconds since 1970.
+    /// The maintenance periods that have not expired at `now`, in seconds since 1970.
     package func maintenanceStatuses(at now: UInt64) -> [MaintenanceStatus] {
         maintenance.filter { now < $0.until }.map {
             MaintenanceStatus(
-                server: $0.server.isEmpty ? nil : $0.server, since: UnixTime.text($0.since), until: UnixTime.text($0.until),
-                secondsLeft: $0.until - now, reason: $0.reason, by: $0.author.isEmpty ? nil : $0.author)
+                server: $0.server.nonEmpty, since: UnixTime.text($0.since), until: UnixTime.text($0.until),
+                secondsLeft: $0.until - now, reason: $0.reason, by: $0.author.nonEmpty)
         }
     }
 }

@@ -10,17 +10,16 @@ extension ServerOverview {
     /// A sudden peak may exceed the target lag for this long without an alert.
     private static let overshootSeconds: UInt64 = 10
 
-    /// See ``FailoverDecision/expectedFailover(choosing:measured:)``.
+    /// The server that would take over if the primary crashed now, and the write downtime; nil if that cannot be estimated.
     var expectedFailover: (server: String, seconds: Double)? {
         guard settings.openPrimary != nil, let firstChoice else { return nil }
         let throttling = cluster.failover.throttling.flatMap { $0.server == firstChoice && $0.delayMilliseconds > 0 ? $0 : nil }
         return decision.expectedFailover(choosing: firstChoice, measured: throttling?.catchUpSeconds)
     }
 
-    /// See ``ServersAnswer/failoverSeconds``.
     var failoverSeconds: Double? { expectedFailover.map { ($0.seconds * 10).rounded() / 10 } }
 
-    /// See ``ServersAnswer/commitDelaySeconds``.
+    /// The delay that flow control adds to a commit now.
     var commitDelaySeconds: Double { Double(cluster.failover.throttling?.delayMilliseconds ?? 0) / 1000 }
 
     /// Why a replica lags; nil if the leader has found no cause.
@@ -30,14 +29,14 @@ extension ServerOverview {
     var flowControlAlert: AlertAnswer? {
         guard let target = settings.policy.targetLagSeconds else { return nil }
         let missed = cluster.failover.missedTarget.flatMap { $0.seconds >= Self.overshootSeconds ? $0 : nil }
-        if let missed, let clause = missed.reason.explanation {
-            // The hint of the LagCause is not used here. It is about all writers, and would blame those that only queue after heavy
-            // transactions.
+        if let missed, let clause = missed.reason.whyNotThrottlingMore {
+            // The hint of the lag's cause is about all writers, so it would blame those that only queue after heavy transactions.
             return flowAlert(
                 "\(missed.server) has exceeded the target lag of \(target) s for \(missed.seconds) s, and \(clause)", about: missed.server,
                 hint: "Look for a batch job or another heavy writer, and slow it down. If there is none, check the load and the disk of "
                     + "\(missed.server).")
         }
+        // Flow control does all that it can, but the candidate stays above the target, or the throttling does not end.
         guard let throttling = cluster.failover.throttling,
             missed != nil || throttling.secondsAboveTarget >= Self.overshootSeconds || throttling.seconds >= Self.longThrottlingSeconds
         else { return nil }
@@ -60,7 +59,7 @@ extension ServerOverview {
 
 extension MissedTarget.Reason {
     /// Why flow control does not delay commits any further, as a clause; nil if it does all that it can.
-    fileprivate var explanation: String? {
+    fileprivate var whyNotThrottlingMore: String? {
         switch self {
         case .overload: nil
         case .usualTraffic: "flow control does not slow commits below their usual rate"

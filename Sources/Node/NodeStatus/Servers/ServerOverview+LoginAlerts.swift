@@ -6,22 +6,12 @@ import MySQLWire
 import NodeFailover
 import NodeUpstream
 
-/// Alerts about a registered server that Kingbus cannot use: it refuses logins, it does not respond, or another server responds at its
-/// address. ``alerts`` collects them for the status.
+/// Alerts about a registered server that Kingbus cannot use: it refuses logins, is unreachable, or another server has its address.
 extension ServerOverview {
     /// The alert if Kingbus cannot log in to the server, or if the server would refuse clients.
     func loginAlert(_ server: RegisteredServer) -> ServerAlert? {
         let name = server.name
-        guard name != justRegistered, let error = loginFailures[name] else {
-            // Only for replicas: Kingbus itself sets `offline_mode` on a former primary, and the primary has `primary_closed`.
-            if server.standing == .member, settings.primary?.server != name, view[name].facts?.isOffline == true {
-                return ServerAlert(
-                    code: .serverLogin, predicate: "has offline_mode=ON and refuses client connections",
-                    hint: Remedy(["SET GLOBAL offline_mode = OFF"]).hint(at: name))
-            }
-            guard view[name].facts?.hasFreeConnection == false else { return nil }
-            return ServerAlert(code: .serverLogin, predicate: "has reached max_connections", hint: maxConnectionsHint(server))
-        }
+        guard name != justRegistered, let error = loginFailures[name] else { return refusedClientsAlert(server) }
         guard !error.isDiskFull else {
             return ServerAlert(
                 code: .serverLogin, predicate: "cannot respond to Kingbus because its disk is full: \(error.reason)",
@@ -29,20 +19,13 @@ extension ServerOverview {
         }
         let hint =
             switch error.code {
-            case .refused(.accessDenied), .refused(.accessDeniedNoPassword):
-                (server.standing == .member && !isPrimary(server)
-                    ? "\(AlertAnswer.snapshotHint(for: server.address)) Otherwise run" : "Run")
-                    + " kingbus-ctl servers add \(name) \(ShellText.word(server.url)) --password-file FILE."
-                    + (server.standing == .member
-                        ? "" : " If the password was changed while the server was away, it keeps the old password until it replicates.")
-                    + (isPrimary(server)
-                        ? " \(UpstreamFailure.passwordCaution)" : view[name].facts != nil ? "" : " \(Self.replacementHint(server))")
+            case .refused(.accessDenied), .refused(.accessDeniedNoPassword): wrongPasswordHint(server)
             case .refused(.accountLocked) where isPrimary(server): accountHint(server, "ACCOUNT UNLOCK")
             case .refused(.passwordExpired) where isPrimary(server):
                 "In the following statement, replace the dots with the account's current password. "
                     + accountHint(server, "IDENTIFIED BY '…' PASSWORD EXPIRE NEVER")
             case .refused(.tooManyConnections): maxConnectionsHint(server)
-            case .tls where error.hint != nil: error.remedy ?? ""
+            case .tls where error.remedy != nil: error.remedy ?? ""
             case .refused(.hostBlocked): ConnectErrors.remedy.hint(at: name)
             default:
                 "If this persists, check the Kingbus account on that server, and read the server's error log."
@@ -52,10 +35,33 @@ extension ServerOverview {
         return ServerAlert(code: .serverLogin, predicate: "does not accept logins from Kingbus: \(error.reason)", hint: hint)
     }
 
-    /// The hint that repairs the Kingbus account on the primary. The ALTER USER stays out of the binlog. Otherwise it would wait for an
-    /// ACK, and block all logins.
-    ///
-    /// - Parameter change: the end of an ALTER USER.
+    /// The alert if Kingbus can log in to the server, but clients cannot.
+    private func refusedClientsAlert(_ server: RegisteredServer) -> ServerAlert? {
+        let facts = view[server.name].facts
+        // Only for replicas: Kingbus itself sets `offline_mode` on a former primary, and the primary has the alert `primary_closed`.
+        if server.standing == .member, settings.primary?.server != server.name, facts?.isOffline == true {
+            let hint = Remedy(["SET GLOBAL offline_mode = OFF"]).hint(at: server.name)
+            return ServerAlert(code: .serverLogin, predicate: "has offline_mode=ON and refuses client connections", hint: hint)
+        }
+        guard facts?.hasFreeConnection == false else { return nil }
+        return ServerAlert(code: .serverLogin, predicate: "has reached max_connections", hint: maxConnectionsHint(server))
+    }
+
+    /// The hint to register the password again. It adds the other likely causes: a replica was restored from a snapshot with an old
+    /// password, a former primary has missed a password change, or a server that does not respond at all was reinstalled.
+    private func wrongPasswordHint(_ server: RegisteredServer) -> String {
+        let isReplica = server.standing == .member && !isPrimary(server)
+        var hint = isReplica ? "\(AlertAnswer.snapshotHint(for: server.address)) Otherwise run" : "Run"
+        hint += " kingbus-ctl servers add \(server.name) \(ShellText.word(server.url)) --password-file FILE."
+        if server.standing != .member {
+            hint += " If the password was changed while the server was away, it keeps the old password until it replicates."
+        }
+        if isPrimary(server) { return hint + " \(UpstreamFailure.passwordCaution)" }
+        return view[server.name].facts == nil ? hint + " \(Self.replacementHint(server))" : hint
+    }
+
+    /// The hint that repairs the Kingbus account on the primary, with an ALTER USER that ends in `change`. The statement stays out of the
+    /// binlog. Otherwise it would wait for an ACK, and block all logins.
     private func accountHint(_ primary: RegisteredServer, _ change: String) -> String {
         let user = SQLText.quoted((try? MySQLURL(parsing: primary.url).user) ?? "")
         let account = view[primary.name].facts?.grants?.account ?? user
@@ -64,10 +70,9 @@ extension ServerOverview {
             + "restart, see runbook-risks.md."
     }
 
-    /// Advice with a leading space for a former primary that may still have blocked commits; otherwise empty.
-    ///
-    /// A CREATE USER that waits for an ACK there blocks all logins, and without a default role Kingbus cannot kill it. The advice is
-    /// SIGKILL, because a clean shutdown would confirm the blocked commits to their clients.
+    /// Advice with a leading space for a former primary that may still have blocked commits; otherwise empty. A CREATE USER that waits for
+    /// an ACK there blocks all logins, so Kingbus may be unable to kill its session. The advice is SIGKILL, because a clean shutdown would
+    /// confirm the blocked commits to their clients.
     static func killAdvice(_ server: RegisteredServer) -> String {
         [.left, .fenced].contains(server.standing)
             ? " If it is running but all logins hang, kill \(server.name) with SIGKILL and restart it." : ""
@@ -94,8 +99,7 @@ extension ServerOverview {
         return ServerAlert(
             code: .serverUnsuitable, predicate: "is unreachable",
             hint: "Start \(name) again.\(Self.killAdvice(server)) "
-                + "If it is permanently gone, remove it with kingbus-ctl servers remove \(name). "
-                + Self.replacementHint(server))
+                + "If it is permanently gone, remove it with kingbus-ctl servers remove \(name). " + Self.replacementHint(server))
     }
 
     /// The alert if Kingbus must not manage the server that responds at a registered address: it has another `server_uuid`, or it is a
@@ -104,8 +108,7 @@ extension ServerOverview {
         guard let reason = server.reasonToLeaveAlone(facts) else { return nil }
         let name = server.name
         var steps = isPrimary(server) && !facts.isGroupMember ? ["Run kingbus-ctl failover --force."] : []
-        // A replacement with the same server_id skips the registered server's transactions. If it lacks some, only a clone can provide
-        // them.
+        // A replacement usually keeps the server_id, and then skips the registered server's transactions. Only a clone can provide them.
         let hasSkipped = !facts.isGroupMember && !view.required.subtracting(facts.executed).committed(at: server.serverUUID).isEmpty
         if hasSkipped { steps.append(Remedy(needsCopy: true).hint(at: name)) }
         steps.append("Run kingbus-ctl servers remove \(name).")
@@ -125,8 +128,7 @@ extension ServerOverview {
             return ServerAlert(
                 code: .primaryLogin,
                 predicate: "is the primary, and new TLS connections to it fail; commits will block once the nodes' existing connections "
-                    + "are used up",
-                hint: "Do not restart any node or server until this is fixed. \(error.remedy ?? "")")
+                    + "are used up", hint: "Do not restart any node or server until this is fixed. \(error.remedy ?? "")")
         }
         guard case .refused = error.code, !error.isTransient else { return nil }
         return ServerAlert(

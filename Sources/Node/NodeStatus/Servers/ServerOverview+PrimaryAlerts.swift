@@ -5,8 +5,7 @@ import MySQLClient
 import NodeBase
 import NodeFailover
 
-/// Alerts about the primary: there is none, it is unreachable or not writable, its commits are not protected, or no server could replace
-/// it. ``alerts`` collects them for the status.
+/// Alerts about the primary: there is none, it is unreachable or not writable, its commits are unprotected, or no server could replace it.
 extension ServerOverview {
     /// The alert while a failover or switchover has not promoted a server yet.
     func noPrimaryAlert(_ primary: PrimaryStep) -> AlertAnswer? {
@@ -41,33 +40,33 @@ extension ServerOverview {
 
     /// The alert about an unreachable primary. It reports when the failover starts, or why it needs an operator.
     func primaryGoneAlert(_ server: RegisteredServer) -> ServerAlert {
-        // The leader chooses by its own polls. A follower may see a candidate that the leader does not, so it shows what the leader waits
-        // for.
+        // The leader chooses by its own polls. A follower may see a candidate that the leader does not, so it shows the leader's reason.
         let waitsFor = cluster.failover.waitsFor
         let showsLeader = cluster.leader != cluster.own.name && view.isPrimaryOverdue && !waitsFor.isEmpty
         let leadersReason = showsLeader ? "the leader \(cluster.leader ?? "") is waiting for \(waitsFor)" : nil
-        let reason =
-            decision.reasonOfLoss ?? decision.reasonNotToReplace ?? leadersReason
-            ?? (decision.automaticCandidates.isEmpty ? Self.reasonForNoCandidate(decision) : nil)
+        let reason = decision.reasonOfLoss ?? decision.reasonNotToReplace ?? leadersReason ?? reasonForNoCandidate
         let other = view.lossRisk == nil ? "Or promote" : "If you accept that confirmed commits may be lost, promote"
         let command = failoverCommand(isForced: view.lossRisk != nil)
         // A running server that blocks all logins also looks unreachable. The leader's `upstream_silent` has the hint for that case.
         let start = cluster.leaderReport?.alerts.contains { $0.has(.upstreamSilent) } == true ? "If it is down, start" : "Start"
-        let later = "failover starts after \(settings.policy.detectSeconds) s without a response"
+        let progress =
+            if let reason {
+                "Kingbus is not failing over: \(reason)"
+            } else if cluster.leader == nil {
+                "failover cannot start until the cluster has a leader"
+            } else {
+                view.isPrimaryOverdue
+                    ? "failover is in progress" : "failover starts after \(settings.policy.detectSeconds) s without a response"
+            }
         return ServerAlert(
-            code: .primaryGone,
-            predicate: "is the primary and is unreachable; "
-                + (reason.map { "Kingbus is not failing over: \($0)" }
-                    ?? (cluster.leader == nil
-                        ? "failover cannot start until the cluster has a leader"
-                        : view.isPrimaryOverdue ? "failover is in progress" : later)),
-            hint: reason == nil
-                ? "" : "\(start) \(server.name) again. \(other) another server with \(command)")
+            code: .primaryGone, predicate: "is the primary and is unreachable; " + progress,
+            hint: reason == nil ? "" : "\(start) \(server.name) again. \(other) another server with \(command)")
     }
 
-    /// Why an automatic failover has no candidate, as a clause.
-    static func reasonForNoCandidate(_ decision: FailoverDecision) -> String {
-        decision.candidates(besides: decision.primaryName).isEmpty
+    /// Why an automatic failover has no candidate, as a clause; nil if it has one.
+    var reasonForNoCandidate: String? {
+        guard decision.automaticCandidates.isEmpty else { return nil }
+        return decision.candidates(besides: decision.primaryName).isEmpty
             ? "no other server can be promoted" : "no other server in the primary's zone can be promoted"
     }
 
@@ -75,13 +74,11 @@ extension ServerOverview {
     /// prevents a failover, although most clients may not reach the primary either.
     func isolationAlert(_ server: RegisteredServer) -> ServerAlert? {
         let name = server.name
-        guard isPrimary(server), !view.isPrimaryUnreachable, cluster.isUnreachableForQuorum(name), cluster.quietSeconds(of: name) < 2 else {
-            return nil
-        }
+        guard isPrimary(server), !view.isPrimaryUnreachable else { return nil }
+        guard cluster.isUnreachableForQuorum(name), cluster.quietSeconds(of: name) < 2 else { return nil }
         return ServerAlert(
             code: .primaryIsolated,
-            predicate:
-                "is the primary, but is reachable only from \(cluster.members(reaching: name).joined(separator: ", ")); "
+            predicate: "is the primary, but is reachable only from \(cluster.members(reaching: name).joined(separator: ", ")); "
                 + "Kingbus does not fail over while a node can reach it",
             hint: "Check the network and the firewall on its host. If clients cannot reach it, run kingbus-ctl failover.")
     }
@@ -104,16 +101,14 @@ extension ServerOverview {
         }
         // The primary has restarted and waits for Kingbus to make it writable, or a switchover has made it read-only.
         if facts.isYetToBeMadeWritable || facts.isReadOnly && settings.primary?.step == .leaving {
-            let waitsFor = cluster.failover.waitsFor
+            let waiting = cluster.failover.waitsFor.isEmpty ? "" : ": waiting for \(cluster.failover.waitsFor)"
+            var hint = missingGrant(server, facts)?.hint(at: name) ?? ""
+            if facts.isYetToBeMadeWritable, let maintenance = settings.maintenanceOfPrimary(at: view.now) {
+                let command = "kingbus-ctl maintenance off" + (maintenance.server.isEmpty ? "" : " \(maintenance.server)")
+                hint = "Kingbus makes it writable when maintenance ends. End maintenance with \(command)."
+            }
             return ServerAlert(
-                code: .primaryClosed,
-                predicate:
-                    "is the primary, but is not writable\(waitsFor.isEmpty ? "" : ": waiting for \(waitsFor)")\(failureSuffix(at: server))",
-                hint: settings.maintenanceOfPrimary(at: view.now).flatMap { maintenance in
-                    let command = "kingbus-ctl maintenance off" + (maintenance.server.isEmpty ? "" : " \(maintenance.server)")
-                    return facts.isYetToBeMadeWritable
-                        ? "Kingbus makes it writable when maintenance ends. End maintenance with \(command)." : nil
-                } ?? missingGrant(server, facts)?.hint(at: name) ?? "")
+                code: .primaryClosed, predicate: "is the primary, but is not writable\(waiting)\(failureSuffix(at: server))", hint: hint)
         }
         // An operator has set this, so Kingbus does not change it.
         if facts.isReadOnly || facts.isOffline {
@@ -140,9 +135,8 @@ extension ServerOverview {
     /// The alert if the primary can confirm commits without the cluster's ACK. A bypass has its own alert.
     func semiSyncAlert(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         // Kingbus enables semi-sync right after the server was registered.
-        guard server.name != justRegistered, view.bypasses.isEmpty, case let weaknesses = facts.weaknesses, !weaknesses.isEmpty else {
-            return nil
-        }
+        let weaknesses = facts.weaknesses
+        guard server.name != justRegistered, view.bypasses.isEmpty, !weaknesses.isEmpty else { return nil }
         return ServerAlert(
             code: .primarySemiSync,
             predicate:

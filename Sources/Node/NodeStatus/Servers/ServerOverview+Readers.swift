@@ -3,13 +3,11 @@ import LogFormat
 import MySQLClient
 import NodeFailover
 
-/// Alerts and warnings about replicas and CDC tools that are not registered. Kingbus does not manage them, but they can silently get other
-/// rows than the primary has.
+/// Alerts and warnings about unregistered replicas and CDC tools, which can silently get other rows than the primary has.
 extension ServerOverview {
-    /// An alert for each unregistered replica of any node that has the `server_id` of the upstream or of a registered server.
-    ///
-    /// MySQL stops a replica whose source has the same `server_id`. With Kingbus in between, the replica skips that server's transactions
-    /// without an error.
+    /// An alert for each unregistered replica of any node that has the `server_id` of the upstream or of a registered server. MySQL stops a
+    /// replica whose source has the same `server_id`. With Kingbus in between, the replica skips that server's transactions without an
+    /// error.
     var replicaServerIDAlerts: [AlertAnswer] {
         var owners = settings.servers.compactMap { server in
             view[server.name].serverID.map { (name: server.name, serverID: $0, serverUUID: server.serverUUID) }
@@ -24,19 +22,14 @@ extension ServerOverview {
             else { return nil }
             return AlertAnswer(
                 code: .replicaServerID, subject: reader.address,
-                message:
-                    "the replica at \(reader.address) has the same server_id (\(owner.serverID)) as \(owner.name), "
+                message: "the replica at \(reader.address) has the same server_id (\(owner.serverID)) as \(owner.name), "
                     + "so it skips that server's transactions",
-                hint:
-                    "Give the replica a unique server_id and restart its replication. If it has applied later transactions, re-clone it."
-            )
+                hint: "Give the replica a unique server_id and restart its replication. If it has applied later transactions, re-clone it.")
         }
     }
 
-    /// The binlog clients that read directly from a registered server.
-    ///
-    /// A client is at risk if it is a MySQL replica of the primary, and a failover is possible. It may have received transactions that the
-    /// failover rolls back.
+    /// The binlog clients that read directly from a registered server. A client is at risk if it is a MySQL replica of the primary, and a
+    /// failover is possible. It may have received transactions that the failover rolls back.
     private var directReaders: [(text: String, reader: DirectReader, isAtRisk: Bool)] {
         let hasCandidates = settings.servers.contains { !isPrimary($0) && $0.priority > 0 && !$0.isLeaving }
         return settings.servers.flatMap { server in

@@ -5,8 +5,7 @@ import MySQLClient
 import NodeBase
 import NodeFailover
 
-/// Alerts about the registered servers that should replicate from the Kingbus nodes: replicas, former primaries that have not rejoined, and
-/// held servers. ``alerts`` collects them for the status.
+/// Alerts about the registered servers that should replicate from the nodes: replicas, former primaries, and held servers.
 extension ServerOverview {
     /// A replica that has applied nothing of its backlog for this long is stalled.
     private static let stalledSeconds: UInt64 = 10
@@ -36,8 +35,7 @@ extension ServerOverview {
         let errant = facts.executed.subtracting(view.log).committed(at: facts.serverUUID)
         guard errant.isEmpty else {
             return ServerAlert(
-                code: .serverUnsuitable,
-                predicate: "has errant transactions: \(errant.brief)\(failureSuffix(at: server))",
+                code: .serverUnsuitable, predicate: "has errant transactions: \(errant.brief)\(failureSuffix(at: server))",
                 hint: "Kingbus inspects them automatically, except during maintenance. List them with kingbus-ctl servers errant \(name).")
         }
         if let reason = server.reasonToCheck(facts) {
@@ -53,9 +51,8 @@ extension ServerOverview {
                 hint: Self.attachHint(server))
         }
         // After `upstream skip`, the cluster has GTIDs without their events. The nodes refuse a replica that still needs those events.
-        if !channel.isReceiving, case let skipped = view.log.subtracting(view.required).subtracting(facts.executed), !skipped.isEmpty,
-            !channel.error.isEmpty
-        {
+        let skipped = channel.isReceiving ? GTIDSet() : view.log.subtracting(view.required).subtracting(facts.executed)
+        if !skipped.isEmpty, !channel.error.isEmpty {
             return ServerAlert(
                 code: .serverReplication, predicate: "is missing transactions that the cluster has skipped: \(skipped.brief)",
                 hint: Remedy(needsCopy: true).hint(at: name)
@@ -71,18 +68,19 @@ extension ServerOverview {
         }
         guard channel.isConnected, channel.isApplying else {
             let hint =
-                !channel.applierError.isEmpty
-                ? Remedy(needsCopy: true).hint(at: name) + " Or fix the cause on that server and run START REPLICA."
-                : channel.isRefused
-                    ? Self.attachHint(server)
-                    : !channel.isReceiving || !channel.isApplying
-                        ? Remedy(["START REPLICA"]).hint(at: name) + " If replication stops again, reconfigure it with kingbus-ctl attach."
-                        : "If this persists, check that the server can reach the Kingbus nodes."
+                if !channel.applierError.isEmpty {
+                    Remedy(needsCopy: true).hint(at: name) + " Or fix the cause on that server and run START REPLICA."
+                } else if channel.isRefused {
+                    Self.attachHint(server)
+                } else if !channel.isReceiving || !channel.isApplying {
+                    Remedy(["START REPLICA"]).hint(at: name) + " If replication stops again, reconfigure it with kingbus-ctl attach."
+                } else {
+                    "If this persists, check that the server can reach the Kingbus nodes."
+                }
             let what = channel.isApplying ? "receiving" : "applying"
             return ServerAlert(
-                code: .serverReplication,
-                predicate: "is not \(what) transactions" + (channel.error.isEmpty ? "" : ": \(channel.error)"), hint: hint,
-                needsCopy: !channel.applierError.isEmpty)
+                code: .serverReplication, predicate: "is not \(what) transactions" + (channel.error.isEmpty ? "" : ": \(channel.error)"),
+                hint: hint, needsCopy: !channel.applierError.isEmpty)
         }
         let progress = view[name].progress
         guard channel.delaySeconds == 0, let lag = progress.lagSeconds(of: facts, behind: view.required) else { return nil }
@@ -140,17 +138,16 @@ extension ServerOverview {
         let errant = server.errant(in: view[name].facts?.executed ?? GTIDSet(), log: view.log).subtracting(server.surplus)
         let first =
             errant.isEmpty ? "" : "Rejoining discards \(errant.brief) on \(name), so first reapply the changes you need on the primary. "
-        var steps = [first + "When this is resolved, run kingbus-ctl servers rejoin \(name)."]
-        if server.isHeldForOwnTransactions {
-            steps.insert("List the errant transactions with kingbus-ctl servers errant \(name).", at: 0)
-        }
+        var steps: [String] = []
+        // On a writable server, clients could commit more after the operator has listed the errant transactions, and before the rollback.
+        if view[name].facts?.isReadOnly == false { steps.append(Remedy(["SET GLOBAL super_read_only = ON"]).hint(at: name)) }
+        if server.isHeldForOwnTransactions { steps.append("List the errant transactions with kingbus-ctl servers errant \(name).") }
+        steps.append(first + "When this is resolved, run kingbus-ctl servers rejoin \(name).")
         if server.isHeldForOwnTransactions, settings.openPrimary != nil, !view.isPrimaryUnreachable {
             steps.append(
                 "Alternatively, to keep the errant transactions on \(name) only, run kingbus-ctl servers errant \(name) --cover --force. "
                     + "This injects empty transactions on the primary, and needs no re-clone or rollback.")
         }
-        // On a writable server, clients could commit more after the operator has listed the errant transactions, and before the rollback.
-        if view[name].facts?.isReadOnly == false { steps.insert(Remedy(["SET GLOBAL super_read_only = ON"]).hint(at: name), at: 0) }
         return ServerAlert(
             code: .serverHeld, predicate: "is held (excluded from failover until an operator acts): \(reason)",
             hint: steps.joined(separator: " "))
@@ -163,8 +160,7 @@ extension ServerOverview {
         let isReplica = !isPrimary(server) && server.standing == .member
         guard !hasServerLogin || isReplica else { return nil }
         return ServerAlert(
-            code: .serverReplication, predicate: "is not configured to replicate from the Kingbus nodes",
-            hint: Self.attachHint(server))
+            code: .serverReplication, predicate: "is not configured to replicate from the Kingbus nodes", hint: Self.attachHint(server))
     }
 
     private static func attachHint(_ server: RegisteredServer) -> String { "Run \(AlertAnswer.attachCommand(for: server.address))." }

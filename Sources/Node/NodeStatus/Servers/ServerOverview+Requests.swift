@@ -9,13 +9,10 @@ import NodeFailover
 /// Checks an operator's request for a switchover or failover before the leader records it. The operator then gets an immediate refusal with
 /// its reason, instead of a primary change that is stuck. The dry run uses the same checks.
 extension ServerOverview {
-    /// The highest lag of the candidate in a switchover, in seconds, as Kingbus measures it. Writes are blocked until the candidate has
-    /// caught up.
+    /// The highest lag of the candidate in a switchover, in seconds. Writes are blocked until the candidate has caught up.
     private static let maxLag: UInt64 = 1
 
-    /// Checks whether a request can be met now.
-    ///
-    /// - Throws: 404 or 409 with the reason.
+    /// Throws 404 or 409 with the reason if the request cannot be met now.
     package func check(_ request: FailoverRequest) throws(AdminError) {
         guard let primary = settings.primary else { throw .noServers }
         guard settings.openPrimary != nil || request.to != nil else {
@@ -59,21 +56,19 @@ extension ServerOverview {
             try checkReset(of: server, request)
             wanted = [server]
         }
+        guard !wanted.isEmpty else {
+            throw AdminError(
+                .conflict, code: .noCandidate, message: "no other server is registered", hint: "Add one with kingbus-ctl servers add.")
+        }
+        let isForced = request.force == true || settings.openPrimary == nil
         let reasons = wanted.compactMap { server in
-            reason(notToPromote: server, isForced: request.force == true || settings.openPrimary == nil, isNamed: request.to != nil).map {
-                "\(server.name): \($0)"
-            }
+            reason(notToPromote: server, isForced: isForced, isNamed: request.to != nil).map { "\(server.name): \($0)" }
         }
         guard reasons.count == wanted.count else { return }
         throw AdminError(
             .conflict, code: .noCandidate,
-            message: wanted.isEmpty
-                ? "no other server is registered"
-                : "no server can take over from \(settings.openPrimary?.name ?? primary.former): "
-                    + reasons.joined(separator: "; "),
-            hint: wanted.isEmpty
-                ? "Add one with kingbus-ctl servers add."
-                : settings.openPrimary.map { "\($0.name) remains the primary." } ?? "The primary change in progress continues.")
+            message: "no server can take over from \(settings.openPrimary?.name ?? primary.former): " + reasons.joined(separator: "; "),
+            hint: settings.openPrimary.map { "\($0.name) remains the primary." } ?? "The primary change in progress continues.")
     }
 
     /// Requires `--force` for a former primary whose promotion would delete its binlog files. See ``FailoverDecision/needsReset(_:)``.
@@ -93,30 +88,24 @@ extension ServerOverview {
     }
 
     /// Why a request could not promote a server now, as a clause; nil if it could. Only a switchover also requires a low lag.
-    ///
-    /// - Parameters:
-    ///   - isForced: whether the request has `--force`, or there is no current primary.
-    ///   - isNamed: whether the request names this server with `--to`.
+    /// `isForced` means `--force`, or that there is no current primary. `isNamed` means that `--to` names this server.
     func reason(notToPromote server: RegisteredServer, isForced: Bool, isNamed: Bool) -> String? {
-        let decision = decision
         if let reason = decision.reasonNotToChoose(server, isNamed: isForced && isNamed) { return reason }
         guard let primary = settings.openPrimary else { return nil }
-        // A forced request accepts any lag. Lag does not matter either if the primary does not respond, because its clients are waiting
-        // anyway.
+        // Lag does not matter for a forced request, or if the primary does not respond: its clients are waiting anyway.
         guard !isForced, view[primary.name].facts != nil else { return decision.obstacleToPromotion(server.name) }
         if let reason = decision.reasonNotToSwitch(to: server) { return reason }
         // With flow control, the switchover first slows the writers until the server has caught up.
         guard !decision.canCatchUp(server.name) else { return nil }
         let record = view[server.name]
+        guard let facts = record.facts else { return nil }
         // A stopped applier reports no lag, and writers would be blocked until the switchover is aborted. With a target lag, the server is
         // refused even if it has everything now, because the primary may commit more before it is read-only.
-        if let facts = record.facts, facts.channel?.isApplying == false,
-            settings.policy.targetLagSeconds != nil || !view.required.isSubset(of: facts.executed)
-        {
+        if facts.channel?.isApplying == false, settings.policy.targetLagSeconds != nil || !view.required.isSubset(of: facts.executed) {
             return "its applier is stopped"
         }
         // If the primary is ahead of the cluster log, this lag is only a lower bound.
-        guard let facts = record.facts, let lag = record.progress.lagSeconds(of: facts, behind: view.log) else { return nil }
+        guard let lag = record.progress.lagSeconds(of: facts, behind: view.log) else { return nil }
         // Seconds_Behind_Source is computed from whole seconds, and can be 2 on a replica that lags by less than a second.
         return record.progress.behindSeconds > Self.maxLag || lag > Self.maxLag + 1 ? "it is \(lag) s behind" : nil
     }

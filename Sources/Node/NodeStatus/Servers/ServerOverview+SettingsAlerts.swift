@@ -2,8 +2,7 @@ import LogFormat
 import MySQLClient
 import NodeFailover
 
-/// Alerts about a registered server whose MySQL settings put commits at risk or prevent its promotion. ``alerts`` collects them for the
-/// status.
+/// Alerts about a registered server whose MySQL settings put commits at risk or prevent its promotion, or whose upgrade is unfinished.
 extension ServerOverview {
     /// The alert if two registered servers have the same `server_id`.
     func serverIDAlert(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
@@ -19,12 +18,14 @@ extension ServerOverview {
     /// The alert about the settings that violate a ``Requirement`` of the server's role. Findings that are only advice raise no alert.
     func settingsAlert(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         let role = role(of: server)
-        // Kingbus changes some variables itself during a rollback, and keeps their previous values in a comment in `init_connect`.
+        // Kingbus changes some variables itself while it rolls back errant transactions, and saves their values in `init_connect`.
         guard server.standing != .undoing, facts["init_connect"].flatMap(ExclusiveWrites.SavedValues.find) == nil else { return nil }
+        // Obstacles that only a re-clone (`needsCopy`) removes are left out for a held server, whose own alert offers the re-clone.
         var findings = facts.findings(for: role, .obstacle).filter { server.standing != .held || !$0.remedy.needsCopy }
         let hasObstacles = !findings.isEmpty
         findings += facts.findings(for: role, .warning)
-        // The semi-sync settings are left to `primary_semi_sync`.
+        // Kingbus sets the `.restored` settings itself, which the last poll of a server that was just registered does not show yet.
+        // Those for semi-sync have their own alert, `primary_semi_sync`.
         if server.name != justRegistered {
             findings += facts.findings(for: role, .restored).filter { !facts.wrongSemiSyncSettings.contains($0) }
         }
@@ -52,5 +53,14 @@ extension ServerOverview {
         return ServerAlert(
             code: .serverUnsuitable, predicate: "cannot be promoted: \(findings.problems)",
             hint: hint + " If it should never be promoted, set its priority to 0 with kingbus-ctl servers add.", needsCopy: needsCopy)
+    }
+
+    /// The alert if a package's install script has started MySQL temporarily, and waits for it to shut down.
+    func packageUpdateAlert(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
+        guard facts.isStartedByPackage else { return nil }
+        return ServerAlert(
+            code: .packageUpdate, predicate: "was started by a MySQL package upgrade, which is waiting for the server to shut down",
+            hint: (isPrimary(server) ? "Run kingbus-ctl switchover. " : "") + Remedy(["SHUTDOWN"]).hint(at: server.name)
+                + " The upgrade then continues. Before the next upgrade, run kingbus-ctl maintenance on \(server.name).")
     }
 }

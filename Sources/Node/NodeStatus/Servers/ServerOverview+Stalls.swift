@@ -5,8 +5,7 @@ import MySQLClient
 import NodeBase
 import NodeFailover
 
-/// Alerts about a writable primary: its commits are blocked, or they are not protected because of a bypass, missing binlog events or a
-/// paused automatic failover.
+/// Alerts about a writable primary: blocked commits, a bypass, missing binlog events, or a paused automatic failover.
 extension ServerOverview {
     /// What this node's own polls show about the primary. The alert `no_leader` uses it to advise for or against a bypass.
     var primaryState: ClusterView.PrimaryState {
@@ -33,8 +32,8 @@ extension ServerOverview {
             ServerAlert(code: .primaryStuck, predicate: "is the primary, and its commits are blocked: \(reason)\(lockOut)", hint: hint)
         }
         if !isUpstreamStarted, facts.waitsForACK {
-            return stuck(
-                (progress.reasonForWaiting.map { "\($0), and " } ?? "") + "the upstream is stopped", "Run kingbus-ctl upstream start.")
+            let waiting = progress.reasonForWaiting.map { "\($0), and " } ?? ""
+            return stuck(waiting + "the upstream is stopped", "Run kingbus-ctl upstream start.")
         }
         guard let reason = progress.reasonForWaiting else { return largeTransactionAlert(progress) }
         if progress.waitsForDisk { return stuck(reason, diskHint) }
@@ -58,8 +57,7 @@ extension ServerOverview {
             return "\(check), or fail over with kingbus-ctl failover --force. "
                 + "To fail over automatically in this case, set kingbus-ctl failover settings --stuck-after."
         }
-        let reason =
-            decision.reasonNotToReplace ?? (decision.automaticCandidates.isEmpty ? Self.reasonForNoCandidate(decision) : nil)
+        let reason = decision.reasonNotToReplace ?? reasonForNoCandidate
         return reason.map { "\(check). Kingbus will not fail over: \($0)." } ?? "Kingbus fails over once this has lasted \(limit) s."
     }
 
@@ -86,32 +84,27 @@ extension ServerOverview {
 
     /// The alert if the primary has GTIDs without binlog events, as after the import of an SQL dump.
     func purgedAlert(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
-        guard server.name != justRegistered, !view.log.isEmpty, case let missing = missingEvents(facts), !missing.isEmpty else {
-            return nil
-        }
+        let missing = missingEvents(facts)
+        guard server.name != justRegistered, !view.log.isEmpty, !missing.isEmpty else { return nil }
         return ServerAlert(
             code: .primaryPurged,
-            predicate:
-                "is the primary and has GTIDs that are not in its binlog, possibly from an imported SQL dump: \(missing.brief); "
+            predicate: "is the primary and has GTIDs that are not in its binlog, possibly from an imported SQL dump: \(missing.brief); "
                 + "their rows do not replicate to any other server",
             hint: "Run kingbus-ctl upstream skip --gtid \(ShellText.word("\(missing)".filter { !$0.isWhitespace })). "
                 + "Then re-clone each replica with servers add --clone --from-primary, unless the dump was also imported on it.")
     }
 
-    /// The primary's `gtid_purged` that the cluster log lacks. The primary's own transactions are left out, because a follower's log may
-    /// only lag.
+    /// The primary's `gtid_purged` that the cluster log lacks, without the primary's own transactions: a follower's log may only lag.
     private func missingEvents(_ facts: ObservedServer) -> GTIDSet {
         let missing = facts.purged.subtracting(view.log)
         return missing.subtracting(missing.committed(at: facts.serverUUID))
     }
 
-    /// The alert if automatic failover is enabled, but would not run if the primary failed now. A bypass, maintenance and `--max-per-hour`
-    /// are left out, because they have their own messages.
+    /// The alert if automatic failover is enabled, but would not run if the primary failed now.
     var pausedFailoverAlert: AlertAnswer? {
-        guard settings.isAutomatic, let primary = settings.openPrimary, let facts = view[primary.name].facts,
-            primary.name != justRegistered,
-            view.bypasses.isEmpty, !isFailoverInMaintenance, settings.mayChangeAutomatically(at: view.now)
-        else { return nil }
+        guard settings.isAutomatic, let primary = settings.openPrimary, let facts = view[primary.name].facts else { return nil }
+        let hasOwnMessage = !view.bypasses.isEmpty || isFailoverInMaintenance || !settings.mayChangeAutomatically(at: view.now)
+        guard primary.name != justRegistered, !hasOwnMessage else { return nil }
         var view = view
         // If semi-sync is intact and no events are missing, the cluster has all confirmed commits. A loss risk then only means that this
         // node's log lags by some milliseconds.
@@ -127,19 +120,17 @@ extension ServerOverview {
     var bypassAlert: AlertAnswer? {
         guard let bypass = view.bypasses.last, let server = decision.server(of: bypass) else { return nil }
         let now = view[server.name].facts?.time ?? view.now
+        let earliest = bypass.until > now ? ", and not before \(UnixTime.text(bypass.until))" : ""
         let end =
-            settings.maintenanceOfPrimary(at: view.now) != nil
-            ? "The bypass cannot end until maintenance ends."
-            : bypass.step == .ending
-                ? "The bypass ends when the cluster has caught up."
-                : "The bypass ends when the cluster has kept up for a minute"
-                    + (bypass.until > now ? ", and not before \(UnixTime.text(bypass.until))" : "")
-                    + ". To end it sooner, run kingbus-ctl bypass --end."
-        return AlertAnswer(
-            code: .bypass, subject: server.name,
-            message:
-                "commits on \(server.name) can be lost, and there is no automatic failover: a bypass has been active \(bypass.summary)",
-            hint: end)
+            if settings.maintenanceOfPrimary(at: view.now) != nil {
+                "The bypass cannot end until maintenance ends."
+            } else if bypass.step == .ending {
+                "The bypass ends when the cluster has caught up."
+            } else {
+                "The bypass ends when the cluster has kept up for a minute" + earliest + ". To end it sooner, run kingbus-ctl bypass --end."
+            }
+        let message =
+            "commits on \(server.name) can be lost, and there is no automatic failover: a bypass has been active \(bypass.summary)"
+        return AlertAnswer(code: .bypass, subject: server.name, message: message, hint: end)
     }
-
 }

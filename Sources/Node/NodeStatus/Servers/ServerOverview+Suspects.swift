@@ -16,21 +16,20 @@ extension ServerOverview {
         }
         let accept = "If you accept that rows may be missing, run kingbus-ctl servers rejoin \(server.name)."
         let hasCandidate = !decision.candidates(besides: [settings.openPrimary?.name ?? "", server.name]).isEmpty
-        let hint: String
-        if isPrimary(server) {
-            hint =
-                hasCandidate
-                ? "Promote another server with kingbus-ctl failover. Then run \(Self.cloneCommand(server)). \(accept)"
-                : "No other server can be promoted now, so you cannot re-clone it with \(Self.cloneCommand(server)) yet. \(accept)"
-        } else {
-            // A suspect server cannot be a donor. If the primary is suspect, too, and there is no candidate, the clone has to wait.
-            let primary = settings.openPrimary.flatMap { $0.durability == .suspect && !hasCandidate ? $0.name : nil }
-            let delay = view[server.name].facts?.channel?.delaySeconds ?? 0
-            hint =
-                (primary.map { "First resolve the suspect primary \($0), because there is no server to clone from. " } ?? "")
-                + (delay > 0 ? "Stop replication on this server, and set SOURCE_DELAY = 0 until it is re-cloned. " : "")
-                + "Run \(Self.cloneCommand(server)). \(accept)"
-        }
+        let clone = Self.cloneCommand(server)
+        // A suspect server cannot be a donor. If the primary is suspect, too, and there is no candidate, a replica's clone has to wait.
+        let suspectPrimary = settings.openPrimary.flatMap { $0.durability == .suspect && !hasCandidate ? $0.name : nil }
+        let delay = view[server.name].facts?.channel?.delaySeconds ?? 0
+        let hint =
+            if !isPrimary(server) {
+                (suspectPrimary.map { "First resolve the suspect primary \($0), because there is no server to clone from. " } ?? "")
+                    + (delay > 0 ? "Stop replication on this server, and set SOURCE_DELAY = 0 until it is re-cloned. " : "")
+                    + "Run \(clone). \(accept)"
+            } else if hasCandidate {
+                "Promote another server with kingbus-ctl failover. Then run \(clone). \(accept)"
+            } else {
+                "No other server can be promoted now, so you cannot re-clone it with \(clone) yet. \(accept)"
+            }
         return ServerAlert(code: .serverSuspect, predicate: "is suspect: \(Durability.suspicion)", hint: hint)
     }
 }

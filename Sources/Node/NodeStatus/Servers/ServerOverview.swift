@@ -4,10 +4,9 @@ import LogFormat
 import MySQLClient
 import NodeFailover
 
-/// The registered MySQL servers as one node sees them, from its own log, its own polls and the other members' reports.
-///
-/// ``ClusterObserver`` builds a new value for each request of the admin API, on any node. The value changes nothing: it provides the output
-/// of `kingbus-ctl servers list`, the alerts about the servers, and the checks of a switchover or failover request.
+/// The registered MySQL servers as one node sees them, from its own log, its own polls and the other members' reports. ``ClusterObserver``
+/// builds a new value for each request of the admin API, on any node. The value changes nothing: it provides the output of `kingbus-ctl
+/// servers list`, the alerts about the servers, and the checks of a switchover or failover request.
 package struct ServerOverview: Sendable {
     /// The input of the failover rules: the settings, the cluster log's GTIDs, and each server's last response (its `facts`).
     package var view: FailoverDecision.View
@@ -16,10 +15,9 @@ package struct ServerOverview: Sendable {
     var clusterUUID = ""
     /// Why a new login fails, by the server's name.
     var loginFailures: [String: ClientError] = [:]
-    /// See ``ServerMonitor/withPrivilegedRoles``.
+    /// The servers at which the Kingbus account has some privileges only through a role.
     var withPrivilegedRoles: Set<String> = []
-    /// The server that `servers add` has just registered. Its last response is from before Kingbus changed its settings, so these raise no
-    /// alert.
+    /// The server that the running `servers add` has registered. Its last poll is older than that, so its settings raise no alert.
     package var justRegistered: String?
     var history = History()
     /// Whether Kingbus has a login with which it can make a server replicate from the nodes.
@@ -37,28 +35,11 @@ package struct ServerOverview: Sendable {
 
     /// The body of `GET /v1/servers`.
     package var answer: ServersAnswer {
-        let waitsFor = cluster.failover.waitsFor
         let successors = successors
-        let first = firstChoice
-        let next = nextPrimary
-        let servers = settings.servers.map { server in
-            var status = status(server)
-            status.zone = server.zone.isEmpty ? nil : server.zone
-            status.url = server.url
-            status.replicationTLS = isPrimary(server) ? nil : view[server.name].facts?.channel?.tls.link.description
-            status.isSuspect = server.mayLackRows(view[server.name].facts) ? true : nil
-            status.isChosen = isChosen(server) ? true : nil
-            status.isCandidate = successors.contains(server.name)
-            status.choice =
-                isPrimary(server)
-                ? nil
-                : lagChoice(of: server, first: first, next: next) ?? zoneChoice(of: server) ?? choice(of: server, next: successors.first)
-            return status
-        }
         var answer = ServersAnswer(
-            servers: servers, primary: PrimaryAnswer(settings), automatic: settings.isAutomatic, waitsFor: waitsFor.isEmpty ? nil : waitsFor
-        )
-        answer.next = next
+            servers: settings.servers.map { status($0, isCandidate: successors.contains($0.name)) }, primary: PrimaryAnswer(settings),
+            automatic: settings.isAutomatic, waitsFor: cluster.failover.waitsFor.nonEmpty)
+        answer.next = nextPrimary
         answer.failoverSeconds = failoverSeconds
         answer.commitDelaySeconds = commitDelaySeconds
         answer.paused = settings.isAutomatic && settings.openPrimary != nil ? decision.reasonNotToReplace : nil
@@ -67,28 +48,43 @@ package struct ServerOverview: Sendable {
         return answer
     }
 
-    private func status(_ server: RegisteredServer) -> ServerStatus {
+    private func status(_ server: RegisteredServer, isCandidate: Bool) -> ServerStatus {
         let facts = view[server.name].facts
         let reachedBy = cluster.members(reaching: server.name)
         // A writable primary commits a transaction only after the cluster log has it. It would seem to lag, so it is compared with nothing.
         let log = isPrimary(server) && facts?.isReadOnly == false && !view.isBarred ? GTIDSet() : view.log
         let role: ServerStatus.Role =
             server.standing != .member ? .left : reachedBy.isEmpty ? .gone : isPrimary(server) ? .primary : .replica
+        let standing: ServerStatus.Standing =
+            switch server.standing {
+            case .member: .member
+            case .left: .left
+            case .fenced: .fenced
+            case .undoing: .undoing
+            case .undone: .undone
+            case .held: .held
+            }
         let problems = problems(of: server)
         var status = ServerStatus(
             name: server.name, address: server.address, serverUUID: server.serverUUID, role: role,
-            standing: ServerStatus.Standing(server.standing), priority: server.priority, version: facts?.version,
+            standing: standing, priority: server.priority, version: facts?.version,
             readOnly: facts?.isReadOnly, lagSeconds: lagSeconds(of: server.name, behind: log),
             missingGTIDSet: facts.map { "\(log.subtracting($0.executed))" },
             surplusGTIDSet: facts.map { "\(errantGTIDs(of: server, $0))" }, reachedBy: reachedBy, problems: problems.map(\.text))
         status.problemCodes = problems.map(\.code.rawValue)
+        status.zone = server.zone.nonEmpty
+        status.url = server.url
+        status.replicationTLS = isPrimary(server) ? nil : facts?.channel?.tls.link.description
+        status.isSuspect = server.mayLackRows(facts) ? true : nil
+        status.isChosen = isChosen(server) ? true : nil
+        status.isCandidate = isCandidate
+        status.choice = isPrimary(server) ? nil : listedReason(for: server)
         return status
     }
 
-    /// The transactions that a server has, but the cluster log does not.
-    ///
-    /// A follower's log may lag by some milliseconds, so the primary's newest transactions would look errant there. A follower leaves them
-    /// out if the primary's commits wait for the cluster's ACK, because the leader's log then has all of them.
+    /// The transactions that a server has, but the cluster log does not. A follower's log may lag by some milliseconds, so the primary's
+    /// newest transactions would look errant there. A follower leaves them out if the primary's commits wait for the cluster's ACK, because
+    /// the leader's log then has all of them.
     private func errantGTIDs(of server: RegisteredServer, _ facts: ObservedServer) -> GTIDSet {
         let errant = server.errant(in: facts.executed, log: view.log)
         guard cluster.leader != cluster.own.name, server.standing == .member, let primary = settings.openPrimary else { return errant }
@@ -127,26 +123,11 @@ package struct ServerOverview: Sendable {
                         + "changed, Kingbus may fail over. Grant the role's privileges directly to the account, and then restart the "
                         + "nodes one at a time."))
         }
-        let advice = view[server.name].facts?.findings(for: role(of: server), .advice) ?? []
-        return problems
-            + advice.map {
-                let sentences: [String] = ["advice: \($0.problem).", $0.meaning, $0.remedy.hint(at: server.name)]
-                return ServerProblem(.advice, sentences.filter { !$0.isEmpty }.joined(separator: " "))
-            }
-    }
-
-}
-
-extension ServerStatus.Standing {
-    fileprivate init(_ standing: RegisteredServer.Standing) {
-        switch standing {
-        case .member: self = .member
-        case .left: self = .left
-        case .fenced: self = .fenced
-        case .undoing: self = .undoing
-        case .undone: self = .undone
-        case .held: self = .held
+        for advice in view[server.name].facts?.findings(for: role(of: server), .advice) ?? [] {
+            let sentences: [String] = ["advice: \(advice.problem).", advice.meaning, advice.remedy.hint(at: server.name)]
+            problems.append(ServerProblem(.advice, sentences.filter { !$0.isEmpty }.joined(separator: " ")))
         }
+        return problems
     }
 }
 

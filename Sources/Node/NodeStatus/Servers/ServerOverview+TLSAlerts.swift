@@ -4,9 +4,26 @@ import MySQLClient
 import MySQLWire
 import NodeFailover
 
-/// Alerts about the TLS certificates of the registered servers. Open connections outlive a certificate, so without a warning its expiry
-/// would show only at the next login, possibly during a failover.
+/// Alerts about the TLS of the registered servers: weak connections, expiring certificates, and replicas that cannot connect.
 extension ServerOverview {
+    /// The alert if Kingbus's connection to the server, or its replication channel, has weaker TLS than the cluster's settings require.
+    func weakLinkAlert(_ server: RegisteredServer) -> ServerAlert? {
+        var links: [String] = []
+        if let wanted = tls.servers, let link = LinkTLS(ofURL: server.url), link.isWeaker(than: wanted) {
+            links.append("Kingbus connects to it with \(link) instead of \(wanted)")
+        }
+        if let wanted = tls.ofReplicas, !isPrimary(server), server.standing == .member, let channel = view[server.name].facts?.channel,
+            channel.tls.link.isWeaker(than: channel.tls.raised(to: wanted).link)
+        {
+            links.append("it replicates with \(channel.tls.link) instead of \(wanted)")
+        }
+        guard !links.isEmpty else { return nil }
+        return ServerAlert(
+            code: .weakLink, predicate: "uses weaker TLS than the cluster configuration file specifies: \(links.joined(separator: "; "))",
+            hint: "Remove the weaker options from the server's URL in that file. Run kingbus-ctl apply.")
+    }
+
+    /// Open connections outlive a certificate. Without this alert, its expiry would show only at the next login, possibly in a failover.
     func certificateAlert(_ server: RegisteredServer, _ facts: ObservedServer) -> ServerAlert? {
         guard let certificate = facts.certificate,
             let expiry = CertificateDates.expiry(from: certificate.begin, to: certificate.end, at: Int64(clamping: view.now))
