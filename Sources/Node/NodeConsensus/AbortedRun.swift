@@ -2,11 +2,12 @@ import Common
 import LogFormat
 import LogStore
 
-/// Creates the events that end an incomplete transaction, for standard tools such as mysqlbinlog that read the segment file.
+/// Creates the events that end an incomplete transaction, for standard tools such as mysqlbinlog that read the segment file. A *run* is
+/// the series of entries into which a large transaction is split. The leader aborts a run if the dump ends inside it.
 ///
-/// If the last row event of a statement is missing, mysqlbinlog keeps the rows of the statement, and applies them in the next file. An event that
-/// ends the statement without rows prevents this. At the next FORMAT_DESCRIPTION, mysqlbinlog rolls the transaction back. Inside an XA transaction,
-/// ROLLBACK is an error (1399). So an XA transaction is ended and rolled back by XA END and XA ROLLBACK.
+/// If the last row event of a statement is missing, mysqlbinlog keeps the rows of the statement, and applies them in the next file. An
+/// event that ends the statement without rows prevents this. At the next FORMAT_DESCRIPTION, mysqlbinlog rolls the transaction back. Inside
+/// an XA transaction, ROLLBACK is an error (1399). So an XA transaction is ended and rolled back by XA END and XA ROLLBACK.
 enum AbortedRun {
     static func endingEvents(
         of run: LogState.OpenRun, in catalog: SegmentCatalog, through index: UInt64, serverID: UInt32, checksum: ChecksumAlgorithm
@@ -21,10 +22,8 @@ enum AbortedRun {
         return events
     }
 
-    /// Finds out whether the transaction is an XA transaction, and whether XA END was received.
-    ///
-    /// This reads only the beginnings of events. It starts at the first entry of the transaction, and skips everything between the first and the last
-    /// entry, because XA END can only be the last event. The skipped parts may be gigabytes long, and consensus waits while this reads.
+    /// Finds out whether the transaction is an XA transaction, and whether XA END was received. This skips everything between the first
+    /// and the last entry, because XA END can only be the last event. That part may be gigabytes long, and consensus waits meanwhile.
     private static func boundary(
         of run: LogState.OpenRun, in catalog: SegmentCatalog, through index: UInt64, checksum: ChecksumAlgorithm
     ) throws -> TransactionBoundary {

@@ -12,10 +12,7 @@ package struct BackupHold: Hashable, Sendable {
     /// The cluster's drill record, updated for this purge. The caller stores it.
     package private(set) var record: DrillRecord
 
-    /// - Parameters:
-    ///   - parts: the beginning of the log or of the archive.
-    ///   - wanted: how many of them exceed the limits.
-    ///   - now: seconds since 1970.
+    /// `parts` is the beginning of the log or of the archive, of which `wanted` exceed the limits. `now` is in seconds since 1970.
     package init(_ drill: DrillRecord, of parts: [LogPart], purging wanted: Int, at now: UInt64, isDiskFull: Bool) {
         count = wanted
         record = drill

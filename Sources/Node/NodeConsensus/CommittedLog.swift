@@ -3,12 +3,12 @@ import LogFormat
 import LogStore
 import Synchronization
 
-/// The committed state, for readers on other threads. It is a snapshot that a lock protects. Readers can be woken when there are new entries.
+/// The committed state of the cluster log, for readers on other threads: a snapshot under a lock. Readers can be woken for new entries.
 package final class CommittedLog: Sendable {
     package struct Snapshot: Sendable {
         /// The log's state after the last entry that this node has applied.
         package var state: LogState
-        /// The last entry that readers may get. Every transaction up to this entry is complete, or it was aborted and is marked as aborted.
+        /// The last entry that readers may get. Every transaction up to this entry is complete, or is marked as aborted.
         package var visibleIndex: UInt64
         /// The transactions that replicas cannot get any more, neither from the log nor from the archive.
         package var purged: GTIDSet
@@ -50,7 +50,7 @@ package final class CommittedLog: Sendable {
         }
     }
 
-    /// Called on any thread after the visible index has increased. It must only schedule work on its own event loop, and not do the work itself.
+    /// Called on any thread after the visible index has increased. It must only schedule work on its own event loop.
     package typealias Wake = @Sendable () -> Void
 
     private struct Shared {
@@ -89,7 +89,6 @@ package final class CommittedLog: Sendable {
         readers?.forEach { $0.wake() }
     }
 
-    /// The number of readers that are woken when there are new entries.
     var readerCount: Int { shared.withLock { $0.readers.count } }
 
     /// Call this once for a reader. Each commit pays for each reader, so connections that share a thread should subscribe as one.
@@ -98,8 +97,5 @@ package final class CommittedLog: Sendable {
         shared.withLock { $0.readers.append((id, wake)) }
     }
 
-    package func unsubscribe(_ reader: AnyObject) {
-        let id = ObjectIdentifier(reader)
-        shared.withLock { $0.readers.removeAll { $0.id == id } }
-    }
+    package func unsubscribe(_ reader: AnyObject) { shared.withLock { $0.readers.removeAll { $0.id == ObjectIdentifier(reader) } } }
 }

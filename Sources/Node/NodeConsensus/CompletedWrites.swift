@@ -9,9 +9,7 @@ final class CompletedWrites: Sendable {
     /// The number of writes that were not drained yet.
     var count: Int { completed.load(ordering: .sequentiallyConsistent) }
 
-    /// For the log's thread.
-    ///
-    /// - Returns: whether the loop must be woken.
+    /// For the log's thread. Returns whether the loop must be woken.
     func add(_ count: Int) -> Bool {
         completed.add(count, ordering: .sequentiallyConsistent)
         return isAwaited.load(ordering: .sequentiallyConsistent)
@@ -20,9 +18,8 @@ final class CompletedWrites: Sendable {
     /// Returns ``count``, and resets it to 0.
     func drain() -> Int { completed.exchange(0, ordering: .sequentiallyConsistent) }
 
-    /// For the loop, before it sleeps. Each thread first stores and then loads, so at least one of them sees what the other has done.
-    ///
-    /// - Returns: whether the loop must drain the writes now, because nobody will wake it for them.
+    /// For the loop, before it sleeps. Returns whether the loop must drain the writes now, because nobody will wake it for them.
+    /// Each thread first stores and then loads, so at least one of them sees what the other has done.
     func setAwaited(_ awaited: Bool) -> Bool {
         isAwaited.store(awaited, ordering: .sequentiallyConsistent)
         return awaited && count > 0

@@ -45,8 +45,7 @@ extension Consensus {
         }
     }
 
-    /// The state after the first entry of a log that begins with a snapshot, until this entry is applied. Nil if the log continues after the applied
-    /// entries.
+    /// The state after the first entry of a log that begins with a snapshot, until this entry is applied; otherwise nil.
     func unappliedSnapshot() throws(CodecError) -> LogState? {
         guard appliedIndex < raft.log.previous.index, let entry = tail.first, case .bytes(let payload) = entry.payload else { return nil }
         return try LogState(beginningWith: entry.header, payload: payload.span.bytes)
@@ -75,17 +74,15 @@ extension Consensus {
 
     /// Applies entries that an earlier process appended.
     private func applyFromDisk(through index: UInt64, settings: inout ClusterSettings?) throws {
-        var changed: ClusterSettings?
         try committed.update { snapshot in
             try log.catalog.forEachEntry(from: appliedIndex + 1, through: index) { header, payload in
                 try snapshot.state.fold(header, payload: payload)
                 snapshot.trackEvents(header)
-                if header.kind == .settings || header.kind == .segment { changed = snapshot.state.settings }
+                if header.kind == .settings || header.kind == .segment { settings = snapshot.state.settings }
                 snapshot.updatePurged(after: header, in: log.catalog)
                 appliedIndex = header.index
             }
             snapshot.visibleIndex = snapshot.state.visibleIndex
         }
-        settings = changed ?? settings
     }
 }

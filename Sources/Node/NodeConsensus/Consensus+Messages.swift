@@ -20,9 +20,7 @@ extension Consensus {
             if case .append(var append) = message.body {
                 if append.isSnapshot { snapshot = try state(ofSnapshot: append, incoming.entries) }
                 append.configurations =
-                    try snapshot.map { state in
-                        [ConfigurationEntry(index: state.index, configuration: Configuration(state.membership))]
-                    } ?? Self.configurations(in: incoming.entries)
+                    try snapshot.map { [ConfigurationEntry($0.membership, at: $0.index)] } ?? Self.configurations(in: incoming.entries)
                 firstNew = self.firstNew(append)
                 message.body = .append(append)
             }
@@ -42,7 +40,7 @@ extension Consensus {
         pump()
     }
 
-    /// Records that a part of a message has arrived from `member`. So the member is alive, even if the rest takes longer than an election timeout.
+    /// Records that a part of a message has arrived. So `member` is alive, even if the rest takes longer than an election timeout.
     package func receivedBytes(from member: MemberID) {
         loop.preconditionInEventLoop()
         guard !isStopped else { return }
@@ -65,8 +63,7 @@ extension Consensus {
         case .contradictsCommitted(let position):
             fatal(
                 "the log of the leader '\(name(of: member) ?? "\(member)")' differs from this node's committed log at entry "
-                    + "\(position.index): one of the two nodes has lost or altered committed entries"
-            )
+                    + "\(position.index): one of the two nodes has lost or altered committed entries")
         case .secondLeader(let other, let term):
             fatal("'\(name(of: other) ?? "\(other)")' claims to be the leader of term \(term), which has another leader: votes were lost")
         case .notForThisMember, .malformed, .impossibleIndex:
@@ -74,11 +71,7 @@ extension Consensus {
         }
     }
 
-    // MARK: - Received entries
-
-    /// The state after a snapshot's entry.
-    ///
-    /// - Throws: ``CodecError`` if this cluster's log cannot begin with the entry at that position.
+    /// The state after a snapshot's entry. Throws if this cluster's log cannot begin with the entry at that position.
     private func state(ofSnapshot append: Append, _ entries: [LogEntry]) throws(CodecError) -> LogState {
         guard entries.count == 1, case .bytes(let payload) = entries[0].payload else {
             throw CodecError(.invalid, at: 0, "a snapshot must be a single entry with a payload")
@@ -90,8 +83,8 @@ extension Consensus {
         return try LogState(beginningWith: entries[0].header, payload: payload.span.bytes)
     }
 
-    /// Replaces the state and the tail after `Raft` has replaced its log by one that begins with the snapshot's entry. The cluster has purged the
-    /// entries between this node's old log and the snapshot.
+    /// Replaces the state and the tail after `Raft` has replaced its log by one that begins with the snapshot's entry. The cluster has
+    /// purged the entries between this node's old log and the snapshot.
     private func installSnapshot(with entry: LogEntry, _ state: LogState) {
         logger.notice(
             "the cluster has purged Raft log entries that this node is missing, so this node's log restarts from a snapshot",
@@ -103,21 +96,18 @@ extension Consensus {
         tail.append(entry, completion: nil)
     }
 
-    /// The configurations of the membership entries among these entries.
-    ///
-    /// - Throws: ``CodecError`` with the code `unsupported` if only a newer build can read the entries.
+    /// The configurations of the membership entries among these entries. Throws `unsupported` if only a newer build can read them.
     private static func configurations(in entries: [LogEntry]) throws(CodecError) -> [ConfigurationEntry] {
         var found: [ConfigurationEntry] = []
         for entry in entries where entry.header.kind == .membership || entry.header.kind == .settings {
             guard case .bytes(let bytes) = entry.payload else { throw CodecError(.invalid, at: 0, "a record without a payload") }
             guard entry.header.kind == .membership else {
-                // Decode the settings only to check the feature level. If this build does not support it, the error names the release that does,
-                // before a later entry fails with a less clear error.
+                // Decode the settings only to check the feature level. If this build does not support it, the error names the release that
+                // does, before a later entry fails with a less clear error.
                 _ = try ClusterSettings(decoding: bytes.span.bytes)
                 continue
             }
-            found.append(
-                ConfigurationEntry(index: entry.header.index, configuration: Configuration(try Membership(decoding: bytes.span.bytes))))
+            found.append(ConfigurationEntry(try Membership(decoding: bytes.span.bytes), at: entry.header.index))
         }
         return found
     }
@@ -155,9 +145,7 @@ extension Consensus {
         // Read the entries of an earlier process from the disk. The entries of this process are in memory.
         let stored = min(index, tail.firstIndex - 1)
         if state.index < stored {
-            try log.catalog.forEachEntry(from: appliedIndex + 1, through: stored) { header, payload in
-                try state.fold(header, payload: payload)
-            }
+            try log.catalog.forEachEntry(from: appliedIndex + 1, through: stored) { try state.fold($0, payload: $1) }
         }
         while state.index < index, let entry = tail[state.index + 1] { try state.fold(entry) }
         precondition(state.index == index, "the log's end cannot be rebuilt")

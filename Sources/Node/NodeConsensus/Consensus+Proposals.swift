@@ -6,9 +6,12 @@ import NIOCore
 import NodeBase
 import Raft
 
-/// The entries that a leader adds to the log: binlog events, settings, purges, new segments and changes of the members.
+/// The entries that a leader adds to the cluster log: binlog events, settings, purges, new segments and changes of the members.
+///
+/// Proposals build on `factory.state`, the state after the last entry, committed or not. Each `completion` is called once, on this loop.
+/// *Ingest* is the storing of a binlog dump's events. An `openRun` is a large transaction of which the log has only the first entries.
 extension Consensus {
-    /// Proposes a batch of the upstream's events; `completion` is called once, on this loop.
+    /// Proposes a batch of the upstream's events.
     package func propose(_ batch: Batch, term: UInt64, contact: UpstreamContact, completion: @escaping @Sendable (Outcome) -> Void) {
         loop.preconditionInEventLoop()
         let epoch = factory.state.epoch
@@ -17,8 +20,7 @@ extension Consensus {
         guard !isStopped, ingestTerm == term, !isIngestBroken, isOfEpoch, raft.role == .leader, raft.transferee == nil,
             raft.hardState.term == term
         else {
-            // Reject all later batches of this connection, too, even if the reason for this rejection ends before the connection does. Otherwise, the
-            // log would have a gap.
+            // Reject all later batches of this connection, too, even if the reason ends before it does. Otherwise the log would have a gap.
             if ingestTerm == term { isIngestBroken = true }
             return completion(.rejected)
         }
@@ -32,10 +34,8 @@ extension Consensus {
         pump()
     }
 
-    /// Changes the cluster's settings. `change` gets the last settings in the log, committed or not, and may throw an error to refuse the change. It
-    /// cannot change the feature level.
-    ///
-    /// - Throws: what `change` throws; ``ClusterSettings/LevelError`` if it sets something that some members cannot read.
+    /// Changes the cluster's settings, except the feature level. `change` gets the last settings in the log, and may throw to refuse.
+    /// Throws ``ClusterSettings/LevelError`` if it sets something that some members cannot read.
     package func changeSettings(
         _ change: (inout ClusterSettings) throws -> Void, completion: @escaping @Sendable (Outcome) -> Void
     ) throws {
@@ -56,10 +56,8 @@ extension Consensus {
         pump()
     }
 
-    /// Changes the settings so that the cluster replicates from another server. Events that the current server still sends are not stored any more.
-    ///
-    /// - Parameter change: also gets the GTID set of all transactions that are in the log at that time.
-    /// - Throws: as ``changeSettings(_:completion:)`` does.
+    /// Like ``changeSettings(_:completion:)``, for a change to another upstream server: later events of the current one are not stored.
+    /// `change` also gets the GTID set of all transactions that are in the log at that time.
     package func changeUpstream(
         _ change: (inout ClusterSettings, GTIDSet) throws -> Void, completion: @escaping @Sendable (Outcome) -> Void
     ) throws {
@@ -70,22 +68,40 @@ extension Consensus {
             }, completion: completion)
     }
 
-    func append(_ settings: ClusterSettings, completion: UnappliedTail.Completion?) {
-        let term = raft.term
+    /// Encrypts all passwords in the log with the first secret of the secret file, if this node leads. `members` are known to have this
+    /// secret; if the membership has changed since, nothing is proposed.
+    package func sealAgain(with sealer: Sealer, for members: Membership) {
+        loop.preconditionInEventLoop()
+        guard !isStopped, raft.role == .leader, !raft.isTransferring, factory.state.membership == members else { return }
+        var settings = factory.state.settings
+        do throws(NodeError) {
+            // What is in the log already, committed or not, is not proposed again.
+            guard try sealer.sealAgain(&settings) else { return }
+        } catch { return logger.error("failed to encrypt the passwords in the cluster log with the new secret: \(error)") }
+        append(settings) { [logger, isLost = sealer.report.lacksClusterSecret] outcome in
+            guard case .committed = outcome else { return }
+            logger.notice(
+                isLost
+                    ? "from now on, passwords are encrypted with the secret in the secret file, because no node has the previous secret"
+                    : "re-encrypted the passwords in the cluster log with the secret in the first line of the secret file")
+        }
+        pump()
+    }
+
+    private func append(_ settings: ClusterSettings, completion: UnappliedTail.Completion?) {
         perform { () throws(CodecError) in
             try append(size: settings.encoded().count, completion: completion) { factory, commitIndex throws(CodecError) in
-                try factory.settings(settings, term: term, commitIndex: commitIndex)
+                try factory.settings(settings, term: raft.term, commitIndex: commitIndex)
             }
         }
     }
 
-    /// Raises the cluster's feature level to the highest that all members support, if this node leads in the term of `support`. If the log has this
-    /// level already, committed or not, nothing is proposed.
+    /// Raises the cluster's feature level to the highest that all members support, if this node leads in the term of `support`.
     package func raiseFeatureLevel(_ support: LevelSupport) {
         loop.preconditionInEventLoop()
         let members = factory.state.membership
         guard !isStopped, raft.role == .leader, !raft.isTransferring, raft.term == support.term,
-            // A change of the members that is not committed may be lost. Then other members count, and they may not support the level.
+            // An uncommitted removal of a member may be lost. That member would count again, and may not support the level.
             raft.log.term(at: appliedIndex) == raft.term, !members.isJoint, committed.snapshot.state.membership == members
         else { return }
         appendRaise(to: support.highest(for: members))
@@ -107,35 +123,27 @@ extension Consensus {
         }
     }
 
-    /// Purges the entries before the segment entry at `floor`. Once the purge is committed, every node removes whole segments.
-    ///
-    /// - Parameters:
-    ///   - floor: the index of a segment entry that this node has applied. Any other index is rejected. If there are no entries before it, nothing is
-    ///     proposed.
-    ///   - force: whether segments may be purged that the archive lacks. Otherwise, that is rejected.
-    ///   - completion: called once, on this loop.
+    /// Purges the entries before `floor`, which must be the index of a segment entry that this node has applied. Once the purge is
+    /// committed, every node removes whole segments. Without `force`, a purge of segments that the archive lacks is rejected.
     package func purge(below floor: UInt64, force: Bool = false, completion: @escaping @Sendable (Outcome) -> Void) {
         loop.preconditionInEventLoop()
         guard !isStopped, raft.role == .leader else { return completion(.rejected) }
         guard floor > committed.snapshot.state.purgeFloor, floor > raft.log.firstIndex else { return completion(.committed) }
         guard floor <= appliedIndex, log.catalog.segment(holding: floor)?.firstIndex == floor else { return completion(.rejected) }
         // The last settings count, committed or not: they are committed before this entry is.
-        let needed = factory.state.settings.archive?.neededIndex(withLogFrom: log.catalog.purgeFloor(factory.state))
-        guard force || floor <= needed ?? .max else { return completion(.rejected) }
+        let neededByArchive = factory.state.settings.archive?.neededIndex(withLogFrom: log.catalog.purgeFloor(factory.state)) ?? .max
+        guard force || floor <= neededByArchive else { return completion(.rejected) }
         // An earlier purge that is not committed yet may be lost. So a repeated request gets an entry of its own.
         let floor = max(floor, factory.state.purgeFloor)
-        let term = raft.term
         perform { () throws(CodecError) in
             try append(size: MemoryLayout<UInt64>.size, completion: completion) { factory, commitIndex throws(CodecError) in
-                try factory.purge(below: floor, term: term, commitIndex: commitIndex)
+                try factory.purge(below: floor, term: raft.term, commitIndex: commitIndex)
             }
         }
         pump()
     }
 
     /// Begins a new segment, if the last one is still the one at `firstIndex`. This is rejected inside a transaction.
-    ///
-    /// - Parameter completion: called once, on this loop.
     package func rollSegment(at firstIndex: UInt64, completion: @escaping @Sendable (Outcome) -> Void) {
         loop.preconditionInEventLoop()
         guard !isStopped, raft.role == .leader, !raft.isTransferring, factory.state.segment.firstIndex == firstIndex,
@@ -146,9 +154,7 @@ extension Consensus {
     }
 
     /// Accepts that the log will never contain some transactions. Replicas must have them already, or continue without them.
-    ///
-    /// - Parameter completion: called once, on this loop.
-    /// - Throws: ``SkipError/inTransaction`` if the log ends inside a transaction. No segment can begin there.
+    /// This needs a new segment, so it throws if the log ends inside a transaction.
     package func skip(_ gtids: GTIDSet, completion: @escaping @Sendable (Outcome) -> Void) throws(SkipError) {
         loop.preconditionInEventLoop()
         guard !isStopped, raft.role == .leader, !raft.isTransferring else { return completion(.rejected) }
@@ -157,16 +163,14 @@ extension Consensus {
         next.lost.formUnion(gtids.subtracting(next.executed))
         next.executed.formUnion(gtids)
         perform { () throws(CodecError) in try appendSegment(next, completion: completion) }
-        // The current dump began when the log still lacked these transactions. If the upstream still sent some of them, they would be stored. The
-        // next dump leaves them out.
+        // The current dump may still send some of these transactions, and they would be stored. The next dump leaves them out.
         isIngestBroken = true
         pump()
     }
 
     package enum SkipError: Error { case inTransaction }
 
-    /// A promise for the outcome of a change that a client waits for. Without a quorum, the change may never be decided. So the outcome becomes
-    /// `unknown` after some time.
+    /// A promise for the outcome of a change that a client waits for. It becomes `unknown` after a timeout, as a quorum may be missing.
     package func makeOutcomePromise() -> EventLoopPromise<Outcome> {
         let promise = loop.makePromise(of: Outcome.self)
         let timeout = loop.scheduleTask(in: Self.changeTimeout) { promise.succeed(.unknown) }
@@ -194,6 +198,7 @@ extension Consensus {
     private func appendSegment(format: [UInt8], batch: Batch, contact: UpstreamContact) throws(CodecError) {
         var next = factory.state
         next.formatDescription = format
+        // The first dump began after the transactions `contact.start`, so the log will never have them.
         if next.epoch == 0 {
             next.lost.formUnion(contact.start)
             next.executed.formUnion(contact.start)
@@ -205,11 +210,10 @@ extension Consensus {
     }
 
     private func appendSegment(_ state: LogState, completion: UnappliedTail.Completion? = nil) throws(CodecError) {
-        let term = raft.term
         var next = state
         next.segmentBeganAt = clock() / 1000
         try append(size: next.encoded().count, completion: completion) { [next] factory, commitIndex throws(CodecError) in
-            try factory.segment(next, term: term, commitIndex: commitIndex)
+            try factory.segment(next, term: raft.term, commitIndex: commitIndex)
         }
     }
 
@@ -227,9 +231,8 @@ extension Consensus {
         tail.append(try make(&factory, raft.commitIndex), completion: completion)
     }
 
-    /// Aborts a transaction that an earlier upstream connection has left incomplete. If there is none, lets the next upstream connection begin.
-    ///
-    /// This does nothing until everything in the log is committed and applied, and the last entry is of this leader's term.
+    /// Aborts a transaction that an earlier dump has left incomplete. If there is none, lets the next dump begin. This does nothing until
+    /// everything in the log is committed and applied, and the last entry is of this leader's term.
     func prepareIngest() {
         guard ingestTerm == nil, raft.role == .leader, !raft.isTransferring, appliedIndex == raft.log.lastIndex,
             raft.log.term(at: appliedIndex) == raft.term
@@ -239,25 +242,20 @@ extension Consensus {
                 let events: [UInt8]
                 do {
                     events = try AbortedRun.endingEvents(
-                        of: run, in: log.catalog, through: appliedIndex, serverID: factory.state.serverID,
-                        checksum: factory.state.checksum)
-                } catch {
-                    fatal("the incomplete transaction at the end of the cluster log cannot be read: \(error)")
-                    return
-                }
-                let term = raft.term
+                        of: run, in: log.catalog, through: appliedIndex, serverID: factory.state.serverID, checksum: factory.state.checksum)
+                } catch { return fatal("the incomplete transaction at the end of the cluster log cannot be read: \(error)") }
                 logger.notice(
                     "discarded a transaction that was only partly received from the upstream",
                     metadata: ["gtid": "\(run.gtid.map(String.init(describing:)) ?? "-")"])
                 try append(size: events.count, completion: nil) { factory, commitIndex throws(CodecError) in
-                    try factory.abort(events: events, term: term, commitIndex: commitIndex)
+                    try factory.abort(events: events, term: raft.term, commitIndex: commitIndex)
                 }
                 try appendSegment(factory.state)
             }
             pump()
         } else if factory.state.abortedRunIndex != 0 {
-            // A crash or a change of leaders has prevented the segment entry that must follow an abort. Only this entry shows readers which events to
-            // leave out.
+            // A crash or a change of leaders has prevented the segment entry that must follow an abort. Only this entry shows readers which
+            // events to leave out.
             perform { () throws(CodecError) in try appendSegment(factory.state) }
             pump()
         } else {
@@ -267,12 +265,9 @@ extension Consensus {
         }
     }
 
-    /// Proposes a change of the members. A change of more than one voter takes two steps. The second step follows by itself.
-    ///
-    /// - Parameters:
-    ///   - change: gets the last membership in the log, committed or not, and may throw an error to refuse the change.
-    ///   - completion: called once. The outcome is `committed` after the first step, because nothing can undo the change from then on.
-    /// - Throws: what `change` throws; ``ProposalError`` if another change is still in progress, or if no member would vote.
+    /// Proposes a change of the members. `change` gets the last membership in the log, and may throw to refuse. A change of more than one
+    /// voter takes two steps. The outcome is `committed` after the first, because the second follows by itself and nothing can prevent it.
+    /// Throws ``ProposalError`` if another change is still in progress, or if no member would vote.
     package func changeMembership(_ change: (inout Membership) throws -> Void, completion: @escaping @Sendable (Outcome) -> Void) throws {
         loop.preconditionInEventLoop()
         guard !isStopped, raft.role == .leader else { return completion(.rejected) }
@@ -282,12 +277,22 @@ extension Consensus {
         try change(&next)
         let isOneStep = Configuration(current).mayBeFollowed(by: Configuration(next))
         try append(isOneStep ? next : current.enteringJoint(to: next)) { [logger, next, origin = ChangeOrigin.current] outcome in
-            if case .committed = outcome {
-                logger.change("members", ChangedFields(current.auditedFields, next.auditedFields), by: origin)
-            }
+            if case .committed = outcome { logger.change("members", ChangedFields(current.auditedFields, next.auditedFields), by: origin) }
             completion(outcome)
         }
         recordMembers()
+        pump()
+    }
+
+    /// Adds the changes of the members to the history in the settings, if this node leads. Call this after each such change, and from time
+    /// to time: an earlier leader may have died between the membership entry and this settings entry.
+    package func recordMembers() {
+        loop.preconditionInEventLoop()
+        guard !isStopped, raft.role == .leader, !raft.isTransferring else { return }
+        var settings = factory.state.settings
+        settings.recordMembers(factory.state.membership, at: clock(), by: ChangeOrigin.current?.author ?? "")
+        guard settings.history != factory.state.settings.history else { return }
+        append(settings, completion: nil)
         pump()
     }
 
@@ -296,15 +301,14 @@ extension Consensus {
         let proposal = try raft.propose(configuration: Configuration(membership), byteCount: size)
         precondition(proposal.firstIndex == factory.state.index + 1, "the core and the log disagree about the next index")
         perform { () throws(CodecError) in
-            tail.append(
-                try factory.membership(membership, term: raft.term, commitIndex: raft.commitIndex), completion: completion)
+            tail.append(try factory.membership(membership, term: raft.term, commitIndex: raft.commitIndex), completion: completion)
         }
     }
 
     /// Proposes the second step of a change of several voters. The first step is committed.
     func leaveJoint() {
         do throws(ProposalError) { try append(factory.state.membership.leavingJoint(), completion: nil) } catch {
-            // No input can cause this: `Raft` has asked for this step in the same turn of the loop, and now checks the same conditions again.
+            // No input can cause this: `Raft` has asked for this step in the same turn of the loop, under the same conditions.
             preconditionFailure("the core refuses the step that it asked for: \(error)")
         }
     }

@@ -5,7 +5,7 @@ import Raft
 
 /// Sends the messages of `Raft` to the other members, through the ``MessagePacer``.
 extension Consensus {
-    /// Records whether binlog clients wait for commits at another member. While this node leads, such a member learns of each commit as soon as possible.
+    /// Records whether binlog clients wait for commits at another member. The leader reports each commit to such a member at once.
     package func setHasReaders(_ hasReaders: Bool, at member: MemberID) {
         loop.preconditionInEventLoop()
         membersWithReaders.removeAll { $0 == member }
@@ -20,12 +20,8 @@ extension Consensus {
     }
 
     func connectPacer() {
-        pacerTimers.pause.action = { [weak self] in
-            if let self, !isStopped { send(due: pacer.endPause()) }
-        }
-        pacerTimers.check.action = { [weak self] in
-            if let self, !isStopped { send(due: pacer.check(commitIndex: raft.commitIndex)) }
-        }
+        pacerTimers.pause.action = { [weak self] in if let self, !isStopped { send(due: pacer.endPause()) } }
+        pacerTimers.check.action = { [weak self] in if let self, !isStopped { send(due: pacer.check(commitIndex: raft.commitIndex)) } }
     }
 
     private func send(due: [OutgoingMessage]) {

@@ -3,8 +3,9 @@ import Raft
 
 /// Drives the logical clock of `Raft`, which times heartbeats and elections in ticks.
 ///
-/// A wake-up costs far more than a tick, so an idle node sleeps through several ticks, and counts them afterwards. It never counts more ticks
-/// than it meant to sleep. Otherwise a process that was suspended would start an election before it has read the leader's waiting heartbeats.
+/// A wake-up costs far more than a tick, so an idle node sleeps through several ticks, and counts them afterwards. It never counts more
+/// ticks than it meant to sleep. Otherwise a process that was suspended would start an election before it has read the leader's waiting
+/// heartbeats.
 extension Consensus {
     struct Sleep {
         /// The length of a tick.
@@ -19,8 +20,8 @@ extension Consensus {
     /// Whether this node only follows a leader. Then its only deadline is that of an election.
     private var isFollowing: Bool { raft.role == .follower && raft.leader != nil && waitingReads.isEmpty && waitingTransfers.isEmpty }
 
-    /// An idle leader sleeps until its next heartbeat. Work that begins meanwhile has up to one heartbeat less time, so this is not done if the
-    /// election timeout is only a few heartbeats. A follower that has just heard its leader sleeps for half an election timeout.
+    /// An idle leader sleeps until its next heartbeat. Work that begins meanwhile has up to one heartbeat less time, so this is not done if
+    /// the election timeout is only a few heartbeats. A follower that has just heard its leader sleeps for half an election timeout.
     private var ticksToSleep: Int {
         let options = raft.options
         guard options.electionTimeoutTicks >= 8 * options.heartbeatTicks else { return 1 }

@@ -23,12 +23,8 @@ extension Consensus {
     /// In election timeouts: two for an election, and two more for a second election after a split vote.
     private static let transferTimeouts = 4
 
-    /// Transfers leadership to a voter. Proposals are refused until the transfer has ended.
-    ///
-    /// - Parameters:
-    ///   - target: nil for the voter with the most complete log.
-    ///   - completion: called once, on this loop.
-    /// - Throws: ``ProposalError`` if this node does not lead, or if the target is not another voter.
+    /// Transfers leadership to the voter `target`; nil for the one with the most complete log. Proposals are refused until the transfer
+    /// has ended. `completion` is called once, on this loop. Throws if this node does not lead, or if the target is not another voter.
     package func transferLeadership(
         to target: MemberID?, completion: @escaping @Sendable (TransferOutcome) -> Void
     ) throws(ProposalError) {
@@ -43,20 +39,10 @@ extension Consensus {
     /// Calls the completions of the transfers that have ended, or whose time is over.
     func finishTransfers() {
         guard !waitingTransfers.isEmpty else { return }
-        let outcome: TransferOutcome
-        let isDecided: Bool
-        switch (raft.role, raft.leader) {
-        case (.leader, _):
-            outcome = .reverted
-            // If another transfer begins at once, `isTransferring` stays true. The deadline then ends this one.
-            isDecided = !raft.isTransferring
-        case (_, let leader?):
-            outcome = .done(leader: leader, term: raft.term)
-            isDecided = true
-        case (_, nil):
-            outcome = .unknown
-            isDecided = false
-        }
+        let isLeader = raft.role == .leader
+        let outcome: TransferOutcome = isLeader ? .reverted : raft.leader.map { .done(leader: $0, term: raft.term) } ?? .unknown
+        // If another transfer begins at once, `isTransferring` stays true. The deadline then ends this one.
+        let isDecided = isLeader ? !raft.isTransferring : raft.leader != nil
         let finished = waitingTransfers.filter { isDecided || ticks >= $0.deadline }
         waitingTransfers.removeAll { isDecided || ticks >= $0.deadline }
         for transfer in finished { transfer.completion(outcome) }

@@ -9,19 +9,17 @@ import Synchronization
 
 /// Runs `Raft` on this node: passes ticks, messages and completed writes to it, encodes the entries, and applies the committed ones.
 ///
-/// Everything happens on one event loop. It does not wait for writes: a thread of the log writes to the disk, and reports what is durable. The
-/// completion of a proposal is called when the entry is durable on a quorum, and applied on this node.
+/// Everything happens on one event loop. It does not wait for writes: a thread of the log writes to the disk, and reports what is durable.
+/// The completion of a proposal is called when the entry is durable on a quorum, and applied on this node.
 package final class Consensus: @unchecked Sendable {  // Only `loop` touches mutable state; entry points assert it or hop.
     /// The outcome of a proposal.
     package enum Outcome: Sendable {
         case committed
         /// The proposal is not in the log and never will be. For example, this node does not lead in the term of the proposal.
         case rejected
-        /// It is not known whether the entry will be committed: this node is stopping, the time is over, or another leader's entries have replaced
-        /// the entry in this node's log.
-        ///
-        /// An entry that was replaced here may still be committed. Another member may still have it, and become the leader. So may this node, if it
-        /// crashes before the replacement is durable.
+        /// It is not known whether the entry will be committed: this node is stopping, the time is over, or another leader's entries have
+        /// replaced the entry in this node's log. A replaced entry may still be committed, because a member that still has it may become
+        /// the leader. So may this node, if it crashes before the replacement is durable.
         case unknown
     }
 
@@ -41,8 +39,8 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     var pacer = MessagePacer()
     /// For the end of the pacer's pause, and for its check of the entries that it keeps back.
     let pacerTimers: (pause: LoopTimer, check: LoopTimer)
-    /// The index of the last entry without events that this process has written, and the tick from which the pacer may delay messages again. Such
-    /// an entry must reach all members at once, because a client that has changed a setting may read it from any member next.
+    /// The index of the last entry without events that this process has written, and the tick from which the pacer may delay messages
+    /// again. Such an entry must reach all members at once, because a client that has changed a setting may read it from any member next.
     private var lastRecordIndex: UInt64 = 0
     private var pacedFrom: UInt64 = 0
     var membersWithReaders: [MemberID] = []
@@ -53,11 +51,10 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     var ticks: UInt64 = 0
     var waitingReads: [WaitingRead] = []
     var waitingTransfers: [WaitingTransfer] = []
-    /// The term in which the upstream connection may propose events. It is nil until this leader has applied its own no-op entry, and has aborted a
-    /// transaction that an earlier leader left incomplete.
+    /// The term in which the upstream connection may propose events. It is nil until this leader has applied its own no-op entry, and has
+    /// aborted a transaction that an earlier leader left incomplete.
     var ingestTerm: UInt64?
-    /// Whether all further batches of the current upstream connection are rejected. Otherwise, the log could get a gap, or events of a former
-    /// upstream.
+    /// Whether all further batches of the current dump are rejected. Otherwise the log could get a gap, or events of a former upstream.
     package internal(set) var isIngestBroken = false
     private(set) var isPumping = false
     /// Whether this node has stopped. It then writes nothing more to the log.
@@ -71,7 +68,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     package var onSettingsChange: ((ClusterSettings) -> Void)?
     /// Called on the loop with all members that this node must be connected to, when they may have changed.
     package var onMembershipChange: ((Membership) -> Void)?
-    /// Called when the node must not continue, because its disk has returned wrong data, or its log contradicts itself or the log of the leader.
+    /// Called when the node must not continue: its disk has returned wrong data, or its log contradicts itself or the leader's log.
     package var onFatal: (@Sendable (String) -> Void)?
 
     package init(
@@ -95,35 +92,25 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
 
     /// This node's role in the cluster. Any thread may read it.
     package var currentRole: Role { role.withLock { $0 } }
-
     /// Whether this node leads or knows a leader. Any thread may read it.
     package var hasLeader: Bool { currentRole.leader != nil }
 
-    /// This node's id as a member. Read it on the loop.
+    // Read the following properties only on the loop.
     package var id: MemberID { raft.id }
-
-    /// The current term. Read it on the loop.
     package var term: UInt64 { raft.term }
-
-    /// The leader of the current term; nil if none is known. Read it on the loop.
+    /// The leader of the current term; nil if none is known.
     package var leader: MemberID? { raft.leader }
-
-    /// Whether this leader is transferring leadership. Read it on the loop.
+    /// Whether this leader is transferring leadership.
     package var isTransferring: Bool { raft.isTransferring }
-
-    /// The state after the last entry of the log, committed or not. Read it on the loop.
+    /// The state after the last entry of the log, committed or not.
     package var latestState: LogState { factory.state }
-
-    /// The number of writes that the log has not completed. Read it on the loop.
+    /// The number of writes that the log has not completed.
     var openWriteCount: Int { writesInFlight.count - completedWrites.count }
-
     /// Whether messages may be kept back.
     var isPacing: Bool { appliedIndex >= lastRecordIndex && ticks >= pacedFrom && raft.transferee == nil }
 
-    /// Reads from `raft` in place. Any other call of its getters from this module first copies all of it, which the path of a commit must avoid.
+    /// Reads from `raft` in place. Any other call of its getters from this module copies all of it, which the path of a commit must avoid.
     @inline(__always) func inRaft<Value>(_ read: (inout Raft) -> Value) -> Value { read(&raft) }
-
-    // MARK: - Start and stop
 
     /// - Parameter interval: the length of a tick. The options of `Raft` count in ticks.
     package func start(tick interval: TimeAmount) {
@@ -141,16 +128,18 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
         loop.preconditionInEventLoop()
         tickTimer.cancel()
         isStopped = true
-        let reads = waitingReads
-        waitingReads.removeAll()
-        for read in reads { read.completion(false) }
-        let transfers = waitingTransfers
-        waitingTransfers.removeAll()
-        for transfer in transfers { transfer.completion(.unknown) }
+        for read in exchange(&waitingReads, with: []) { read.completion(false) }
+        for transfer in exchange(&waitingTransfers, with: []) { transfer.completion(.unknown) }
         for completion in tail.removeCompletions() { completion(.unknown) }
     }
 
-    // MARK: - The output of Raft
+    /// Sets whether this node may vote and start elections. A node that has lost a part of its log must not lead: it could not send it.
+    package func setMayVote(_ mayVote: Bool) {
+        loop.preconditionInEventLoop()
+        guard raft.mayVote != mayVote else { return }
+        raft.mayVote = mayVote
+        logger.notice(mayVote ? "this node votes in Raft elections again" : "this node does not vote until its log is repaired")
+    }
 
     /// Carries out the output of `Raft`, until there is none.
     func pump() {
@@ -174,7 +163,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
             if !output.messages.isEmpty { send(output.messages) }
             if let status = output.status { report(status) }
             if case .some = output.configuration { publishMembership() }
-            for read in output.reads { finish(read) }
+            for read in output.reads { recordResponse(read) }
             if let index = output.committedIndex {
                 if appliedIndex < lastRecordIndex { pacedFrom = ticks + 2 }
                 apply(through: index)
@@ -191,8 +180,8 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
         if let hardState = write.hardState {
             stored.hardState = StoredHardState(term: hardState.term, vote: hardState.vote?.rawValue ?? 0, durable: 0, commit: 0)
         }
-        // If the log is replaced, readers of the old log may continue only up to the visible index. The entries after it may be the beginning of a
-        // transaction that was aborted later.
+        // If the log is replaced, readers of the old log may continue only up to the visible index. The entries after it may be the
+        // beginning of a transaction that was aborted later.
         stored.truncateAfter = write.installsSnapshot ? committed.visibleIndex : write.truncateFrom.map { $0 - 1 }
         stored.installsSnapshot = write.installsSnapshot
         if let noop = write.noOpIndex {
@@ -214,9 +203,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     }
 
     /// Called on the log's thread when the oldest `count` writes are durable.
-    package func persisted(count: Int) {
-        if completedWrites.add(count) { loop.execute { [self] in pump() } }
-    }
+    package func persisted(count: Int) { if completedWrites.add(count) { loop.execute { [self] in pump() } } }
 
     private func reportCompletedWrites() {
         let count = completedWrites.drain()
@@ -236,8 +223,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
             $0.leader = status.leader
             $0.leaderName = leaderName
         }
-        logger.info(
-            "this node is now \(status.role)", metadata: ["term": "\(status.term)", "leader": "\(leaderName ?? "none")"])
+        logger.info("this node is now \(status.role)", metadata: ["term": "\(status.term)", "leader": "\(leaderName ?? "none")"])
         if status.role != .leader || (ingestTerm != nil && ingestTerm != status.term) {
             ingestTerm = nil
             onIngestTermChange?(nil)
@@ -256,9 +242,9 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
         }
     }
 
-    /// Reports the members that this node must be connected to. These are the members in the last membership of the log, committed or not, and the
-    /// members that a change removes, until the change is committed. If a leader removes itself, the others must still be able to confirm to it that
-    /// they have stored the change.
+    /// Reports the members that this node must be connected to. These are the members in the last membership of the log, committed or not,
+    /// and the members that a change removes, until the change is committed. If a leader removes itself, the others must still be able to
+    /// confirm to it that they have stored the change.
     func publishMembership() {
         var membership = factory.state.membership
         let inForce = Set(membership.members.map(memberID))
@@ -269,8 +255,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
     /// The name of a member of the latest configuration.
     package func name(of id: MemberID) -> String? { factory.state.membership.members.first { memberID($0) == id }?.name }
 
-    /// Runs a step that must not fail. If an entry that this node has created does not fit the state, this is a bug, and the node must not store the
-    /// entry.
+    /// Runs a step that must not fail. An entry of this node that does not fit the state is a bug: the node stops, and does not store it.
     func perform(_ body: () throws(CodecError) -> Void) {
         do throws(CodecError) { try body() } catch { fatal("the next entry is inconsistent with the state of the cluster log: \(error)") }
     }
@@ -284,8 +269,7 @@ package final class Consensus: @unchecked Sendable {  // Only `loop` touches mut
 
 /// The origin of a dump's events.
 package struct UpstreamContact: Sendable {
-    /// The epoch that the events belong to: the current epoch of the log, or ``LogState/nextEpoch`` after a change of the upstream. The dump's first
-    /// FORMAT_DESCRIPTION begins the new epoch.
+    /// The current epoch of the log, or ``LogState/nextEpoch`` after a change of the upstream. The dump's FORMAT_DESCRIPTION begins it.
     package var epoch: UInt64
     /// The transactions after which the first dump from the first upstream began.
     var start: GTIDSet

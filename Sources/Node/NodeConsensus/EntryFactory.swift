@@ -2,14 +2,15 @@ import Common
 import LogFormat
 import LogStore
 
-/// Creates entries with their index, term, chain and checksums. It keeps the state after the last appended entry, committed or not.
+/// Creates the next entry of the cluster log, with its index, its term and its checksums, of which the *chain* covers the earlier entries.
+/// The leader calls one function for each kind of entry. A follower only calls ``append(_:)``.
 package struct EntryFactory {
-    /// The log's state after the last appended entry.
+    /// The log's state after the last appended entry, committed or not.
     private(set) var state: LogState
 
     package init(state: LogState) { self.state = state }
 
-    /// Whether the segment is full and may end here.
+    /// Whether the segment is full and may end here. It may not end inside a *run*, the entries into which a large transaction is split.
     var shouldRoll: Bool { state.openRun == nil && state.segment.byteCount >= state.settings.segmentSize }
 
     mutating func noop(term: UInt64, commitIndex: UInt64) throws(CodecError) -> LogEntry {
@@ -20,6 +21,7 @@ package struct EntryFactory {
         try make(.settings, term: term, commitIndex: commitIndex, payload: .bytes(settings.encoded()))
     }
 
+    /// `floor` is the index of the first entry that stays.
     mutating func purge(below floor: UInt64, term: UInt64, commitIndex: UInt64) throws(CodecError) -> LogEntry {
         var payload: [UInt8] = []
         payload.append(littleEndian: floor)
@@ -30,12 +32,11 @@ package struct EntryFactory {
         try make(.membership, term: term, commitIndex: commitIndex, payload: .bytes(membership.encoded()))
     }
 
-    /// Adds an entry that another leader has created.
-    ///
-    /// - Throws: ``CodecError`` if it does not continue this log.
+    /// Adds an entry that another leader has created. Throws if it does not continue this log.
     mutating func append(_ entry: LogEntry) throws(CodecError) { try state.fold(entry) }
 
-    /// Creates a segment entry. `next` is the current state, with changes only in the fields that a segment entry may change.
+    /// Begins a segment file, whose first entry has the whole state. `next` is the current state, or differs in what the segment changes,
+    /// such as the binlog format, the upstream's epoch or the skipped GTIDs.
     package mutating func segment(_ next: LogState, term: UInt64, commitIndex: UInt64) throws(CodecError) -> LogEntry {
         try make(.segment, term: term, commitIndex: commitIndex, payload: .bytes(next.encoded()))
     }
@@ -46,6 +47,7 @@ package struct EntryFactory {
             payload: batch.payload)
     }
 
+    /// Aborts a run whose end will not arrive. The `events` end that transaction for tools such as mysqlbinlog; see ``AbortedRun``.
     mutating func abort(events: [UInt8], term: UInt64, commitIndex: UInt64) throws(CodecError) -> LogEntry {
         try make(.abort, term: term, commitIndex: commitIndex, payload: .bytes(events))
     }
@@ -64,11 +66,19 @@ package struct EntryFactory {
 }
 
 extension LogState {
-    /// Adds an entry to the state. The payload of a spooled entry is not read, because it does not change the state.
+    /// Adds an entry to the state. A payload in a spool file, a single very large event, is not read: it does not change the state.
     mutating func fold(_ entry: LogEntry) throws(CodecError) {
         switch entry.payload {
         case .none, .spool: try fold(entry.header, payload: RawSpan())
         case .bytes(let bytes): try fold(entry.header, payload: bytes.span.bytes)
         }
+    }
+}
+
+extension Log {
+    /// Stores the entry that a cluster's log begins with, in an empty log that is not started. It is durable when this returns.
+    package func storeFirst(_ entry: LogEntry) throws {
+        submit(LogWrite(hardState: StoredHardState(term: entry.header.term), installsSnapshot: entry.header.index > 1, entries: [entry]))
+        _ = try step()
     }
 }

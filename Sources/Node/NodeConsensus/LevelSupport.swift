@@ -1,7 +1,7 @@
 import LogFormat
 import Raft
 
-/// The feature levels that the members have reported to a leader. During a rolling upgrade, it shows when the leader may raise the log's level.
+/// The feature levels that the members have reported to a leader. In a rolling upgrade, they show when it may raise the log's level.
 package struct LevelSupport: Sendable {
     /// The leader's term. Reports from an older term do not count, because a member may have changed its release since.
     let term: UInt64

@@ -21,10 +21,8 @@ package struct LogDamage: Sendable {
     /// Lets the log begin after the file, because the cluster has purged its entries. The log must then be opened again.
     package var leaveOut: @Sendable () throws(LogError) -> Void
 
-    /// Whether the log may begin after the file if the cluster has purged its entries.
-    ///
-    /// This is possible only if this node knows that all entries in the file are committed. Other entries may come from an earlier leader, and the
-    /// cluster may have replaced them. Then everything after them would be wrong, too.
+    /// Whether the log may begin after the file if the cluster has purged its entries. All entries in the file must be known to be
+    /// committed. Others may come from an earlier leader and have been replaced, and then everything after them would be wrong, too.
     package var mayBeLeftOut: Bool { contents.lastIndex <= commitIndex }
 
     package var others: [LogFormat.Member] { state.membership.members.filter { memberID($0) != memberID(identity) } }
@@ -44,9 +42,8 @@ package struct LogDamage: Sendable {
         leaveOut = { () throws(LogError) in try damaged.leaveOut(contents) }
     }
 
-    /// Checks the closed segments with entries that are not applied yet. Recovery does not read them, but the node reads them right after its start.
-    ///
-    /// - Returns: the first damage; nil if all of these segments are intact.
+    /// The first damage in the closed segments with entries that are not applied yet; nil if they are intact. Recovery does not read these
+    /// segments, but the node reads them right after its start.
     package init?(unappliedIn log: Log) {
         let recovered = log.recovered
         guard let state = recovered.state, state.membership.members.count > 1 || state.settings.archive != nil else { return nil }

@@ -35,14 +35,12 @@ extension [LogPart] {
     /// Counts the segments whose last event arrived more than `age` seconds ago. That time is not stored, so the
     /// later time at which the next segment began is used.
     ///
-    /// The times come from the clocks of different leaders, and a clock may have been wrong. A time is ignored if it is in the future, or before the
-    /// time of an earlier segment. The next possible time is taken instead. So a segment may be kept for too long, but is never purged too early. The
-    /// times in the events cannot be used, because clients can set them (`SET TIMESTAMP`).
+    /// The times come from the clocks of different leaders, and a clock may have been wrong. A time is ignored if it is in the future, or
+    /// before the time of an earlier segment. The next possible time is taken instead. So a segment may be kept for too long, but is never
+    /// purged too early. The times in the events cannot be used, because clients can set them (`SET TIMESTAMP`).
     ///
-    /// - Parameters:
-    ///   - now: seconds since 1970.
-    ///   - fileTime: returns the time at which a segment's file was last written. It is used if the next segment has no time, as in a
-    ///     log of release 0.1.0. The file may be a copy, and newer than its events. This only delays the purge, and only until a later segment expires, too.
+    /// `now` is in seconds since 1970. If the next segment has no time, as in a log of release 0.1.0, `fileTime` gives the time at which a
+    /// segment's file was last written. A copied file is newer than its events, which only delays the purge until a later segment expires.
     package func expired(olderThan age: UInt64, at now: UInt64, fileTime: (LogPart) -> UInt64?) -> Int {
         var earliest: UInt64 = 0
         for (place, part) in dropLast().enumerated() {
@@ -57,9 +55,7 @@ extension [LogPart] {
 
     /// - Parameter set: segments are purged if all of their transactions are in this set.
     package func covered(by set: GTIDSet) -> Int {
-        zip(self, dropFirst()).prefix { part, next in
-            next.executed.subtracting(part.executed).isSubset(of: set)
-        }.count
+        zip(self, dropFirst()).prefix { part, next in next.executed.subtracting(part.executed).isSubset(of: set) }.count
     }
 }
 

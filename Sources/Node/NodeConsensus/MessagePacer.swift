@@ -6,8 +6,9 @@ import Raft
 /// In a cluster of three, a commit needs only the faster follower. With many small commits, the other follower gets its entries once in a
 /// ``pause``, and so needs one fsync for several entries. A follower without binlog clients gets the commit index with the next entry.
 ///
-/// To `Raft`, this is only a network with a delay. An entry waits for a whole pause only if the other members commit it. If the faster follower
-/// slows down, the other follower gets the uncommitted entries after ``checkTime``, responds first, and from then on counts as the faster one.
+/// To `Raft`, this is only a network with a delay. An entry waits for a whole pause only if the other members commit it. If the faster
+/// follower slows down, the other follower gets the uncommitted entries after ``checkTime``, responds first, and from then on counts as the
+/// faster one.
 struct MessagePacer {
     /// What a member must get at once.
     enum Need {
@@ -26,14 +27,14 @@ struct MessagePacer {
 
     /// At most one message for each member.
     private var held: [OutgoingMessage] = []
-    /// Whether entries for which nothing waits were sent in this pause. The first ones after a quiet time go at once, so that all members race for
-    /// the quorum, and the quickest is found.
+    /// Whether entries for which nothing waits were sent in this pause. The first ones after a quiet time go at once, so that all members
+    /// race for the quorum, and the quickest is found.
     private var hasSentSpare = false
 
     /// Whether ``endPause()`` must be called, at most ``pause`` from now.
     var needsPause: Bool { hasSentSpare || !held.isEmpty }
 
-    /// Holds a message back if it may wait, and appends to `due` the messages that must be sent now. Each member gets its messages in their order.
+    /// Holds a message back if it may wait, and appends to `due` the messages that must be sent now. Each member's messages stay in order.
     mutating func pass(_ message: OutgoingMessage, need: Need, into due: inout [OutgoingMessage]) {
         var message = message
         if let place = held.firstIndex(where: { $0.message.to == message.message.to }) {
@@ -53,7 +54,7 @@ struct MessagePacer {
         return held
     }
 
-    /// Whether an entry that is kept back is not committed. Then ``check(commitIndex:)`` must be called, at most ``checkTime`` from now.
+    /// Whether a held entry is not committed. Then ``check(commitIndex:)`` must be called, at most ``checkTime`` from now.
     func needsCheck(commitIndex: LogIndex) -> Bool { held.contains { $0.lastIndex > commitIndex } }
 
     /// Returns the messages with entries that are not committed, however new these are. On a busy host, the

@@ -4,16 +4,9 @@ import Raft
 
 /// A message of `Raft` to another member.
 package struct OutgoingMessage: Sendable {
-    /// `message.to` is the member.
     package var message: Message
-    /// For each entry of an append, the entry if it is still in memory; nil if it must be read from the log's files. Empty for other
-    /// messages.
-    package var entries: [LogEntry?]
-
-    init(message: Message, entries: [LogEntry?] = []) {
-        self.message = message
-        self.entries = entries
-    }
+    /// For each entry of an append, the entry if it is still in memory; nil if it must be read from the log's files.
+    package var entries: [LogEntry?] = []
 }
 
 /// A complete message from another member.

@@ -8,6 +8,15 @@ package func memberID(_ identity: MemberIdentity) -> MemberID { MemberID(name: i
 /// The id of a member in `Raft`.
 package func memberID(_ member: Member) -> MemberID { MemberID(name: member.name, incarnation: member.incarnation) }
 
+/// What `Raft` knows about an entry with a payload of this size.
+package func coreEntry(term: UInt64, payloadBytes: UInt64) -> Entry {
+    Entry(term: term, byteCount: Int(payloadBytes) + EntryHeader.fixedByteCount)
+}
+
+extension ConfigurationEntry {
+    init(_ membership: Membership, at index: UInt64) { self.init(index: index, configuration: Configuration(membership)) }
+}
+
 extension Configuration {
     /// The voters and the learners of a membership.
     init(_ membership: Membership) {
@@ -21,11 +30,8 @@ extension Configuration {
 }
 
 extension Raft {
-    /// Creates the `Raft` state of a node from its recovered log.
-    ///
-    /// - Parameter seed: see ``init(id:recovered:seed:options:mayVote:)``. Set it only to repeat a run.
-    /// - Throws: ``LogError`` if the entries after the commit index cannot be read. They may contain changes of the members that are not committed
-    ///   yet.
+    /// Creates the `Raft` state of a node from its recovered log. Set `seed` only to repeat a run. Throws if the entries after the commit
+    /// index cannot be read: they may contain changes of the members that are not committed yet.
     package init(
         log: Log, committedState: LogState, lastIndex: UInt64, termRuns: [TermRun], hardState: StoredHardState,
         seed: UInt64 = .random(in: 1 ... .max), options: Options
@@ -38,13 +44,9 @@ extension Raft {
         if let before, lastIndex >= firstIndex, runs.first?.first != firstIndex {
             runs.insert(TermRuns.Run(first: firstIndex, term: before.term), at: 0)
         }
-        var configurations = [
-            ConfigurationEntry(index: committedState.index, configuration: Configuration(committedState.membership))
-        ]
+        var configurations = [ConfigurationEntry(committedState.membership, at: committedState.index)]
         try log.catalog.forEachEntry(from: committedState.index + 1, through: lastIndex) { header, payload in
-            guard header.kind == .membership else { return }
-            configurations.append(
-                ConfigurationEntry(index: header.index, configuration: Configuration(try Membership(decoding: payload))))
+            if header.kind == .membership { configurations.append(ConfigurationEntry(try Membership(decoding: payload), at: header.index)) }
         }
         self.init(
             id: memberID(log.recovered.identity),

@@ -14,8 +14,7 @@ extension Consensus {
         package var lastIndex: UInt64
         package var durableIndex: UInt64
         package var commitIndex: UInt64
-        /// For each other member, the last entry up to which its log is known to be durable and equal to this node's log. Empty if this node does not
-        /// lead.
+        /// On the leader: for each other member, the last entry up to which its log is known to be durable and equal to this node's log.
         package var matches: [MemberID: UInt64] = [:]
     }
 }

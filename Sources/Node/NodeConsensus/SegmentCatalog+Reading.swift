@@ -27,24 +27,22 @@ extension SegmentCatalog {
     /// The transactions that no segment of this node has: those before the first one, and those that the log never had.
     package func absentSet(_ state: LogState) -> GTIDSet { (segments().first?.startState.executed ?? GTIDSet()).union(state.lost) }
 
-    /// The header of the first entry of an incomplete transaction.
-    ///
-    /// - Returns: nil if the log cannot be read there. A dump of these events reports the error.
+    /// The header of the first entry of an incomplete transaction; nil if the log cannot be read there, which a dump of it reports.
     func firstEntry(of run: LogState.OpenRun) -> EntryHeader? {
         guard let segment = segment(holding: run.index) else { return nil }
         var reader = SegmentReader(segment: segment, at: run.offset, index: run.index)
         return try? reader.nextEntry(through: run.index)
     }
 
-    /// The header of the last transaction's first entry, if that transaction is incomplete: its end has not arrived yet, or it was aborted and
-    /// nothing came after it.
+    /// The header of the last transaction's first entry, if that transaction is incomplete: its end has not arrived yet, or it was aborted
+    /// and nothing came after it.
     ///
     /// If it was aborted, this reads the headers of its segment. That takes as long as the recovery of a last segment of that size.
     package func incompleteTransaction(_ state: LogState) -> EntryHeader? {
         if let run = state.openRun { return firstEntry(of: run) }
         var index = state.abortedRunIndex
-        // The state at the beginning of the segment after an abort has the index of the aborted transaction. More segments may follow before the
-        // upstream sends anything.
+        // The state at the beginning of the segment after an abort has the index of the aborted transaction. More segments may follow
+        // before the upstream sends anything.
         for segment in segments().reversed() where index == 0 && segment.firstIndex <= state.index {
             let start = segment.startState
             guard (start.epoch, start.file, start.position) == (state.epoch, state.file, state.position) else { return nil }
@@ -53,16 +51,12 @@ extension SegmentCatalog {
         return index == 0 ? nil : try? segment(holding: index)?.header(of: index)
     }
 
-    /// All entries below this index are purged in the cluster.
-    ///
-    /// After a restart, the state may lack the last purges. But files are removed only after a purge is committed. So the first file that is left
-    /// shows the purge, too.
+    /// All entries below this index are purged in the cluster. After a restart, the state may lack the last purges. But files are removed
+    /// only after a purge is committed, so the first file that is left shows the purge, too.
     package func purgeFloor(_ state: LogState) -> UInt64 { max(state.purgeFloor, segments().first?.firstIndex ?? 0) }
 
     /// Reads entries in order. The payload is empty if ``LogState/fold(_:payload:)`` does not need it.
-    package func forEachEntry(
-        from first: UInt64, through last: UInt64, _ body: (EntryHeader, RawSpan) throws -> Void
-    ) throws {
+    package func forEachEntry(from first: UInt64, through last: UInt64, _ body: (EntryHeader, RawSpan) throws -> Void) throws {
         guard first <= last else { return }
         // Begin with the segment that has the first entry. Otherwise, the whole log would be read.
         let beginning = segment(holding: first)?.firstIndex ?? 0
@@ -79,9 +73,7 @@ extension SegmentCatalog {
 }
 
 extension ClusterSettings {
-    /// The first segment that readers can get, from a node's log or from the archive.
-    ///
-    /// - Parameter first: the first segment of the node's log.
+    /// The first segment that readers can get, from the archive or from a node's log that begins with the segment `first`.
     package func firstReadable(withLogFrom first: UInt64) -> UInt64 {
         guard let archive, first <= archive.archivedBelow else { return first }
         return min(first, archive.floor)
@@ -103,8 +95,7 @@ extension SegmentReader {
 }
 
 extension LogState {
-    /// The last entry that readers may get. Readers get nothing of an incomplete transaction. They get nothing of an aborted one, either, until its
-    /// segment is marked.
+    /// The last entry that readers may get: nothing of an incomplete transaction, nor of an aborted one until its segment is marked.
     package var visibleIndex: UInt64 {
         if let openRun { return openRun.index - 1 }
         return abortedRunIndex == 0 ? index : abortedRunIndex - 1

@@ -6,19 +6,13 @@ import NIOCore
 struct UnappliedTail {
     typealias Completion = @Sendable (Consensus.Outcome) -> Void
 
-    private struct Item {
-        var entry: LogEntry
-        var completion: Completion?
-    }
-
-    private var items: CircularBuffer<Item> = []
+    private var items: CircularBuffer<(entry: LogEntry, completion: Completion?)> = []
     /// Index of the first entry here, or of the next one if there is none.
     private(set) var firstIndex: UInt64
 
     init(firstIndex: UInt64) { self.firstIndex = firstIndex }
 
     var nextIndex: UInt64 { firstIndex + UInt64(items.count) }
-
     /// The entry at `index`; nil if it is not here.
     subscript(index: UInt64) -> LogEntry? {
         guard index >= firstIndex, index < nextIndex else { return nil }
@@ -29,7 +23,7 @@ struct UnappliedTail {
 
     mutating func append(_ entry: LogEntry, completion: Completion?) {
         precondition(entry.header.index == nextIndex, "an entry does not follow the tail")
-        items.append(Item(entry: entry, completion: completion))
+        items.append((entry, completion))
     }
 
     /// Removes the first entry, which is applied, and returns its completion.
@@ -40,10 +34,7 @@ struct UnappliedTail {
 
     /// Returns all completions, and removes them so that none is called twice. The entries stay.
     mutating func removeCompletions() -> [Completion] {
-        items.indices.compactMap { index in
-            defer { items[index].completion = nil }
-            return items[index].completion
-        }
+        items.indices.compactMap { items[$0].completion.take() }
     }
 
     /// Removes the entries after `index`, and returns their completions.

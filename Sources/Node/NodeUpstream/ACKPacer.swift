@@ -76,8 +76,7 @@ package struct ACKPacer: Sendable {
     var nextDue: NIODeadline? { held.first?.due }
 
     /// Charges the work since the last ACK against the limit, and holds the ACK for `end` if the writers are too fast.
-    ///
-    /// - Returns: false if the caller must send the ACK now. That ACK also covers all held ones.
+    /// Returns false if the caller must send the ACK now. That ACK also covers all held ones.
     mutating func hold(_ end: UpstreamPosition, after dump: DumpAssembler.Progress, at now: NIODeadline) -> Bool {
         if let limit, now < limit.expiry {
             let last = charged ?? (dump.transactions, dump.bytes)

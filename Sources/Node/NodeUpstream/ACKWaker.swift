@@ -13,7 +13,7 @@ import Synchronization
 ///
 /// The second dump has the cluster's `server_id`, so a primary that waits for several replicas counts both dumps as one.
 final class ACKWaker {
-    /// After this time the leadership is transferred without the second dump. While a `CREATE USER` waits, nobody can log in.
+    /// After this time the transfer happens without the second dump: while a `CREATE USER` waits for its ACK, nobody can log in.
     private static let maxPreparation = TimeAmount.milliseconds(250)
     private static let wakeInterval = TimeAmount.milliseconds(3)
     /// The longest time for which empty ACKs are sent. Without writes, nothing shows that the next leader replicates. The dump must end
@@ -41,7 +41,7 @@ final class ACKWaker {
         var ours = upstream.ours(upstream.committed.snapshot.state)
         ours.serverUUID = SourceID(high: ours.serverUUID.high, low: ~ours.serverUUID.low)
         let handler = upstream.makeHandler(target, ours, for: .wake(from: connection.handler.lastTransaction)) { _ in
-            // Only a connection whose purpose is a dump calls this, whatever the server sends.
+            // Only a connection with the purpose `.dump` calls this, whatever the server sends.
             preconditionFailure("a connection that wakes stores nothing")
         }
         handler.onReady = { [self, unowned handler] context in
@@ -70,7 +70,8 @@ final class ACKWaker {
         dump.handler.wake(dump.context)
         let state = upstream.committed.snapshot.state
         if state.term > term, positionAtChange == nil { positionAtChange = state.position }
-        guard .now() < deadline, positionAtChange ?? state.position == state.position else { return end() }
+        let nextLeaderReplicates = positionAtChange != nil && positionAtChange != state.position
+        guard .now() < deadline, !nextLeaderReplicates else { return end() }
         timer = upstream.loop.assumeIsolated().scheduleTask(in: Self.wakeInterval) { [self] in wake(until: deadline) }
     }
 
@@ -85,16 +86,14 @@ final class ACKWaker {
 }
 
 extension Upstream {
-    /// Prepares a semi-synchronous primary for the dump of another node. Any thread may call this.
-    ///
-    /// - Parameter transfer: transfers the leadership. It is called once, on the loop of consensus, within a quarter of a second.
+    /// Prepares a semi-sync primary for the dump of another node, and then calls `transfer`: once, on `loop`, within a quarter of a
+    /// second. Any thread may call this.
     package func prepareTransfer(_ transfer: @escaping @Sendable () -> Void) {
         loop.execute { [self] in
             endPacingForTransfer()
             guard let connection, connection.hasBegun, connection.semiSync?.isEnabled == true, !status.isWaking,
-                var target = try? makeTarget(connection.candidate)
+                let target = try? makeTarget(connection.candidate).pinned(to: connection.context)
             else { return transfer() }
-            target.address = connection.context.remoteAddress
             shared.withLock { $0.isWaking = true }
             ACKWaker(of: self, transfer: transfer).begin(beside: connection, at: target)
         }

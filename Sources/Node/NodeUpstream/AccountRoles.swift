@@ -7,7 +7,7 @@ import MySQLWire
 /// - A session without a role blocks whenever it looks up a privilege, as `SET GLOBAL` and `KILL` do. Most queries and a binlog dump still
 ///   work.
 /// - A session with a role uses a copy of its privileges, so all statements work. But any GRANT, REVOKE or DROP USER makes that copy
-///   invalid (`Acl_cache::checkout_acl_map`). If the waiting statement came right after one of these, no statement works.
+///   invalid (`Acl_cache::checkout_acl_map`). If the session has not renewed the copy before the lock is held, no statement works.
 ///
 /// So connections that only poll or dump disable their roles if the roles add no privilege.
 package enum AccountRoles: Hashable, Sendable {
@@ -24,9 +24,7 @@ package enum AccountRoles: Hashable, Sendable {
     /// The query for the privileges of an account without those of its roles.
     package static func ownGrantsQuery(about grants: Grants) -> String { "SHOW GRANTS FOR \(grants.account)" }
 
-    /// - Parameters:
-    ///   - grants: the privileges of a session, including those of its roles.
-    ///   - response: the result of ``ownGrantsQuery(about:)``.
+    /// For a user with roles: compares the session's `grants`, which include those of the roles, with the response to the query above.
     package init(in grants: Grants, response: ResultSet) { self = Grants(response) == grants ? .empty : .privileged }
 }
 

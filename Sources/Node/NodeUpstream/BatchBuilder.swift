@@ -30,7 +30,7 @@ struct BatchBuilder {
     private var bytes: [UInt8] = []
     /// The offset in `bytes` at which the incomplete transaction begins; nil if there is none, or if earlier batches have its beginning.
     private var openAt: Int?
-    /// Whether earlier batches have chunks of the incomplete transaction.
+    /// Whether earlier batches have chunks of the incomplete transaction. The chunks of one transaction are called a *run*.
     private var isInRun = false
     private var ready: [Batch] = []
     private var readyHead = 0
@@ -42,7 +42,6 @@ struct BatchBuilder {
     var byteCount: Int { readyBytes + bytes.count }
     var isInTransaction: Bool { openAt != nil || isInRun }
 
-    /// - Parameter targetBytes: replaces ``targetBytes`` in tests.
     init(targetBytes: Int = Self.targetBytes) { self.targetBytes = targetBytes }
 
     /// Appends one event, which begins at `position` in the upstream's `file`.
@@ -73,18 +72,14 @@ struct BatchBuilder {
         self.position = position + UInt64(copy.count)
     }
 
-    /// Removes everything that was not fetched, also of an incomplete transaction.
-    ///
-    /// - Returns: whether earlier batches have chunks of an incomplete transaction, so that an abort must follow.
+    /// Removes everything that was not fetched. Returns whether a run is open, so that an abort must follow.
     mutating func reset() -> Bool {
         let wasInRun = isInRun
         self = BatchBuilder(targetBytes: targetBytes)
         return wasInRun
     }
 
-    /// The next batch, or nil.
-    ///
-    /// - Parameter eager: whether to return also complete transactions that have not reached the target size.
+    /// The next batch, or nil. With `eager`, complete transactions are returned even if they have not reached the target size.
     mutating func next(eager: Bool) -> Batch? {
         if readyHead == ready.count {
             ready.removeAll(keepingCapacity: true)
@@ -115,10 +110,7 @@ struct BatchBuilder {
     private mutating func finish(role: Role) {
         if role == .ends {
             openAt = nil
-            if isInRun {
-                emitChunk(isLast: true)
-                return
-            }
+            if isInRun { return emitChunk(isLast: true) }
         }
         guard bytes.count >= targetBytes else { return }
         if isInRun {
@@ -135,13 +127,9 @@ struct BatchBuilder {
     private mutating func emitWhole(upTo count: Int) {
         guard count > 0 else { return }
         precondition(!isInRun)
-        if count == bytes.count {
-            emit(Batch(chunk: .whole, file: file, position: position, payload: .bytes(bytes)))
-            bytes = []
-        } else {
-            emit(Batch(chunk: .whole, file: file, position: position, payload: .bytes(Array(bytes[..<count]))))
-            bytes.removeSubrange(..<count)
-        }
+        let isAll = count == bytes.count
+        emit(Batch(chunk: .whole, file: file, position: position, payload: .bytes(isAll ? bytes : Array(bytes[..<count]))))
+        if isAll { bytes = [] } else { bytes.removeSubrange(..<count) }
         position += UInt64(count)
         if let start = openAt { openAt = start - count }
     }

@@ -17,17 +17,8 @@ package struct CandidateChoice: Sendable {
         case wait(until: NIODeadline)
     }
 
-    /// How far a connection came.
-    enum Progress: Int, Comparable, Sendable {
-        /// No dump has begun.
-        case none
-        /// The server has begun to send a dump.
-        case begun
-        /// An event was stored, or a heartbeat came.
-        case served
-
-        static func < (left: Progress, right: Progress) -> Bool { left.rawValue < right.rawValue }
-    }
+    /// How far a connection came: no dump has begun, the server has begun to send one, or an event or a heartbeat has come.
+    enum Progress: Comparable, Sendable { case none, begun, served }
 
     private struct Candidate {
         /// Why the server cannot be used now, or why it refused a connection recently.
@@ -60,9 +51,8 @@ package struct CandidateChoice: Sendable {
     static let fullTries = 8
     /// If a server refuses to continue a dump, the status shows the reason until it has not occurred again for this long.
     static let refusalMemory = TimeAmount.minutes(3)
-    /// The delay before the second probe of a candidate that is not going to be used. It doubles before each further probe.
+    /// The delay before the second probe of a candidate that is not going to be used. It doubles up to ``maxProbeDelay``.
     static let firstProbeDelay = TimeAmount.seconds(5)
-    /// The longest time between two such probes.
     static let maxProbeDelay = TimeAmount.seconds(60)
 
     private var candidates: [Candidate]
@@ -92,9 +82,7 @@ package struct CandidateChoice: Sendable {
         return candidates[next].notBefore <= now ? .connect(next) : .wait(until: candidates[next].notBefore)
     }
 
-    /// Records that the connection to a candidate has ended, or could not be made.
-    ///
-    /// - Returns: whether the failure differs from the candidate's last one.
+    /// Records that the connection to a candidate has ended, or could not be made. Returns whether the failure is a new one.
     @discardableResult
     mutating func recordFailure(_ index: Int, _ failure: UpstreamFailure, after progress: Progress, at now: NIODeadline) -> Bool {
         guard candidates.indices.contains(index) else { return false }
@@ -154,9 +142,8 @@ package struct CandidateChoice: Sendable {
         candidates.indices.first { $0 < current && max(candidates[$0].notBefore, candidates[$0].probeNotBefore) <= now }
     }
 
-    /// Records that an earlier candidate was probed, and will not be used until an operator acts. Its probes become rarer.
-    ///
-    /// - Parameter isUsable: whether the candidate passed the probe, although the leader keeps the current server.
+    /// Records that an earlier candidate was probed, and will not be used until an operator acts, even if it `isUsable`. Its probes
+    /// become rarer.
     mutating func recordPassedOver(_ index: Int, isUsable: Bool, at now: NIODeadline) {
         guard candidates.indices.contains(index) else { return }
         if isUsable { candidates[index].failure = nil }

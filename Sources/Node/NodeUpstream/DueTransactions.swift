@@ -23,9 +23,8 @@ struct DueTransactions {
     /// Whether the dump has not advanced since the probe, and the cluster log still lacks some of the transactions.
     func areAwaited(from dump: DumpAssembler.Progress, log: GTIDSet) -> Bool { dump.position == start.position && !gtids.isSubset(of: log) }
 
-    /// Whether the dump's heartbeats claim that everything was sent, although the cluster log still lacks some of the transactions.
-    ///
-    /// - Parameter log: the committed GTIDs. No batch of the dump may be in flight.
+    /// Whether the dump's heartbeats claim that everything was sent, although the committed GTIDs in `log` still lack some of the
+    /// transactions. No batch of the dump may be in flight.
     func areMissed(by dump: DumpAssembler.Progress, log: GTIDSet) -> Bool {
         areAwaited(from: dump, log: log) && dump.assembledBytes == 0 && dump.heartbeats >= start.heartbeats + Self.idleHeartbeats
     }

@@ -13,13 +13,10 @@ import NodeConsensus
 struct DumpAssembler {
     /// A larger event is written to an unlinked file while it arrives, and needs no memory.
     static let maxEventBytesInMemory = 32 << 20
-
     /// An error packet is no larger than this.
     private static let maxErrorBytes = 64 << 10
-
     /// A FORMAT_DESCRIPTION is no larger than this: every segment file begins with a copy.
     private static let maxFormatBytes = 4 << 10
-
     /// The highest position that the upstream may announce. An addition to it cannot overflow.
     private static let maxPosition: UInt64 = 1 << 62
 
@@ -101,10 +98,7 @@ struct DumpAssembler {
     private var prefixByteCount: Int { isSemiSync ? 1 + SemiSyncEventPrefix.byteCount : 1 }
     private var isAwaited = false
 
-    /// - Parameters:
-    ///   - checksSequence: see ``PacketScanner/checksSequence``.
-    ///   - isSemiSync: whether the connection has registered as a semi-synchronous replica.
-    ///   - batchBytes: see ``BatchBuilder/targetBytes``.
+    /// `isSemiSync` is whether the connection has registered as a semi-sync replica. See also ``PacketScanner/checksSequence``.
     init(_ start: Start, checksSequence: Bool = true, isSemiSync: Bool = false, batchBytes: Int = BatchBuilder.targetBytes) {
         self.start = start
         builder = BatchBuilder(targetBytes: batchBytes)
@@ -118,27 +112,23 @@ struct DumpAssembler {
 
     /// Whether the upstream has begun to send, and at the right place. Before that, ``position`` must not be acknowledged.
     var hasBegun: Bool { !position.file.isEmpty && unproved == nil }
-    /// Whether the dump is known to work: an event was stored, or a heartbeat came.
-    var hasServed: Bool { events > 0 || heartbeats > 0 }
 
     /// Bytes that events which are too large for memory still need on the disk.
     var neededBytes: UInt64 { builder.spooledBytes + (large?.neededBytes ?? 0) }
 
-    /// How far a dump has come.
+    /// How far a dump has come. The assembler's properties of the same names explain the fields.
     struct Progress {
         var hasBegun = false
+        /// Whether the dump is known to work: an event was stored, or a heartbeat came.
         var hasServed = false
         var transactions: UInt64 = 0
         var events: UInt64 = 0
         var bytes: UInt64 = 0
         var heartbeats: UInt64 = 0
-        /// See ``DumpAssembler/gaps``.
         var gaps: UInt64 = 0
         var lastTimestamp: UInt32 = 0
         var neededBytes: UInt64 = 0
-        /// See ``DumpAssembler/position``.
         var position = UpstreamPosition(file: [], offset: 0)
-        /// See ``DumpAssembler/awaitedEnd``.
         var awaitedEnd: UpstreamPosition?
         /// Bytes that were received, and that the owner has not fetched as batches yet.
         var assembledBytes = 0
@@ -146,9 +136,9 @@ struct DumpAssembler {
 
     var progress: Progress {
         Progress(
-            hasBegun: hasBegun, hasServed: hasServed, transactions: transactions, events: events, bytes: bytes, heartbeats: heartbeats,
-            gaps: gaps, lastTimestamp: lastTimestamp, neededBytes: neededBytes, position: position, awaitedEnd: awaitedEnd,
-            assembledBytes: builder.byteCount)
+            hasBegun: hasBegun, hasServed: events > 0 || heartbeats > 0, transactions: transactions, events: events, bytes: bytes,
+            heartbeats: heartbeats, gaps: gaps, lastTimestamp: lastTimestamp, neededBytes: neededBytes, position: position,
+            awaitedEnd: awaitedEnd, assembledBytes: builder.byteCount)
     }
 
     /// Whether a part of a transaction or of an event has arrived, and its rest has not.
@@ -184,18 +174,13 @@ struct DumpAssembler {
         }
         if begins && ends {
             guard fragment.byteCount > 0 else { throw CodecError(.truncated, at: 0, "empty packet in the binlog dump") }
-            let status = fragment.byte(at: 0)
-            guard status == 0 else { throw Self.endOfDump(fragment) }
+            guard fragment.byte(at: 0) == 0 else { throw Self.endOfDump(fragment) }
             isAwaited = try isSemiSync && Self.isAwaited(fragment)
             try handle(fragment.extracting(prefixByteCount..<fragment.byteCount))
             return recordAwaitedEnd()
         }
         guard unproved == nil || partial.count <= Self.maxErrorBytes else { throw UpstreamFailure.misplaced }
-        if large != nil {
-            try continueLarge(fragment)
-        } else {
-            partial.append(fragment)
-        }
+        if large != nil { try continueLarge(fragment) } else { partial.append(fragment) }
         if !hasStatusByte, let status = partial.first {
             guard status == 0 else {
                 if ends { throw Self.endOfDump(partial.span.bytes) }
@@ -259,23 +244,18 @@ struct DumpAssembler {
         if error.message.contains("same server_uuid") {
             return .refused(
                 .upstreamSameServerUUID, message,
-                hint:
-                    "Another cluster or replica uses this cluster's server_uuid, possibly from a copied data directory. "
-                    + "Stop that cluster or replica, or restart it with an empty data directory."
-            )
+                hint: "Another cluster or replica uses this cluster's server_uuid, possibly from a copied data directory. "
+                    + "Stop that cluster or replica, or restart it with an empty data directory.")
         }
         if error.message.contains("max_allowed_packet") {
             return .refused(
                 .upstreamMaxAllowedPacket, message,
-                hint: "Raise max_allowed_packet on the upstream: SET GLOBAL max_allowed_packet = 1073741824."
-            )
+                hint: "Raise max_allowed_packet on the upstream: SET GLOBAL max_allowed_packet = 1073741824.")
         }
         return .refused(
             .upstreamDumpError, message,
-            hint:
-                "Read from another server, or repair this server's binlog. "
-                + "Kingbus retries once a minute; kingbus-ctl upstream start retries immediately."
-        )
+            hint: "Read from another server, or repair this server's binlog. "
+                + "Kingbus retries once a minute; kingbus-ctl upstream start retries immediately.")
     }
 
     // MARK: - Events that fit memory
@@ -334,12 +314,16 @@ struct DumpAssembler {
             if header.type == .formatDescription { try FormatDescriptionEvent.verify(event) } else { try verifyChecksum(event: event) }
         } catch {
             guard error.code == .checksumMismatch else { throw error }
-            throw UpstreamFailure.blocked(
-                .upstreamChecksum,
-                "the \(header.type) event at \(String(decoding: position.file, as: UTF8.self)):\(position.offset) "
-                    + "on the upstream has an invalid checksum",
-                hint: "Check the upstream's binlog with mysqlbinlog --verify-binlog-checksum; then retry with kingbus-ctl upstream start.")
+            throw invalidChecksum(header)
         }
+    }
+
+    private func invalidChecksum(_ header: EventHeader) -> UpstreamFailure {
+        .blocked(
+            .upstreamChecksum,
+            "the \(header.type) event at \(String(decoding: position.file, as: UTF8.self)):\(position.offset) "
+                + "on the upstream has an invalid checksum",
+            hint: "Check the upstream's binlog with mysqlbinlog --verify-binlog-checksum; then retry with kingbus-ctl upstream start.")
     }
 
     /// Handles an event that is never stored: one that the upstream made only for this connection, or one that the log does not need.
@@ -364,8 +348,7 @@ struct DumpAssembler {
             try trackPosition(header)
             position.offset += UInt64(header.eventLength)
             return true
-        default:
-            return false
+        default: return false
         }
     }
 
@@ -413,8 +396,7 @@ struct DumpAssembler {
             format = description
             if !isSame {
                 builder.append(newFormat: event, file: position.file, position: position.offset)
-                count(header)
-                return
+                return count(header)
             }
         }
         guard isPastStored else { return }
@@ -424,12 +406,11 @@ struct DumpAssembler {
     }
 
     private mutating func store(_ header: EventHeader, _ event: RawSpan) throws {
-        if let role = try role(of: header, head: event) {
-            try storeOlderFormat()
-            builder.append(event, role: role, file: position.file, position: position.offset)
-            isPastStored = true
-            count(header)
-        }
+        guard let role = try role(of: header, head: event) else { return }
+        try storeOlderFormat()
+        builder.append(event, role: role, file: position.file, position: position.offset)
+        isPastStored = true
+        count(header)
     }
 
     /// Call this before an event is stored. If the log's last segment does not fit the event's format or file, a new segment begins.
@@ -463,8 +444,7 @@ struct DumpAssembler {
 
     /// The event's role in its transaction; nil if the log already has the transaction.
     private mutating func role(of header: EventHeader, head: RawSpan) throws -> BatchBuilder.Role? {
-        let action = try boundary.consume(header, head: head, checksum: checksum)
-        switch action {
+        switch try boundary.consume(header, head: head, checksum: checksum) {
         case .begins:
             guard header.type == .gtid || header.type == .gtidTagged else { throw anonymous(header) }
             let event = try GTIDEvent(decoding: head, checksum: checksum)
@@ -494,15 +474,12 @@ struct DumpAssembler {
         // The next dump would begin after the transaction, which would then be missing without an error.
         .barred(
             .upstreamAnonymousTransaction, message,
-            hint:
-                "Set gtid_mode=ON on the upstream, and rebuild the replicas, because Kingbus cannot send them that transaction. "
+            hint: "Set gtid_mode=ON on the upstream, and rebuild the replicas, because Kingbus cannot send them that transaction. "
                 + "Then skip the transaction with kingbus-ctl upstream start. "
-                + "Or start a new cluster after it, with --start-gtid-set and empty data directories on the Kingbus nodes."
-        )
+                + "Or start a new cluster after it, with --start-gtid-set and empty data directories on the Kingbus nodes.")
     }
 
-    /// The beginning of the message of MySQL's ER_CANT_REPLICATE_ANONYMOUS_WITH_AUTO_POSITION. During a dump, the message comes with the
-    /// error number 1236.
+    /// How MySQL's ER_CANT_REPLICATE_ANONYMOUS_WITH_AUTO_POSITION begins. During a dump, it comes with the error number 1236.
     private static let anonymousTransactionMessage = "Cannot replicate anonymous transaction"
 
     // MARK: - Events too large for memory
@@ -513,17 +490,14 @@ struct DumpAssembler {
             throw CodecError(.invalid, at: 9, "an event of \(header.eventLength) bytes came in a larger packet")
         }
         guard Int(header.eventLength) > Self.maxEventBytesInMemory else { return }
-        var event = LargeEvent(header: header, head: [], spool: try Spool(directory: start.spoolDirectory), crc: 0, trailer: [])
-        event.head = Array(partial.prefix(TransactionBoundary.headByteCount))
-        large = event
-        let held = partial
-        partial = []
+        let head = Array(partial.prefix(TransactionBoundary.headByteCount))
+        large = LargeEvent(header: header, head: head, spool: try Spool(directory: start.spoolDirectory), crc: 0, trailer: [])
+        let held = exchange(&partial, with: [])
         try continueLarge(held.span.bytes)
     }
 
     private mutating func continueLarge(_ fragment: RawSpan) throws {
-        guard var event = large else { return }
-        large = nil
+        guard var event = large.take() else { return }
         let covered = Int(event.header.eventLength) - checksum.byteCount
         let uncovered = max(0, Int(event.spool.byteCount) + fragment.byteCount - covered)
         let split = max(0, fragment.byteCount - uncovered)
@@ -537,22 +511,13 @@ struct DumpAssembler {
     }
 
     private mutating func finishLarge() throws {
-        guard let event = large else { return }
-        large = nil
+        guard let event = large.take() else { return }
         guard event.spool.byteCount == UInt64(event.header.eventLength) else {
             throw CodecError(.invalid, at: 9, "an event of \(event.header.eventLength) bytes came in a packet of \(event.spool.byteCount)")
         }
         if checksum == .crc32 {
             var reader = ByteReader(event.trailer.span.bytes)
-            guard try reader.uint32() == event.crc else {
-                throw UpstreamFailure.blocked(
-                    .upstreamChecksum,
-                    "the \(event.header.type) event at \(String(decoding: position.file, as: UTF8.self)):\(position.offset) "
-                        + "on the upstream has an invalid checksum",
-                    hint:
-                        "Check the upstream's binlog with mysqlbinlog --verify-binlog-checksum; then retry with kingbus-ctl upstream start."
-                )
-            }
+            guard try reader.uint32() == event.crc else { throw invalidChecksum(event.header) }
         }
         try trackPosition(event.header)
         guard let role = try role(of: event.header, head: event.head.span.bytes) else {

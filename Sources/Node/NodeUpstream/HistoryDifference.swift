@@ -16,11 +16,8 @@ package struct HistoryDifference: Hashable, Sendable {
     /// Transactions that the log lacks, and that the server cannot send because it has purged them.
     package var purged: GTIDSet
 
-    /// - Parameters:
-    ///   - log: every transaction of the log.
-    ///   - acceptedLoss: transactions of the log that a server may lack. This does not cover transactions that the server committed itself.
-    ///   - server: what the new server has reported about itself.
-    ///   - source: what is known about the server from which the log's last events come.
+    /// `acceptedLoss` has the transactions of the `log` that the new `server` may lack, unless it committed them itself. `source` is the
+    /// server from which the log's last events come.
     package init(log: GTIDSet, acceptedLoss: GTIDSet = GTIDSet(), server: UpstreamPreparation.Facts, source: UpstreamPreparation.Facts) {
         let executed = server.executed ?? GTIDSet()
         let lacking = log.subtracting(executed.union(server.owned))

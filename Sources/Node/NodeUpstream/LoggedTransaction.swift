@@ -11,11 +11,8 @@ struct CommitTimes: Hashable, Sendable {
     /// When the server that sent the event committed it, in microseconds. Nil before MySQL 8.0.
     var immediate: UInt64?
 
-    /// Whether a server has a different transaction than the log under the same GTID. `self` has the times of the log's transaction.
-    ///
-    /// - Parameters:
-    ///   - found: the times that the server sends.
-    ///   - isFromServer: whether the log got its transaction from that server, and not from a replica of it.
+    /// Whether a server that sends the times `found` has a different transaction than the log, whose times are `self`. `isFromServer` is
+    /// whether the log got its transaction from that server, and not from a replica of it.
     func isReplaced(by found: CommitTimes, isFromServer: Bool) -> Bool {
         if let original, let other = found.original { return original != other }
         // Before MySQL 8.0, only a later time shows a replacement. A server that got its own transaction back, from a replica or from its

@@ -46,9 +46,8 @@ struct ProbeSchedule: Sendable {
         candidates[candidate]?.notBefore = min(known.notBefore, now)
     }
 
-    /// Records which transactions of a candidate neither the log nor the server in use has.
-    ///
-    /// - Returns: the candidate's stranded transactions, if it had none before; otherwise nil.
+    /// Records which transactions of a candidate neither the log nor the server in use has. The probe has logged in, so earlier refusals
+    /// are forgotten. Returns the candidate's stranded transactions if it had none before, so that they are reported once.
     mutating func recordUnique(_ unique: GTIDSet, at candidate: Int) -> GTIDSet? {
         let known = candidates[candidate, default: Candidate()]
         let stranded = unique.intersection(known.unique)
@@ -56,11 +55,9 @@ struct ProbeSchedule: Sendable {
         return stranded.isEmpty || !known.stranded.isEmpty ? nil : stranded
     }
 
-    /// Records whether commits at a candidate wait for an ACK that nobody sends.
-    ///
-    /// - Returns: whether they have begun to wait.
+    /// Records whether commits at a candidate wait for an ACK that nobody sends. Returns whether they have begun to wait.
     mutating func record(awaitsACK: Bool, at candidate: Int) -> Bool {
-        guard !awaitsACK else { return awaiting.insert(candidate).inserted }
+        if awaitsACK { return awaiting.insert(candidate).inserted }
         awaiting.remove(candidate)
         return false
     }
@@ -76,7 +73,7 @@ struct ProbeSchedule: Sendable {
         candidates[candidate] = known
     }
 
-    /// Records that a candidate has accepted a login.
+    /// Records that a candidate has accepted a login. If it had refused earlier ones, its next probe is due at once.
     mutating func recordLogin(_ candidate: Int) {
         guard let known = candidates[candidate], known.refusals > 0 else { return }
         candidates[candidate] = Candidate(unique: known.unique, stranded: known.stranded)

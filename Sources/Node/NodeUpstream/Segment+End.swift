@@ -11,12 +11,8 @@ extension Segment {
     /// With this factor, all shorter attempts together read a seventh of the last one.
     private static let growth: UInt64 = 8
 
-    /// Calls `search` with readers that begin further and further before the end, and finally with a reader for the whole segment.
-    ///
-    /// - Parameters:
-    ///   - last: the index of an entry of this segment whose bytes are final. Later ones are not read.
-    ///   - search: also gets `last`. It returns true if it has found what it needs.
-    /// - Throws: what `search` throws, or ``LogError`` if the file cannot be read.
+    /// Calls `search` with readers that begin further and further before the end, and finally with a reader for the whole segment, until
+    /// it returns true. `search` also gets `last`, the index of an entry of this segment whose bytes are final. Later ones are not read.
     func searchEnd(through last: UInt64, _ search: (inout SegmentReader, UInt64) throws -> Bool) throws {
         var window = Self.firstWindowBytes
         while case let end = byteCount, end - firstEntryOffset > window {
@@ -41,8 +37,7 @@ extension Segment {
             for offset in 0..<max(0, min(Int(Self.firstWindowBytes), count - EventHeader.byteCount - EntryHeader.fixedByteCount + 1)) {
                 let magic = span.unsafeLoadUnaligned(fromByteOffset: offset + EventHeader.byteCount, as: UInt32.self)
                 guard UInt32(littleEndian: magic) == EntryHeader.magic,
-                    let stored = try? StoredHeader(
-                        decoding: span.extracting(offset..<count), serverID: serverID, checksum: checksum)
+                    let stored = try? StoredHeader(decoding: span.extracting(offset..<count), serverID: serverID, checksum: checksum)
                 else { continue }
                 // Try only the first match. A false match comes from a table row that contains a copy of a segment, and such a row has many
                 // more. A larger window is cheaper than following each of them.

@@ -17,27 +17,22 @@ extension SegmentCatalog {
     /// pays only if it saves the server a scan of eight times as many bytes.
     private static let maxResentBytes: UInt64 = 4 << 20
 
-    /// The last transaction among `gtids` that can show whether a server has the log's history.
+    /// The last transaction among `gtids`, which have one UUID and tag, that can show whether a server has the log's history. Nil if the
+    /// log has none up to the committed entry `limit`. `serverEpoch` is the log's epoch whose events come from that server, if known.
     ///
     /// An empty transaction from another server shows nothing. Operators inject one at the primary to cover an errant GTID that only a
     /// replica has, and that replica keeps its own transaction under the GTID.
-    ///
-    /// - Parameters:
-    ///   - gtids: transactions with the same UUID and tag.
-    ///   - serverEpoch: the epoch whose events come from the server; nil if none is known to.
-    ///   - limit: the highest entry that is committed.
-    /// - Returns: nil if the log does not have such a transaction, or no longer.
-    /// - Throws: ``LogError`` or ``CodecError`` if a segment cannot be read.
     func lastComparable(of gtids: GTIDSet, serverEpoch: UInt64?, through limit: UInt64) throws -> LoggedTransaction? {
         let segments = segments().filter { $0.firstIndex <= limit }
         var remaining = gtids
         for _ in 0..<Self.maxSearchedSegments {
-            guard let entry = remaining.entries.last,
-                let last = entry.ranges.last.flatMap({ GTID(tsid: entry.tsid, number: $0.upperBound) }),
-                let number = segments.lastIndex(where: { !$0.executedBefore.contains(last) })
+            guard let source = remaining.entries.last,
+                let last = source.ranges.last.flatMap({ GTID(tsid: source.tsid, number: $0.upperBound) }),
+                let slot = segments.lastIndex(where: { !$0.executedBefore.contains(last) })
             else { return nil }
             var best: LoggedTransaction?
-            try segments[number].searchEnd(through: segments.lastEntry(of: number, limit: limit)) { reader, limit in
+            // Read ever more of the segment's end, until that part includes the highest GTID and a transaction that can be compared.
+            try segments[slot].searchEnd(through: segments.lastEntry(of: slot, limit: limit)) { reader, limit in
                 var hasLast = false
                 try reader.forEachTransaction(through: limit, serverEpoch: serverEpoch) { logged, isEmpty in
                     guard remaining.contains(logged.gtid) else { return true }
@@ -48,22 +43,19 @@ extension SegmentCatalog {
                 return hasLast && best != nil
             }
             if let best { return best }
-            remaining = remaining.intersection(segments[number].startState.executed)
+            remaining = remaining.intersection(segments[slot].startState.executed)
         }
         return nil
     }
 
-    /// The last complete transaction of the log, with which a dump can begin.
-    ///
-    /// - Returns: nil if it is not in the upstream's file in which the log ends, or if sending it again would take longer than a scan of
-    ///   that file.
-    /// - Throws: ``LogError`` or ``CodecError`` if a segment cannot be read.
+    /// The last complete transaction of the log, with which a dump can begin. Nil if it is not in the upstream's file in which the log
+    /// ends, or if sending it again would take longer than a scan of that file.
     func lastTransaction(of state: LogState) throws -> LoggedTransaction? {
         let segments = segments().filter { $0.firstIndex <= state.visibleIndex }
         var last: LoggedTransaction?
-        for number in segments.indices.suffix(Self.maxSearchedSegments).reversed() where last == nil {
-            guard segments[number].epoch == state.epoch else { return nil }
-            try segments[number].searchEnd(through: segments.lastEntry(of: number, limit: state.visibleIndex)) { reader, limit in
+        for slot in segments.indices.suffix(Self.maxSearchedSegments).reversed() where last == nil {
+            guard segments[slot].epoch == state.epoch else { return nil }
+            try segments[slot].searchEnd(through: segments.lastEntry(of: slot, limit: state.visibleIndex)) { reader, limit in
                 try reader.forEachTransaction(through: limit, serverEpoch: state.epoch) { logged, _ in
                     if state.executed.contains(logged.gtid) { last = logged }
                     return true
@@ -77,8 +69,8 @@ extension SegmentCatalog {
 }
 
 extension [Segment] {
-    /// The index of the last entry of a segment, at most `limit`.
-    fileprivate func lastEntry(of number: Int, limit: UInt64) -> UInt64 { number + 1 < count ? self[number + 1].firstIndex - 1 : limit }
+    /// The index of the last entry of the segment at `slot`; `limit` for the last segment.
+    fileprivate func lastEntry(of slot: Int, limit: UInt64) -> UInt64 { slot + 1 < count ? self[slot + 1].firstIndex - 1 : limit }
 }
 
 extension SegmentReader {
@@ -91,11 +83,12 @@ extension SegmentReader {
     ) throws {
         let checksum = segment.checksum
         while let entry = try nextEntry(through: limit) {
+            // A large transaction is split into chunks, each an entry. Only the first chunk has its GTID event.
             guard entry.kind == .events, entry.chunk == .whole || entry.chunk == .begin else { continue }
             // An aborted transaction may have come again with other contents.
             if entry.chunk == .begin, entry.index == segment.abortedRunIndex { continue }
-            // A transaction that may still be empty, and how many of its statements were read.
-            var open: (logged: LoggedTransaction, statements: Int)?
+            // A transaction that is not reported yet because it may still be empty, and how many of `emptyStatements` it has matched.
+            var pending: (logged: LoggedTransaction, statements: Int)?
             while payloadRemaining > 0 {
                 let count = try fillPayload(atLeast: EventHeader.byteCount)
                 let header = try EventHeader(decoding: payload(count))
@@ -104,30 +97,27 @@ extension SegmentReader {
                     throw LogError(.corruption, file: segment.path, offset: offset, "an event extends past the end of its log entry")
                 }
                 let isGTID = header.type == .gtid || header.type == .gtidTagged
-                let isRead = (isGTID || open != nil && header.type == .query) && length <= Self.bufferBytes
-                if isRead { _ = try fillPayload(atLeast: length) }
-                if let (logged, statements) = open {
-                    var fits = false
-                    if isRead, header.type == .query {
-                        let event = try QueryEvent(decoding: payload(length), checksum: checksum)
-                        fits = event.query.array == Self.emptyStatements[statements]
-                    }
-                    let isDecided = !fits || statements + 1 == Self.emptyStatements.count
-                    open = isDecided ? nil : (logged, statements + 1)
-                    if isDecided, !body(logged, fits) { return }
+                let isLoaded = (isGTID || pending != nil && header.type == .query) && length <= Self.bufferBytes
+                if isLoaded { _ = try fillPayload(atLeast: length) }
+                if let (logged, statements) = pending {
+                    let looksEmpty =
+                        try isLoaded && header.type == .query
+                        && QueryEvent(decoding: payload(length), checksum: checksum).query.array == Self.emptyStatements[statements]
+                    let isDecided = !looksEmpty || statements + 1 == Self.emptyStatements.count
+                    pending = isDecided ? nil : (logged, statements + 1)
+                    if isDecided, !body(logged, looksEmpty) { return }
                 }
-                if isRead, isGTID {
+                if isLoaded, isGTID {
                     let event = try GTIDEvent(decoding: payload(length), checksum: checksum)
                     let place = UpstreamPosition(file: entry.file, offset: entry.position &+ (entry.payloadLength - payloadRemaining))
                     let times = CommitTimes(event, header)
                     let isFromServer = entry.epoch == serverEpoch
-                    open = event.gtid.map { (LoggedTransaction(gtid: $0, times: times, isFromServer: isFromServer, place: place), 0) }
+                    pending = event.gtid.map { (LoggedTransaction(gtid: $0, times: times, isFromServer: isFromServer, place: place), 0) }
                 }
-                // The first chunk of a large transaction has only one GTID event.
                 if entry.chunk == .begin { break }
                 consumePayload(length)
             }
-            if let open, !body(open.logged, false) { return }
+            if let pending, !body(pending.logged, false) { return }
         }
     }
 }

@@ -27,12 +27,10 @@ package struct StalledLeaderTimer: Sendable {
     /// - Parameters:
     ///   - isUnreachable: whether this node has had no contact with the primary for some seconds. The dump may not have noticed that yet.
     ///   - lacksCandidate: whether a primary is needed, and this node reaches no server that can become it.
-    ///   - executed: the committed transactions of the log.
     ///   - alternatives: returns the members that could replicate. It is called only if this node has failed for too long.
     package mutating func successors(
-        isLeader: Bool, isUnreachable: Bool,
-        lacksCandidate: Bool = false, _ status: Upstream.Status, executed: GTIDSet, at now: NIODeadline,
-        alternatives: () -> [Member]
+        isLeader: Bool, isUnreachable: Bool, lacksCandidate: Bool = false, _ status: Upstream.Status, executed: GTIDSet,
+        at now: NIODeadline, alternatives: () -> [Member]
     ) -> [Member] {
         if !isLeader { hasFollowed = true }
         if healthyAt > now, hasFollowed, executed != executedAtTransfer { healthyAt = now }

@@ -3,7 +3,7 @@ import NIOCore
 /// The upstream's logins at one MySQL server that got no response in time. They stay open, and further logins are rare until the server
 /// responds.
 ///
-///     if let failure = logins.obstacle(at: now) { … }  // do not connect
+///     if let failure = logins.obstacle(at: now) { … }  // logins are paused: do not connect
 ///     logins.recordStall(connection, failure, at: now)?.close()
 ///
 /// To close such a login and try again would harm the server. If the server is stalled, the kernel queues the closed connections, and MySQL
@@ -15,37 +15,30 @@ struct StalledLogins<Login: Equatable> {
     static var firstPause: TimeAmount { .seconds(5) }
     /// The most logins that stay open.
     static var maxOpen: Int { 3 }
-    /// If a stalled login is refused in the end, the pause is this many times as long as the login took, up to ``maxRefusalPause``. Each
+    /// If MySQL refuses a stalled login in the end, the pause is this many times as long as the login took, up to ``maxRefusalPause``. Each
     /// refusal makes the delay of `connection_control` longer, even for the right password.
     static var refusalFactor: Int64 { 10 }
     static var maxRefusalPause: TimeAmount { .hours(1) }
 
     /// The oldest first.
     private(set) var open: [Login] = []
-    /// The pauses so far.
-    private var pauses = 0
+    private var pauseCount = 0
     private var pause: (end: NIODeadline, failure: UpstreamFailure)?
 
     /// Why no login should begin now; nil if one may.
     func obstacle(at now: NIODeadline) -> UpstreamFailure? { pause.flatMap { now < $0.end ? $0.failure : nil } }
 
-    /// Records that a login has got no response in time.
-    ///
-    /// - Returns: a login that must be closed, because there are too many.
+    /// Records that a login has got no response in time. Returns a login that must be closed, because there are too many.
     mutating func recordStall(_ login: Login, _ failure: UpstreamFailure, at now: NIODeadline) -> Login? {
         if obstacle(at: now) == nil {
-            pauses += 1
-            pause = (now + CandidateChoice.delay(after: pauses, from: Self.firstPause, upTo: .hours(24 * 7)), failure)
+            pauseCount += 1
+            pause = (now + CandidateChoice.delay(after: pauseCount, from: Self.firstPause, upTo: .hours(24 * 7)), failure)
         }
         open.append(login)
         return open.count > Self.maxOpen ? open.removeFirst() : nil
     }
 
-    /// Records that a login has ended, stalled or not.
-    ///
-    /// - Parameters:
-    ///   - failure: nil if it has succeeded.
-    ///   - duration: how long it took.
+    /// Records that a login, stalled or not, has ended after `duration`. `failure` is nil if it has succeeded.
     mutating func recordEnd(_ login: Login, _ failure: UpstreamFailure?, after duration: TimeAmount, at now: NIODeadline) {
         let wasStalled = open.contains(login)
         open.removeAll { $0 == login }
@@ -60,10 +53,10 @@ struct StalledLogins<Login: Equatable> {
     }
 
     private mutating func resetPauses() {
-        pauses = 0
+        pauseCount = 0
         pause = nil
     }
 
-    /// Allows the next login at once, because the cause of the stall may be gone.
+    /// Allows the next login at once, because the cause of the stall may be gone, as after a change of the upstream's settings.
     mutating func endPause() { pause = nil }
 }

@@ -4,8 +4,7 @@ import NIOCore
 import NodeConsensus
 import Synchronization
 
-/// Keeps the node's standby connection: an idle connection to a semi-sync primary that is logged in, and can begin a binlog dump at any
-/// time.
+/// Keeps the node's standby connection: an idle connection to a semi-sync primary that is logged in, and can begin a binlog dump at once.
 ///
 /// Every node has one, for the case that it becomes the leader. While a `CREATE USER` or `GRANT` waits for its ACK at the primary, nobody
 /// can log in there. Clients that wait for their commits can also occupy all connections. A new leader that had to log in first could then
@@ -21,10 +20,8 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     private static let maxRegisteredPause = TimeAmount.seconds(20)
     /// A node that has used or lost its connection needs a moment for the next one. The lack is reported only after this time.
     private static let graceTime = TimeAmount.seconds(5)
-    /// The pause between two connections that are made only to appear in SHOW REPLICAS again. A node's monitor runs that query every five
-    /// seconds.
+    /// The pause between two connections that are made only to appear in SHOW REPLICAS again, which a node queries every five seconds.
     private static let listingPause = TimeAmount.seconds(12)
-
     /// For how many checks the connection is kept while the leader finds no free connection at the server. Such a leader transfers
     /// leadership to a node that has a standby connection. If that has not happened by then, this node closes its connection, so that the
     /// leader can use the slot.
@@ -42,8 +39,7 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
             case fails
         }
 
-        /// Whether commits at the primary wait for an ACK of the cluster; nil if that is not known, because no leader replicates at the
-        /// moment.
+        /// Whether commits at the primary wait for an ACK of the cluster; nil if that is not known, because no leader replicates.
         var isAwaited: Bool?
         var leader: Leader
         /// Whether this node replicates, but SHOW REPLICAS at the primary does not name it.
@@ -83,9 +79,7 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
         var candidate: Int
     }
 
-    /// Begins at once. Call this on the upstream's event loop.
-    ///
-    /// - Parameter interval: the time between two checks whether the connection exists and the server responds.
+    /// Begins at once, and checks at each `interval` whether the connection exists and the server responds.
     init(for upstream: Upstream, every interval: TimeAmount, situation: @escaping @Sendable () -> Situation) {
         upstream.loop.preconditionInEventLoop()
         self.upstream = upstream
@@ -97,9 +91,6 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
     private static let notYet = "the node has not logged in yet"
 
     deinit { task?.cancel() }
-
-    /// Whether the node could replicate from the primary now.
-    private var isReady: Bool { ready?.handler.isReady ?? false }
 
     /// Returns the connection if it leads to `candidate` and the server still responds. It then belongs to the caller.
     func acquire(for candidate: Int) -> Ready? {
@@ -118,9 +109,7 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
         settingsChanged(isRenewed: false)
     }
 
-    /// Keeps the connection, and forgets earlier failures.
-    ///
-    /// - Parameter isRenewed: whether the URL has changed, so that a new connection must replace this one.
+    /// Keeps the connection, and forgets earlier failures. If the URL `isRenewed`, a new connection must replace this one.
     func settingsChanged(isRenewed: Bool) {
         upstream.loop.preconditionInEventLoop()
         // Abandon the running attempt: one at an unreachable host must not delay the connection to the next primary.
@@ -163,7 +152,7 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
         if ready != nil { healthyAt = .now() }
         let problem = healthyAt.map { .now() - $0 < Self.graceTime } == true ? nil : failure ?? Self.notYet
         upstream.shared.withLock {
-            $0.hasStandby = isReady
+            $0.hasStandby = ready?.handler.isReady ?? false
             $0.standbyProblem = problem
         }
     }
@@ -197,10 +186,8 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
         attempt = handler
         let id = ObjectIdentifier(handler)
         handler.onReady = { [weak self, unowned handler] context in
-            var target = target
-            target.address = context.remoteAddress
             // Compare the histories now. When the dump begins, the server may accept no login for a comparison.
-            upstream.compare(handler.preparation.comparable, handler.facts, at: target) { [weak self] comparison in
+            upstream.compare(handler.preparation.comparable, handler.facts, at: target.pinned(to: context)) { [weak self] comparison in
                 guard let self, comparison.failure == nil, attempt === handler, handler.isReady else {
                     handler.closeQuietly(context)
                     self?.recordFailure(id, comparison.failure)
@@ -224,8 +211,7 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
         }
     }
 
-    /// - Parameter hasTriedToLogIn: false if the server could not be reached. Then the pause does not grow, so that the node is ready soon
-    ///   after the server is back.
+    /// The pause does not grow if the server could not be reached for a login, so that the node is ready soon after the server is back.
     private func recordFailure(_ id: ObjectIdentifier, _ failure: UpstreamFailure?, hasTriedToLogIn: Bool = true) {
         upstream.loop.preconditionInEventLoop()
         guard attempt.map(ObjectIdentifier.init) == id else { return }
@@ -239,10 +225,8 @@ package final class Standby: @unchecked Sendable {  // It is used on the upstrea
 }
 
 extension Standby.Situation.Leader {
-    /// - Parameters:
-    ///   - state: the upstream's state, as the leader reports it.
-    ///   - alerts: the codes of the leader's alerts. They are not computed while the leader replicates, because this runs on the event loop
-    ///     that handles commits.
+    /// From the upstream's state and the codes of the alerts that the leader reports. The alerts are not computed while the leader
+    /// replicates, because this runs on the event loop that handles commits.
     package init(_ state: UpstreamState, alerts: @autoclosure () -> [String]) {
         let failures = state == .running ? [] : alerts().filter { $0.hasPrefix(UpstreamFailure.alertPrefix) }
         self =

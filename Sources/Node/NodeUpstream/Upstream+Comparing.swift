@@ -15,8 +15,7 @@ import NodeConsensus
 extension Upstream {
     enum Comparison: Hashable, Sendable {
         case noDifference
-        /// The server has no free connection for the comparison. The dump must start nevertheless: its ACKs may be what frees the
-        /// connections.
+        /// The server has no free connection for the comparison. The dump starts nevertheless: its ACKs may free the connections.
         case postponed
         /// The server has a different transaction under the GTID, or the connection for the comparison has failed.
         case failed(UpstreamFailure)
@@ -27,9 +26,7 @@ extension Upstream {
     /// The longest pause before a postponed comparison is tried again. The account may be limited to one connection.
     private static let maxComparisonPause = TimeAmount.hours(1)
 
-    /// Compares the history of the server in use, and then allows its events to be proposed.
-    ///
-    /// - Parameter postponements: how often the server had no free connection for this comparison.
+    /// Compares the history of the server in use, and then allows its events to be proposed. A full server postpones the comparison.
     func compareServerInUse(_ preparation: UpstreamPreparation, at target: Target, postponements: Int = 0) {
         loop.preconditionInEventLoop()
         guard let handler = connection?.handler else { return }
@@ -49,12 +46,8 @@ extension Upstream {
         }
     }
 
-    /// Checks that a transaction which both the server and the log have is the same one. If the transaction `gtid` is not suitable for a
-    /// comparison, an earlier one is used.
-    ///
-    /// - Parameters:
-    ///   - facts: what the server has reported about itself.
-    ///   - completion: called once, on `loop`.
+    /// Checks that a transaction which both the server and the log have is the same one: `gtid`, or an earlier one if `gtid` is not
+    /// suitable. `completion` is called once, on `loop`.
     func compare(_ gtid: GTID?, _ facts: UpstreamPreparation.Facts, at target: Target, completion: @escaping (Comparison) -> Void) {
         loop.preconditionInEventLoop()
         guard let gtid, let executed = facts.executed else { return completion(.noDifference) }
@@ -74,8 +67,8 @@ extension Upstream {
         _ logged: LoggedTransaction, at place: UpstreamPosition?, of executed: GTIDSet, at target: Target,
         completion: @escaping (Comparison) -> Void
     ) {
-        let handler = makeHandler(target, ours(committed.snapshot.state), for: .compare(logged.gtid, executed: executed, place: place)) {
-            _ in
+        let purpose = UpstreamPreparation.Purpose.compare(logged.gtid, executed: executed, place: place)
+        let handler = makeHandler(target, ours(committed.snapshot.state), for: purpose) { _ in
             // Only a connection whose purpose is a dump calls this, whatever the server sends.
             preconditionFailure("a connection that compares does not dump")
         }

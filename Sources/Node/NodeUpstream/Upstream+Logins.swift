@@ -1,10 +1,8 @@
 import Glibc
 import NIOCore
 
-/// Handles logins to which a MySQL server does not respond in time. Such a connection stays open, and further logins at that server pause.
-///
-/// Closing it and trying again would harm the server: MySQL counts each aborted login toward `max_connect_errors`, and then blocks the
-/// host. ``StalledLogins`` has the rules; this extension applies them to each connection that the upstream opens.
+/// Applies ``StalledLogins`` to each connection that the upstream opens: a login to which a MySQL server does not respond in time stays
+/// open, and further logins at that server pause. MySQL would count each aborted login toward `max_connect_errors`, and block the host.
 extension Upstream {
     /// A connection that has not logged in yet.
     struct OpenLogin: Equatable {

@@ -10,8 +10,7 @@ import Synchronization
 ///
 /// - The server in use is probed for changes that its binlog dump does not show.
 /// - A candidate that comes earlier in the list is preferred. It is probed so that the leader can return to it.
-/// - Every other candidate is probed for signs that it is the real primary: transactions that never reach the log, or commits that wait for
-///   an ACK.
+/// - Every other candidate is probed for signs that it is the real primary: transactions that never reach the log, or waiting commits.
 extension Upstream {
     /// Probes one candidate, if one is due. A timer calls this during a dump.
     func probeNextCandidate() {
@@ -123,8 +122,7 @@ extension Upstream {
             // The host name has led to another server this time. Some names lead to several servers in turn, so give up the connection only
             // in two cases:
             // - The other server's transactions do not arrive over this dump.
-            // - The other server has semi-sync enabled, and is not a replica of the server in use. Its clients wait until it gets ACKs
-            //   itself.
+            // - The other server has semi-sync enabled, and is not a replica of the server in use. Its clients wait for ACKs.
             let needsACKs = facts.semiSync?.isEnabled == true && facts.sources?[connection.handler.facts.serverUUID] == nil
             let unique = executed.subtracting(committed.snapshot.state.executed)
             guard probeSchedule.recordUnique(unique, at: connection.candidate) != nil || needsACKs else { return }
@@ -187,10 +185,9 @@ extension Upstream {
         disconnect(because: .ended(Self.returnCode, "a preferred upstream is usable again"))
     }
 
-    // MARK: - Transactions that do not arrive
+    // MARK: - Other candidates
 
-    /// Probes a candidate for stranded transactions, which neither the log nor the server in use gets, and for commits that wait for an
-    /// ACK.
+    /// Probes a candidate for commits that wait for an ACK, and for stranded transactions: neither the log nor the server in use gets them.
     private func findStranded(at candidate: Int, beside connection: DumpConnection) {
         self.connection?.isProbing = true
         probe(at: candidate) { [self] failure, facts in
@@ -211,17 +208,15 @@ extension Upstream {
 
     /// Records the transactions that only a candidate has, and logs a warning when they first count as stranded.
     private func recordUnique(_ unique: GTIDSet, at candidate: Int) {
-        guard let stranded = probeSchedule.recordUnique(unique, at: candidate) else { return }
-        let failure = strandedWarning(candidate, stranded)
+        if let stranded = probeSchedule.recordUnique(unique, at: candidate) { logWarning(strandedWarning(candidate, stranded)) }
+    }
+
+    private func logWarning(_ failure: UpstreamFailure) {
         logger.warning("\(failure.message)", metadata: ["code": "\(failure.code)", "hint": "\(failure.hint)"])
     }
 
-    /// Finds out which transactions of a server neither the log nor the server in use has.
-    ///
-    /// - Parameters:
-    ///   - facts: the result of that server's probe.
-    ///   - completion: called once, unless the connection ends before. It gets the transactions, or nil if one of the servers did not
-    ///     report its GTID set. It also gets the facts about the server in use.
+    /// Finds out which transactions of the server with `facts` neither the log nor the server in use has. Unless the connection ends,
+    /// `completion` gets them (nil if a server did not report its GTID set), and the facts about the server in use.
     private func findUnique(
         _ facts: UpstreamPreparation.Facts, beside connection: DumpConnection,
         completion: @escaping (GTIDSet?, UpstreamPreparation.Facts) -> Void
@@ -250,22 +245,14 @@ extension Upstream {
         let url = settings.urls[candidate]
         return .blocked(
             .upstreamCandidateAhead, "\(url) has transactions that neither Kingbus nor its current upstream has: \(gtids)",
-            hint:
-                "If that server is now the primary, read from it: kingbus-ctl upstream set \(ShellText.word(url)). "
-                + "Otherwise these are errant transactions."
-        )
+            hint: "If that server is now the primary, read from it: kingbus-ctl upstream set \(ShellText.word(url)). "
+                + "Otherwise these are errant transactions.")
     }
 
-    // MARK: - Commits that wait
-
     private func recordWaitingCommits(at candidate: Int, _ failure: UpstreamFailure?, _ facts: UpstreamPreparation.Facts) {
-        // Keep the last result if the server has no free connection for the probe. The waiting commits may be what occupies its
-        // connections.
-        guard failure?.alert != .upstreamTooManyConnections, probeSchedule.record(awaitsACK: facts.stuckCommits > 0, at: candidate) else {
-            return
-        }
-        let failure = waitingCommitsWarning(candidate)
-        logger.warning("\(failure.message)", metadata: ["code": "\(failure.code)", "hint": "\(failure.hint)"])
+        // Keep the last result if the server has no free connection for the probe: the waiting commits may occupy its connections.
+        guard failure?.alert != .upstreamTooManyConnections else { return }
+        if probeSchedule.record(awaitsACK: facts.stuckCommits > 0, at: candidate) { logWarning(waitingCommitsWarning(candidate)) }
     }
 
     /// The warning to show if commits at another candidate wait for an ACK. The leader does not switch to that candidate by itself, because
@@ -275,8 +262,7 @@ extension Upstream {
         let url = settings.urls[candidate]
         return .blocked(
             .upstreamCandidateWaits, "commits on \(url) are waiting for a semi-sync ACK, but Kingbus reads from another server",
-            hint:
-                "If that server is the primary, read from it: kingbus-ctl upstream set \(ShellText.word(url)). Otherwise keep clients"
+            hint: "If that server is the primary, read from it: kingbus-ctl upstream set \(ShellText.word(url)). Otherwise keep clients"
                 + " away from it, and disable semi-sync on it.")
     }
 }

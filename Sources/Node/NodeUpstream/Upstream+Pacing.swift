@@ -10,9 +10,7 @@ extension Upstream {
     /// The time after which a leadership transfer has either succeeded or failed.
     private static let transferTime = TimeAmount.seconds(3)
 
-    /// Sets the rate at which commits are acknowledged. Any thread may call this.
-    ///
-    /// - Parameter limit: nil sends the held ACKs at once.
+    /// Sets the rate at which commits are acknowledged; nil sends the held ACKs at once. Any thread may call this.
     package func limitCommits(to limit: ACKPacer.Limit?) {
         loop.execute { [self] in
             guard let limit, .now() >= unpacedUntil else { return endPacing() }
@@ -20,8 +18,7 @@ extension Upstream {
         }
     }
 
-    /// Sends the held ACKs, and suspends flow control during a leadership transfer. Otherwise the commits would wait until the dump of the
-    /// next leader has begun.
+    /// Sends the held ACKs, and suspends flow control during a leadership transfer, or the commits would wait for the next leader's dump.
     func endPacingForTransfer() {
         loop.preconditionInEventLoop()
         unpacedUntil = .now() + Self.transferTime
@@ -36,9 +33,7 @@ extension Upstream {
         shared.withLock { $0.lastDelay = nil }
     }
 
-    /// Delays an ACK if the limit requires that.
-    ///
-    /// - Returns: false if the caller must send the ACK now.
+    /// Delays an ACK if the limit requires that. Returns false if the caller must send the ACK now.
     func holdACK(_ end: UpstreamPosition, after dump: DumpAssembler.Progress) -> Bool {
         loop.assertInEventLoop()
         let now = NIODeadline.now()

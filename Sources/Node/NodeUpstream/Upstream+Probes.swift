@@ -22,6 +22,11 @@ extension Upstream {
         /// How long to wait for the lookup of the host name, even if addresses are cached. If nil, a slow lookup falls back to the cached
         /// addresses at once.
         var lookupWait: TimeAmount?
+
+        /// This target at the address that an open connection has reached.
+        func pinned(to context: ChannelHandlerContext) -> Target {
+            Target(url: url, password: password, address: context.remoteAddress, lookupWait: lookupWait)
+        }
     }
 
     /// The last verified certificate of each candidate, by `host:port`. Only the leader's are current. Any thread may call this.
@@ -55,8 +60,7 @@ extension Upstream {
         makeStart: @escaping (UpstreamPreparation) -> DumpAssembler.Start
     ) -> UpstreamConnection {
         loop.preconditionInEventLoop()
-        let handler = UpstreamConnection(
-            target: target.url, password: target.password, ours: ours, purpose: purpose, makeStart: makeStart)
+        let handler = UpstreamConnection(target: target.url, password: target.password, ours: ours, purpose: purpose, makeStart: makeStart)
         let server = handler.endpoint
         handler.onCertificate = { [self] certificate in presentedCertificates.withLock { $0[server] = certificate } }
         handler.onCompressionRequired = { [self] in
@@ -68,9 +72,7 @@ extension Upstream {
     }
 
     /// Connects, unless logins at the server are paused after a stalled one. `completion` is called once, on `loop`.
-    func open(
-        _ handler: UpstreamConnection, to target: Target, completion: @escaping (Result<any Channel, UpstreamFailure>) -> Void
-    ) {
+    func open(_ handler: UpstreamConnection, to target: Target, completion: @escaping (Result<any Channel, UpstreamFailure>) -> Void) {
         loop.preconditionInEventLoop()
         if let failure = stalledLogins[handler.endpoint]?.obstacle(at: .now()) {
             // Callers do not expect the completion before this function returns.
@@ -102,17 +104,11 @@ extension Upstream {
         }
     }
 
-    // MARK: - Probes
+    /// Called once, on `loop`, with the reason if Kingbus cannot replicate from the probed server, and with what the server has reported.
+    typealias ProbeCompletion = (UpstreamFailure?, UpstreamPreparation.Facts) -> Void
 
-    /// Checks whether Kingbus could replicate from a candidate.
-    ///
-    /// - Parameters:
-    ///   - lookupWait: see ``Target/lookupWait``.
-    ///   - completion: called once, on `loop`, with the reason if Kingbus cannot replicate from the server, and with what the server has
-    ///     reported.
-    func probe(
-        at candidate: Int, lookupWait: TimeAmount? = nil, completion: @escaping (UpstreamFailure?, UpstreamPreparation.Facts) -> Void
-    ) {
+    /// Checks whether Kingbus could replicate from a candidate. See ``Target/lookupWait``.
+    func probe(at candidate: Int, lookupWait: TimeAmount? = nil, completion: @escaping ProbeCompletion) {
         do {
             var target = try makeTarget(candidate)
             target.lookupWait = lookupWait
@@ -122,16 +118,9 @@ extension Upstream {
         }
     }
 
-    /// Checks whether Kingbus could replicate from a server. The server must have every transaction that is committed here at the time of
-    /// the call.
-    ///
-    /// - Parameters:
-    ///   - ignoringBlocks: whether to ignore that the server is barred.
-    ///   - completion: called once, on `loop`, with the reason if Kingbus cannot replicate from the server, and with what the server has
-    ///     reported.
-    func probe(
-        at target: Target, ignoringBlocks: Bool = false, completion: @escaping (UpstreamFailure?, UpstreamPreparation) -> Void
-    ) {
+    /// Checks whether Kingbus could replicate from a server, which must have every transaction that is committed here at the time of the
+    /// call. With `ignoringBlocks`, a barred server is checked like any other. `completion` is called once, on `loop`.
+    func probe(at target: Target, ignoringBlocks: Bool = false, completion: @escaping (UpstreamFailure?, UpstreamPreparation) -> Void) {
         loop.preconditionInEventLoop()
         var ours = ours(committed.snapshot.state)
         if ignoringBlocks { ours.blocks = [] }

@@ -11,7 +11,6 @@ import Synchronization
 /// sends the ACK for which a semi-sync primary waits.
 extension Upstream {
     /// Proposes the batches that the connection has assembled. It is called when bytes have arrived, and when a batch is committed.
-    ///
     /// If no proposal is in flight, everything that is complete is proposed. Otherwise only full batches are, up to ``maxProposedBytes``.
     func pump() {
         loop.assertInEventLoop()
@@ -131,9 +130,8 @@ extension Upstream {
         logger.info(
             "started the binlog dump from the upstream",
             metadata: ["upstream": "\(connection.handler.endpoint)", "version": "\(facts.version)"])
-        self.connection?.probe = loop.scheduleRepeatedTask(
-            initialDelay: options.probeInterval, delay: options.probeInterval
-        ) { [self] _ in probeNextCandidate() }
+        let interval = options.probeInterval
+        self.connection?.probe = loop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { [self] _ in probeNextCandidate() }
     }
 }
 
@@ -146,12 +144,10 @@ struct Acknowledgement {
     private(set) var proposedBytes = 0
     /// Everything up to this position in the source's files is committed; nil if no such position is known.
     private var committed: UpstreamPosition?
-    /// The last position that was acknowledged.
     private var acknowledged: UpstreamPosition?
     /// The dump's ``DumpAssembler/Progress/gaps`` at the last ACK that the source had not requested; nil before the first such ACK.
     private var gaps: UInt64?
 
-    /// Records that a batch is proposed.
     mutating func propose(_ byteCount: Int) { proposedBytes += byteCount }
 
     /// Records that the oldest proposed batch is committed.

@@ -22,9 +22,7 @@ extension Upstream {
         var serverUUID: String
     }
 
-    /// Reads the log's last transaction, on a thread of the pool.
-    ///
-    /// - Parameter completion: called once, on `loop`; with nil if the dump must be requested with GTIDs alone.
+    /// Reads the log's last transaction on another thread. `completion` gets it on `loop`, or nil if the dump must use GTIDs alone.
     func findResumption(completion: @escaping (Resumption?) -> Void) {
         loop.preconditionInEventLoop()
         guard mayResume, let serverUUID = sourceUUID else { return completion(nil) }
@@ -33,12 +31,10 @@ extension Upstream {
         NIOThreadPool.singleton.runIfActive(eventLoop: loop) { try catalog.lastTransaction(of: state) }
             .assumeIsolated()
             .whenComplete { [self] result in
-                // The commit time in microseconds proves that the dump begins with the same transaction. MySQL 5.7 has only seconds, which
-                // are too weak as a proof.
+                // Only the `immediate_commit_timestamp` in microseconds proves that the dump begins with the same transaction; MySQL 5.7
+                // lacks it. If the log has begun another epoch during the read, the position refers to other binlog files.
                 guard case .success(let logged?) = result, logged.times.immediate != nil, committed.snapshot.state.epoch == state.epoch
-                else {
-                    return completion(nil)
-                }
+                else { return completion(nil) }
                 completion(Resumption(transaction: logged, serverUUID: serverUUID))
             }
     }
@@ -49,11 +45,10 @@ extension UpstreamFailure {
     /// The failure of a resumed dump that did not begin with the log's last transaction.
     static let misplaced = ended(misplacedCode, "the upstream does not have the last stored transaction at the expected binlog position")
 
-    /// Whether the next dump should be requested with GTIDs alone. That is so after a wrong position, and after any failure of the server
-    /// except a lost or stalled connection. MySQL may then begin in a later file, after the part that it cannot send.
+    /// Whether the next dump should be requested with GTIDs alone: after a wrong position, and after any failure of the server except a
+    /// lost or stalled connection. With the complete GTID set, MySQL may begin in a later file, after the part that it cannot send.
     var prohibitsResuming: Bool {
-        code == Self.misplacedCode
-            || !Upstream.ownReasons.contains(code)
-                && ![.upstreamConnectionClosed, .upstreamConnectionFailed, .upstreamSilent].contains(alert)
+        let isLost = [.upstreamConnectionClosed, .upstreamConnectionFailed, .upstreamSilent].contains(alert)
+        return code == Self.misplacedCode || !Upstream.ownReasons.contains(code) && !isLost
     }
 }

@@ -29,14 +29,9 @@ extension Upstream {
     /// The most transactions that are compared at a server. Each one needs a connection, and a part of the log must be read.
     private static let maxComparisons = 8
 
-    /// Probes several servers at the same time.
-    ///
-    /// - Parameters:
-    ///   - start: starts the probe for an index of `urls`.
-    ///   - completion: called once, on `loop`, with a result for each URL.
+    /// Probes several servers at the same time: `start` gets each index of `urls`. `completion` is called once, with all results.
     private func probeAll(
-        _ urls: [String], by start: (Int, @escaping (UpstreamFailure?, UpstreamPreparation.Facts) -> Void) -> Void,
-        completion: @escaping ([ProbeResult]) -> Void
+        _ urls: [String], by start: (Int, @escaping ProbeCompletion) -> Void, completion: @escaping ([ProbeResult]) -> Void
     ) {
         loop.preconditionInEventLoop()
         var results = urls.map { url in
@@ -60,12 +55,8 @@ extension Upstream {
         }
     }
 
-    // MARK: - Another upstream
-
-    /// Why `upstream set` should not replace the server in use with the servers at `urls`.
-    ///
-    /// - Returns: a reason for each server. The list is empty if Kingbus can replicate from one of the servers, or if one is about to get
-    ///   the transactions that it lacks. The list is also empty if no dump is running, because then there is nothing to lose.
+    /// For each server at `urls`, why `upstream set` should not replace the server in use with it. Empty if Kingbus can replicate from one
+    /// of them, if one is about to get the transactions that it lacks, or if no dump is running, so that there is nothing to lose.
     package func reasonsNotToSwitch(to urls: [MySQLURL], password: SecretBytes) async -> [UpstreamFailure] {
         await withCheckedContinuation { continuation in
             loop.execute { [self] in
@@ -80,9 +71,8 @@ extension Upstream {
         }
     }
 
-    /// Checks everything that could prevent a dump from a server. A barred server is checked like any other, because an operator has named
-    /// it.
-    private func probeAndCompare(_ target: Target, completion: @escaping (UpstreamFailure?, UpstreamPreparation.Facts) -> Void) {
+    /// Checks everything that could prevent a dump from a server, even from a barred one: an operator has named it.
+    private func probeAndCompare(_ target: Target, completion: @escaping ProbeCompletion) {
         var target = target
         target.lookupWait = Self.lookupWait
         probe(at: target, ignoringBlocks: true) { [self] failure, preparation in
@@ -102,8 +92,6 @@ extension Upstream {
             }
         }
     }
-
-    // MARK: - A switch to one server
 
     /// Checks whether Kingbus can replicate from a server. A barred server is checked like any other, because an operator has named it.
     package func probeServer(_ url: MySQLURL, password: SecretBytes) async -> ProbeResult {
@@ -143,9 +131,7 @@ extension Upstream {
         return stored.factsEpoch == state.epoch ? stored.facts["server_uuid"] : nil
     }
 
-    /// Compares the last transactions that a server and the log have in common.
-    ///
-    /// - Returns: a failure if the server has another transaction under one of these GTIDs.
+    /// Compares the last transactions that a server and the log have in common. Returns a failure if one of them differs.
     package func findDifferentTransaction(at url: MySQLURL, password: SecretBytes, _ facts: UpstreamPreparation.Facts) async
         -> UpstreamFailure?
     {
@@ -153,11 +139,10 @@ extension Upstream {
             loop.execute { [self] in
                 let target = makeTarget(url, password)
                 let gtids = lastCommon(with: facts)
-                probeAll(
-                    gtids.map(\.description),
-                    by: { index, report in compare(gtids[index], facts, at: target) { report($0.failure, facts) } }
-                ) {
-                    [logger] results in
+                let start = { (index: Int, report: @escaping ProbeCompletion) in
+                    self.compare(gtids[index], facts, at: target) { report($0.failure, facts) }
+                }
+                probeAll(gtids.map(\.description), by: start) { [logger] results in
                     let failures = results.compactMap(\.failure)
                     if let other = failures.first(where: { $0.kind == .barred }) { return continuation.resume(returning: other) }
                     for failure in failures { logger.warning("could not compare a transaction of the new upstream: \(failure.message)") }
@@ -182,8 +167,6 @@ extension Upstream {
             entry.ranges.last.flatMap { GTID(tsid: entry.tsid, number: $0.upperBound) }
         }
     }
-
-    // MARK: - Gaps that no server can fill
 
     /// Why `upstream skip` should not accept a gap of `gtids` in the log; nil if there is no such reason.
     package func reasonNotToSkip(_ gtids: GTIDSet, isForced: Bool) async -> UpstreamFailure? {

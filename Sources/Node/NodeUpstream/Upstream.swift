@@ -70,9 +70,7 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
         /// After a second without an event the server has sent all that it has.
         private static let silence = TimeAmount.seconds(1)
 
-        /// The replication lag in seconds: the age of the newest event, or 0 if the server has no more events to send.
-        ///
-        /// - Parameter time: the time of day, in seconds since 1970.
+        /// The age of the newest event at `time` (seconds since 1970), or 0 if the server has no more events to send.
         package func lagSeconds(at now: NIODeadline, time: UInt64) -> Double {
             let isBehind = pendingBytes > 0 || now - lastArrival < Self.silence
             return isBehind ? max(0, Double(time) - Double(lastTimestamp)) : 0
@@ -95,9 +93,7 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
 
         package init(
             spoolDirectory: String, heartbeat: TimeAmount = .seconds(5), startSet: GTIDSet? = nil, address: HostPort? = nil,
-            probeInterval: TimeAmount = .seconds(5),
-            monitorInterval: TimeAmount = .seconds(60),
-            standbyInterval: TimeAmount = .seconds(1)
+            probeInterval: TimeAmount = .seconds(5), monitorInterval: TimeAmount = .seconds(60), standbyInterval: TimeAmount = .seconds(1)
         ) {
             self.spoolDirectory = spoolDirectory
             self.heartbeat = heartbeat
@@ -129,16 +125,13 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
     package let commitTimes = DurationCounts()
 
     private(set) var settings = UpstreamSettings()
-    /// The term in which consensus allows a dump. It is nil on a follower, and from the end of a connection until consensus allows the next
-    /// one.
+    /// The term in which consensus allows a dump; nil on a follower, and from the end of a connection until consensus allows the next.
     private(set) var term: UInt64?
-    /// The term in which this node leads; nil if it does not lead. Unlike ``term``, it stays set while consensus completes the work of a
-    /// connection that has ended.
+    /// The term in which this node leads; nil if it does not. Unlike ``term``, it stays set between two connections.
     private var lastTerm: UInt64?
     var choice = CandidateChoice(count: 0)
     var probeSchedule = ProbeSchedule()
     var connection: DumpConnection?
-    /// Keeps a connection ready for the next dump.
     var standby: Standby?
     private var isConnecting = false
     /// Identifies the connection that is being made; nil if there is none, or if it was given up.
@@ -160,13 +153,11 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
     var mayResume = true
     /// Until this time, flow control delays no ACK.
     var unpacedUntil = NIODeadline.distantPast
-    /// See ``onConnectionBroken(_:)``.
     private(set) var reportBrokenConnection: @Sendable () -> Void = {}
     /// The `server_uuid` of each replica that is connected to a node of the cluster.
     private var followers: @Sendable () -> Set<String> = { [] }
 
-    /// - Parameter confirm: checks whether this node still leads in a term. It is called on `loop`, and may call its completion on any
-    ///   thread.
+    /// `confirm` checks whether this node still leads in a term. It is called on `loop`, and may call its completion on any thread.
     package init(consensus: Consensus, sealer: Sealer, options: Options, confirm: Confirm? = nil, logger: Logger) {
         confirmLeadership = confirm ?? { term, completion in consensus.confirmLeadership(term: term, completion: completion) }
         self.consensus = consensus
@@ -183,9 +174,7 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
     // Any thread may call the `package` functions of this section. They wait for the loop's next turn, because consensus calls some of them
     // in the middle of its work, and a connection that ends calls consensus.
 
-    /// Keeps a standby connection from now on, even while this node is a follower.
-    ///
-    /// - Parameter situation: called on `loop`, before each check of the connection.
+    /// Keeps a standby connection from now on, even while this node is a follower. `situation` is called on `loop` before each check.
     package func keepStandby(_ situation: @escaping @Sendable () -> Standby.Situation) {
         loop.execute { self.standby = Standby(for: self, every: self.options.standbyInterval, situation: situation) }
     }
@@ -424,19 +413,16 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
         return header.serverID != facts.serverID
     }
 
-    /// Makes a connection the one for the dump.
-    ///
-    /// - Parameter hasSameHistory: true for a standby connection, whose server was compared with the log after the login. The histories are
-    ///   compared again, but the dump does not wait for the result: while a `CREATE USER` waits for its ACK, the server accepts no login
-    ///   for the comparison.
+    /// Makes a connection the one for the dump. `hasSameHistory` is true for a standby connection, whose server was compared with the log
+    /// after the login. The histories are compared again, but the dump does not wait for the result: while a `CREATE USER` waits for its
+    /// ACK, the server accepts no login for the comparison.
     private func adopt(
         _ handler: UpstreamConnection, _ context: ChannelHandlerContext, _ candidate: Int, _ target: Target,
         _ contact: NIOLoopBoundBox<UpstreamContact>, _ term: UInt64, hasSameHistory: Bool = false
     ) {
         connection = DumpConnection(handler: handler, context: context, candidate: candidate)
         // Compare at the address of this connection. The host name may lead to another server by now.
-        var target = target
-        target.address = context.remoteAddress
+        let target = target.pinned(to: context)
         handler.onDumpRequest = { [self] preparation in
             loop.preconditionInEventLoop()
             connection?.contact = contact.value
@@ -484,14 +470,13 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
         if failure.prohibitsResuming { mayResume = false }
         if failure.code == UpstreamFailure.misplacedCode { logger.notice("\(failure.message); restarting the binlog dump") }
         endIngest(term)
-        let progress = connection.handler.progress
-        let reached: CandidateChoice.Progress =
-            connection.isTrusted && progress.hasServed ? .served : progress.hasBegun ? .begun : .none
         if Self.ownReasons.contains(failure.code) {
             choice.recordOwnDisconnect(at: .now())
         } else {
+            let progress = connection.handler.progress
             if failure.kind == .barred { bar(connection.handler.facts.serverUUID, failure) }
-            recordFailure(connection.candidate, failure, after: reached)
+            let hasServed = connection.isTrusted && progress.hasServed
+            recordFailure(connection.candidate, failure, after: hasServed ? .served : progress.hasBegun ? .begun : .none)
         }
         connectIfDue()
     }
@@ -558,7 +543,6 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
         guard let connection, connection.hasBegun else { return }
         let facts = connection.variables ?? connection.handler.facts.variables
         let epoch = connection.contact.epoch
-        let candidate = connection.candidate
         let state = committed.snapshot.state
         let stored = state.settings.upstream
         // Wait for the epoch's first event, or older events would be attributed to this server.
@@ -566,6 +550,7 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
             storeInLog { $0.setFacts(facts, epoch: epoch) }
         }
         let version = settings.version
+        let candidate = connection.candidate
         if stored.candidate ?? 0 != candidate { storeInLog { if $0.version == version { $0.candidate = candidate } } }
     }
 
@@ -631,8 +616,7 @@ package final class Upstream: @unchecked Sendable {  // Only `loop` uses the mut
             rolledBack: settings.failover.undone, acceptedLoss: self.settings.acceptedLoss, isArchivePaused: settings.archive?.pause != nil,
             acknowledging: stored == .undecided && !mayDecide ? .on : stored, primaryUUID: settings.failover.openPrimary?.serverUUID ?? "",
             ownSources: Set(
-                state.executed.subtracting(state.lost).entries.map { "\($0.source)" } + settings.failover.servers.map(\.serverUUID))
-        )
+                state.executed.subtracting(state.lost).entries.map { "\($0.source)" } + settings.failover.servers.map(\.serverUUID)))
     }
 }
 
@@ -650,6 +634,5 @@ extension UpstreamSettings {
         return urls.count == 1 && addresses.count == 2 && addresses[0] == addresses[1] && acknowledging == other.acknowledging
     }
 
-    /// Whether the log has a block of a server.
     fileprivate func bars(_ serverUUID: String) -> Bool { blocks.contains { $0.serverUUID == serverUUID } }
 }

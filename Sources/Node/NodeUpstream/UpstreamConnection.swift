@@ -13,27 +13,24 @@ import NodeConsensus
 /// its ``UpstreamPreparation/Purpose`` requires:
 ///
 /// - A dump turns the binlog stream into batches for its owner, ``Upstream``. It stops reading while too many bytes wait for the owner.
-/// - A probe ends after the queries, and a comparison ends after it has read one transaction's GTID event.
+/// - A probe ends after the queries.
+/// - A comparison reads one transaction's GTID event, whose commit times show whether the server has the same transaction as the log.
 /// - A ``Standby`` connection stays idle until it becomes a dump.
-/// - The connection of an ``ACKWaker`` requests a dump, but discards the events.
+/// - The connection of an ``ACKWaker`` requests a dump only to send empty ACKs on it, so that MySQL notices the next leader's dump sooner.
 ///
 /// All functions must be called on the channel's event loop.
 final class UpstreamConnection: ChannelDuplexHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
-
+    /// Describes the end of the cluster log for the assembler, when the dump is requested.
     typealias MakeStart = (UpstreamPreparation) -> DumpAssembler.Start
 
     private enum Phase {
-        case login
-        case preparing
-        /// Ready to dump, until ``begin(_:_:makeStart:)``.
-        case ready
-        case dumping
-        case comparing
-        /// The dump of an ``ACKWaker``. Its events are not read.
-        case waking
+        /// A connection is `ready` after the queries, if it waits for its owner to begin the dump.
+        case login, preparing, ready
+        /// The three kinds of dumps: for the log, for a comparison, and for an ``ACKWaker``.
+        case dumping, comparing, waking
         case ended
     }
 
@@ -64,11 +61,13 @@ final class UpstreamConnection: ChannelDuplexHandler {
     private var lastActivity = NIODeadline.now()
     private var isPaused = false
     private var wantsRead = false
+    /// When the outstanding ping of a standby connection was sent; nil if there is none. The next packet is its response.
+    private var pingedAt: NIODeadline?
     /// Whether the login has taken so long that the owner no longer waits for it.
     private var isStalled = false
 
     /// The owner sets these closures. `onDumpRequest` is called when the dump is requested, `onBytes` when there may be new batches, and
-    /// `onEnd` once, with the reason why the connection has ended.
+    /// `onEnd` at most once, with the reason why the connection has failed or was ended.
     var onDumpRequest: ((UpstreamPreparation) -> Void)?
     var onBytes: (() -> Void)?
     var onEnd: ((UpstreamFailure) -> Void)?
@@ -83,7 +82,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
     /// Called instead of `onEnd` with the commit times of the transaction to compare; nil if the server does not send it.
     var onCompare: ((CommitTimes?) -> Void)?
     /// Called before `onEnd` if the server does not respond to the login in time. If this is set, the connection stays open without an
-    /// owner, completes the login if the server continues, and then closes.
+    /// owner until the login ends, because MySQL would count an aborted login toward `max_connect_errors`.
     var onLoginStall: ((UpstreamFailure, ChannelHandlerContext) -> Void)?
     /// Called when the login has ended, also a stalled one; with nil if it has succeeded.
     var onLoginEnd: ((UpstreamFailure?, ChannelHandlerContext) -> Void)?
@@ -104,8 +103,6 @@ final class UpstreamConnection: ChannelDuplexHandler {
     var address: HostPort { HostPort(host: target.host, port: target.port) }
     var endpoint: String { address.description }
 
-    // MARK: - Batches
-
     /// The next batch that may be proposed; see ``BatchBuilder/next(eager:)``.
     func nextBatch(eager: Bool) -> Batch? {
         loop?.assertInEventLoop()
@@ -125,10 +122,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
         loop?.assertInEventLoop()
         guard isPaused, assembledBytes < Self.maxAssembledBytes else { return }
         isPaused = false
-        if wantsRead {
-            wantsRead = false
-            context.read()
-        }
+        if exchange(&wantsRead, with: false) { context.read() }
     }
 
     func pause() {
@@ -153,29 +147,25 @@ final class UpstreamConnection: ChannelDuplexHandler {
         watchdog = context.eventLoop.assumeIsolated().scheduleTask(in: silence) { self.checkTimeout(context) }
     }
 
-    /// How long a server may send nothing.
-    ///
-    /// - Parameters:
-    ///   - silence: the limit during the login and while the server sends heartbeats.
-    ///   - isSearching: whether a dump was requested and the server has not begun to send it.
+    /// How long a server may send nothing: `silence`, or longer while it searches for the beginning of a requested dump.
     static func timeout(silence: TimeAmount, isSearching: Bool) -> TimeAmount { isSearching ? max(silence, maxSearch) : silence }
 
     /// Ends the connection if the server has sent nothing for too long. A stalled login stays open instead: see ``onLoginStall``.
     private func checkTimeout(_ context: ChannelHandlerContext) {
         guard phase != .ended else { return }
         let quiet = NIODeadline.now() - lastActivity
-        if quiet >= Self.timeout(silence: silence, isSearching: isSearching), !isPaused {
-            let what = phase == .login ? "has not responded to the login" : "has sent nothing, not even a heartbeat,"
-            let message = "the upstream \(endpoint) \(what) for \(quiet.nanoseconds / 1_000_000_000) s"
-            let failure: UpstreamFailure = phase == .login ? .stalledLogin(message) : .retry(.upstreamSilent, message)
-            guard phase == .login, let onLoginStall else { return end(failure, context) }
-            isStalled = true
-            onLoginStall(failure, context)
-            onEnd?(failure)
-            forgetOwner()
-        } else {
+        guard quiet >= Self.timeout(silence: silence, isSearching: isSearching), !isPaused else {
             watchdog = context.eventLoop.assumeIsolated().scheduleTask(in: silence) { self.checkTimeout(context) }
+            return
         }
+        let what = phase == .login ? "has not responded to the login" : "has sent nothing, not even a heartbeat,"
+        let message = "the upstream \(endpoint) \(what) for \(quiet.nanoseconds / 1_000_000_000) s"
+        let failure: UpstreamFailure = phase == .login ? .stalledLogin(message) : .retry(.upstreamSilent, message)
+        guard phase == .login, let onLoginStall else { return end(failure, context) }
+        isStalled = true
+        onLoginStall(failure, context)
+        onEnd?(failure)
+        forgetOwner()
     }
 
     func read(context: ChannelHandlerContext) {
@@ -215,10 +205,13 @@ final class UpstreamConnection: ChannelDuplexHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        var failure = UpstreamFailure.retry(
-            .upstreamConnectionFailed, "the connection to the upstream \(endpoint) failed: \(ConnectionReason.describe(error))")
+        var failure = connectionFailure(error)
         if let remedy = target.certificateError(for: error, at: endpoint)?.remedy { failure.hint = remedy }
         end(failure, context)
+    }
+
+    private func connectionFailure(_ error: any Error) -> UpstreamFailure {
+        .retry(.upstreamConnectionFailed, "the connection to the upstream \(endpoint) failed: \(ConnectionReason.describe(error))")
     }
 
     /// Ends the connection for `failure`; later calls do nothing.
@@ -228,7 +221,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
         if phase == .login { onLoginEnd?(failure, context) }
         // A comparison that was requested by position reports "not found" instead of the failure. If the position is inside an event, the
         // server may send anything.
-        if phase == .comparing, case .compare(_, _, _?) = preparation.purpose { return close(context) { onCompare?(nil) } }
+        if phase == .comparing, case .compare(_, _, place: .some) = preparation.purpose { return close(context) { onCompare?(nil) } }
         close(context) { onEnd?(failure.naming(endpoint)) }
     }
 
@@ -281,8 +274,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
                 }
             }
         } catch {
-            end(.retry(.upstreamProtocol, "\(endpoint) does not speak the MySQL protocol: \(error)"), context)
-            return
+            return end(.retry(.upstreamProtocol, "\(endpoint) does not speak the MySQL protocol: \(error)"), context)
         }
         if phase == .dumping {
             let rest = parser.takeUnscanned()
@@ -317,9 +309,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
     }
 
     private func startTLS(_ context: ChannelHandlerContext) {
-        do {
-            try context.pipeline.syncOperations.addHandler(try target.makeTLSHandler(), position: .first)
-        } catch {
+        do { try context.pipeline.syncOperations.addHandler(try target.makeTLSHandler(), position: .first) } catch {
             end(.retry(.upstreamTLS, "failed to start TLS with the upstream \(endpoint): \(ConnectionReason.describe(error))"), context)
         }
     }
@@ -328,11 +318,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
         do {
             try CompressionHandler(compression, isClient: true).begin(before: context, with: parser.takeUnscanned())
             parser.checksSequence = false
-        } catch {
-            end(
-                .retry(.upstreamConnectionFailed, "the connection to the upstream \(endpoint) failed: \(ConnectionReason.describe(error))"),
-                context)
-        }
+        } catch { end(connectionFailure(error), context) }
     }
 
     /// Sends the next command of the preparation. After the last one, begins the dump or reports that the server can be used.
@@ -373,8 +359,6 @@ final class UpstreamConnection: ChannelDuplexHandler {
 
     // MARK: - Standby
 
-    /// When the outstanding ping was sent; nil if there is none.
-    private var pingedAt: NIODeadline?
     /// A server that has not responded to a ping for this long may be gone.
     private static let maxPing = TimeAmount.seconds(1)
 

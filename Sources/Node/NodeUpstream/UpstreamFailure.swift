@@ -141,8 +141,7 @@ extension UpstreamFailure {
                 : "Allow the account to log in on the upstream. \(Self.accountCaution)"
             self = .refused(
                 .upstreamLoginFailed, "the upstream \(endpoint) refuses the login of '\(user)': \(failure.reason)",
-                hint: "\(remedy) \(again)"
-            )
+                hint: "\(remedy) \(again)")
         }
     }
 
@@ -160,9 +159,7 @@ extension UpstreamFailure {
         }
     }
 
-    /// The hint to show while servers are registered for failover. It replaces advice to run `upstream set`, which is refused then.
-    ///
-    /// - Parameter primary: the name of the registered server that is the upstream.
+    /// The hint to show while the upstream is the registered server `primary`. It replaces advice to run `upstream set`, which is refused.
     package func hint(forPrimary primary: String) -> String {
         guard !isLoginStalled else {
             return "\(Self.lockOut) If commits are blocked and must resume now, run kingbus-ctl bypass. "
@@ -196,7 +193,7 @@ extension UpstreamFailure {
         guard !message.contains(server) else { return self }
         var named = self
         if let words = message.firstRange(of: Self.subject) {
-            named.message = message.replacingCharacters(in: words, with: "\(Self.subject) \(server)")
+            named.message.replaceSubrange(words, with: "\(Self.subject) \(server)")
         } else {
             named.message = "\(Self.subject) \(server): \(message)"
         }
@@ -219,20 +216,5 @@ extension UpstreamFailure {
             joined.errant.formUnion(other.errant)
         }
         return joined
-    }
-}
-
-extension String {
-    fileprivate func firstRange(of words: String) -> Range<String.Index>? {
-        var start = startIndex
-        while start < endIndex {
-            if self[start...].hasPrefix(words) { return start..<index(start, offsetBy: words.count) }
-            start = index(after: start)
-        }
-        return nil
-    }
-
-    fileprivate func replacingCharacters(in range: Range<String.Index>, with words: String) -> String {
-        String(self[..<range.lowerBound]) + words + String(self[range.upperBound...])
     }
 }

@@ -78,13 +78,11 @@ package struct UpstreamPreparation {
         /// The `server_uuid` of each source from which the server replicates or tries to, and whether that source is connected now. Nil if
         /// the user lacks the privilege for the query.
         package var sources: [String: Bool]?
-        /// The commits that wait for an ACK although the server has too few semi-synchronous replicas. Only a ``Purpose/probe`` queries
-        /// this.
+        /// The commits that wait for an ACK although the server has too few semi-sync replicas. Only a ``Purpose/probe`` queries this.
         var stuckCommits: UInt64 = 0
         /// Whether any commit waits for an ACK. Only a ``Purpose/probe`` queries this.
         var hasWaitingCommits = false
-        /// Whether the first contact has found other semi-synchronous replicas. ``semiSync`` is nil then, as for any cluster that sends no
-        /// ACKs.
+        /// Whether the first contact has found other semi-sync replicas. ``semiSync`` is nil then, because the cluster sends no ACKs.
         var hasOtherReplicas = false
 
         package init() {}
@@ -92,6 +90,7 @@ package struct UpstreamPreparation {
 
     /// The commands, in their order. Each purpose skips some of them: see `isUnneeded`.
     private enum Step: Int {
+        /// `room` raises `max_connections`; see `receiveConnections`.
         case facts, rowLimit, sources, variables, connections, room, waits, owned, executed, heartbeat, checksum, uuid, semiSync, register
         case grants, ownGrants, roles, done
     }
@@ -112,9 +111,8 @@ package struct UpstreamPreparation {
     /// The GTID set of the dump request; known after the last query.
     private(set) var dumpSet = GTIDSet()
 
-    /// - Parameter known: the facts that the connection has collected as a ``Purpose/standby``. The preparation then does not query the
-    ///   variables or register again. While a `CREATE USER` or `GRANT` waits for its ACK, the server blocks each command for which it must
-    ///   look up privileges.
+    /// `known` has the facts that the connection has collected as a ``Purpose/standby``. It then does not query the variables or register
+    /// again: while a `CREATE USER` or `GRANT` waits for its ACK, the server blocks each command for which it must look up privileges.
     init(_ ours: Ours, for purpose: Purpose = .dump, known: Facts? = nil) {
         self.ours = ours
         self.purpose = purpose
@@ -152,10 +150,8 @@ package struct UpstreamPreparation {
         case .waits: .sql("SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync_%'")
         case .owned: .sql("SELECT @@GLOBAL.gtid_owned")
         case .executed: .sql("SELECT @@GLOBAL.gtid_executed")
-        case .heartbeat:
-            .sql("SET @master_heartbeat_period = \(heartbeatNanoseconds), @source_heartbeat_period = \(heartbeatNanoseconds)")
-        case .checksum:
-            .sql("SET @master_binlog_checksum = @@global.binlog_checksum, @source_binlog_checksum = @@global.binlog_checksum")
+        case .heartbeat: .sql("SET @master_heartbeat_period = \(heartbeatNanoseconds), @source_heartbeat_period = \(heartbeatNanoseconds)")
+        case .checksum: .sql("SET @master_binlog_checksum = @@global.binlog_checksum, @source_binlog_checksum = @@global.binlog_checksum")
         case .uuid: .sql("SET @slave_uuid = '\(ours.serverUUID)', @replica_uuid = '\(ours.serverUUID)'")
         // Each version reads the name that it knows.
         case .semiSync: .sql("SET @rpl_semi_sync_replica = 1, @rpl_semi_sync_slave = 1")
@@ -182,8 +178,7 @@ package struct UpstreamPreparation {
 
     /// The command that begins the dump. It never names a file; see ``Upstream/Resumption``.
     var dumpCommand: ClientCommand {
-        func command(_ flags: BinlogDumpFlags, serverID: UInt32, _ set: GTIDSet, first: GTID?, at place: UpstreamPosition?) -> ClientCommand
-        {
+        func command(_ flags: BinlogDumpFlags, serverID: UInt32, _ set: GTIDSet, first: GTID?, place: UpstreamPosition?) -> ClientCommand {
             var wanted = GTIDSet()
             if let first { wanted.insert(first) }
             return .binlogDumpGTID(
@@ -194,9 +189,9 @@ package struct UpstreamPreparation {
         let flags: BinlogDumpFlags = [.throughGTID, .heartbeatV2]
         return switch purpose {
         // A comparison sends no server ID and no UUID, so that MySQL does not end another dump in its favour.
-        case .compare(let gtid, let executed, let place): command([.throughGTID], serverID: 0, executed, first: gtid, at: place)
-        case .wake(let first): command(flags, serverID: ours.serverID, ours.executed, first: first?.gtid, at: first?.place)
-        case .dump, .probe, .standby: command(flags, serverID: ours.serverID, dumpSet, first: resumption?.gtid, at: resumption?.place)
+        case .compare(let gtid, let executed, let place): command([.throughGTID], serverID: 0, executed, first: gtid, place: place)
+        case .wake(let first): command(flags, serverID: ours.serverID, ours.executed, first: first?.gtid, place: first?.place)
+        case .dump, .probe, .standby: command(flags, serverID: ours.serverID, dumpSet, first: resumption?.gtid, place: resumption?.place)
         }
     }
 
@@ -204,7 +199,7 @@ package struct UpstreamPreparation {
     /// wait for an ACK while the server scans its file.
     var resumption: LoggedTransaction? {
         guard let resumption = ours.resumption, resumption.serverUUID == facts.serverUUID, facts.semiSync != nil,
-            !facts.version.contains("kingbus"), !facts.purged.contains(resumption.transaction.gtid)
+            !facts.isKingbus, !facts.purged.contains(resumption.transaction.gtid)
         else { return nil }
         return resumption.transaction
     }
@@ -234,11 +229,8 @@ package struct UpstreamPreparation {
         repeat { step = Step(rawValue: step.rawValue + 1) ?? .done } while isUnneeded(step)
     }
 
-    /// Whether this connection decides if the cluster sends ACKs. There is nothing to decide if the upstream is a node of another Kingbus
-    /// cluster, which waits for no replica.
-    private var isDeciding: Bool {
-        purpose == .dump && ours.acknowledging == .undecided && facts.semiSync != nil && !facts.version.contains("kingbus")
-    }
+    /// Whether this connection decides if the cluster sends ACKs. A node of another Kingbus cluster waits for no replica's ACK.
+    private var isDeciding: Bool { purpose == .dump && ours.acknowledging == .undecided && facts.semiSync != nil && !facts.isKingbus }
 
     private func isUnneeded(_ step: Step) -> Bool {
         if step == .rowLimit { return !hasRowLimit }
@@ -248,8 +240,7 @@ package struct UpstreamPreparation {
         if step == .room { return connectionsIfReserved == nil }
         if step == .waits { return !isDeciding && (purpose != .probe || facts.semiSync?.isEnabled != true) }
         if step == .grants {
-            return purpose != .standby || facts.version.contains("kingbus")
-                || ServerVersion(parsing: facts.version) < ServerVersion(8, 0, 0)
+            return purpose != .standby || facts.isKingbus || ServerVersion(parsing: facts.version) < ServerVersion(8, 0, 0)
         }
         if step == .ownGrants { return grants == nil }
         if step == .roles { return roles != .empty }
@@ -381,7 +372,7 @@ package struct UpstreamPreparation {
             throw .blocked(.upstreamLogBin, "the upstream has binary logging disabled", hint: "Start the upstream with --log-bin.")
         }
         guard facts.serverID != ours.serverID else {
-            guard !facts.version.contains("kingbus") else {
+            guard !facts.isKingbus else {
                 throw .blocked(
                     .upstreamServerID, "the upstream is a node of this cluster",
                     hint: "Specify the host and port of a MySQL server, not of a Kingbus node.")
@@ -409,8 +400,7 @@ package struct UpstreamPreparation {
         guard errant.isEmpty else {
             // If the server committed some of the missing transactions itself, it has lost them and will reuse their GTIDs, so it is
             // barred. A server that is a replica is only blocked, because replication may bring the transactions back first.
-            let hasLostOwn =
-                !ours.isFirstContact && !facts.isReplica && errant.entries.contains { "\($0.source)" == facts.serverUUID }
+            let hasLostOwn = !ours.isFirstContact && !facts.isReplica && errant.entries.contains { "\($0.source)" == facts.serverUUID }
             var failure = UpstreamFailure(
                 kind: hasLostOwn ? .barred : .blocked, code: UpstreamFailure.code(of: .upstreamErrant),
                 message: "the upstream is missing transactions that Kingbus has stored: \(errant)",
@@ -446,27 +436,24 @@ package struct UpstreamPreparation {
 }
 
 extension UpstreamPreparation.Facts {
+    /// Whether the server is a Kingbus node, and not MySQL.
+    fileprivate var isKingbus: Bool { version.contains("kingbus") }
+
     /// Whether the server replicates from another one, or tries to. False if the user lacks the privilege to query that.
     var isReplica: Bool { sources?.isEmpty == false }
 
     /// Whether the server is connected to one of its sources.
     package var isReceiving: Bool { sources?.values.contains(true) ?? false }
 
-    /// Whether Kingbus can replicate from this server instead of `current` without losing transactions. For that, all transactions that
-    /// arrive at `current` must also arrive at this server.
-    ///
-    /// If neither server replicates from the other, `current` may have been promoted, and this server may be a former primary that was
-    /// restarted.
-    ///
-    /// - Parameter unique: the transactions that only this server has.
+    /// Whether Kingbus can replicate from this server, which alone has the transactions `unique`, instead of `current`. For that, all
+    /// transactions that arrive at `current` must also arrive at this server. If neither replicates from the other, `current` may have
+    /// been promoted, and this server may be a former primary that was restarted.
     func canReplace(_ current: Self, unique: GTIDSet) -> Bool {
         if serverUUID == current.serverUUID || current.sources?[serverUUID] != nil { return true }
         // Transactions that only this server has never reach `current`, which does not replicate from it.
         guard unique.isEmpty, let sources else { return false }
         // This server must be a connected replica of `current`, or share a connected source with it.
-        return sources.contains { uuid, isConnected in
-            isConnected && (uuid == current.serverUUID || current.sources?[uuid] == true)
-        }
+        return sources.contains { uuid, isConnected in isConnected && (uuid == current.serverUUID || current.sources?[uuid] == true) }
     }
 }
 
