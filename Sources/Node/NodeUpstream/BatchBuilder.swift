@@ -72,13 +72,6 @@ struct BatchBuilder {
         self.position = position + UInt64(copy.count)
     }
 
-    /// Removes everything that was not fetched. Returns whether a run is open, so that an abort must follow.
-    mutating func reset() -> Bool {
-        let wasInRun = isInRun
-        self = BatchBuilder(targetBytes: targetBytes)
-        return wasInRun
-    }
-
     /// The next batch, or nil. With `eager`, complete transactions are returned even if they have not reached the target size.
     mutating func next(eager: Bool) -> Batch? {
         if readyHead == ready.count {

@@ -25,7 +25,7 @@ enum ClusterFixture {
         ClusterReport(
             name: name, incarnation: member(name).incarnation, version: version, featureLevel: featureLevel, term: 4, role: role,
             priority: priority, appliedIndex: 40, commitIndex: 41,
-            diskFreeBytes: 5, kept: (6, 39), addresses: ("\(name):1", "\(name):2", "\(name):3"), matches: matches,
+            diskFreeBytes: 5, ballot: 6, keptIndex: 39, peer: "\(name):1", mysql: "\(name):2", admin: "\(name):3", matches: matches,
             upstream: UpstreamStatusAnswer(
                 state: role == .leader ? .running : .stopped, host: role == .leader ? "db1" : nil, port: 3306, reason: nil, semiSync: false,
                 missingGTIDSet: "", errantGTIDSet: "", lagBytes: nil, lagSeconds: nil), alerts: alerts,

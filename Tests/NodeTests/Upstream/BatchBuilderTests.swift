@@ -118,22 +118,6 @@ import Testing
         #expect(batches[1].byteCount == 4)
         #expect(!second.isInTransaction && second.byteCount == 0)
     }
-
-    @Test func `a reset forgets everything and tells whether chunks are out`() {
-        var file = SourceFile("b.000001")
-        var builder = BatchBuilder()
-        builder.append(file.gtid(1), role: .begins)
-        #expect(builder.reset() == false)
-        #expect(builder.byteCount == 0 && !builder.isInTransaction)
-
-        let large = file.transaction(2, rowBytes: Array(repeating: 400_000, count: 4))
-        for (index, event) in large.dropLast().enumerated() {
-            builder.append(event, role: index == 0 ? .begins : .continues)
-        }
-        #expect(builder.next(eager: false)?.chunk == .begin)
-        #expect(builder.reset() == true)
-        #expect(builder.next(eager: true) == nil)
-    }
 }
 
 extension BatchBuilder {

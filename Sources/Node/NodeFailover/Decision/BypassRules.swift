@@ -98,7 +98,7 @@ struct BypassRules: RuleList {
         guard view.bypassProgress.current.contains(primary.server), let old = decision.changeable(primary.server) else {
             return .wait(for: primary.server)
         }
-        if view.hasBypassedCommits(of: old) { return decision.endBypasses(view.bypasses) }
+        if view.hasStoredBypassCommits(of: old) { return decision.endBypasses(view.bypasses) }
         // If the bypass is on another server, aborting would make this primary writable next to that server.
         let staysReadOnly = old.isReadOnly && !old.isYetToBeMadeWritable && view.bypasses.contains { $0.primaryUUID != old.serverUUID }
         return staysReadOnly ? decision.waitForBypassed : decision.abortSwitchover(at: primary.server, old)

@@ -52,7 +52,7 @@ extension FailoverDecision {
 
 extension FailoverDecision.View {
     /// Whether the log has all commits of the bypasses, and no more will follow. Only then may a switchover replace this primary.
-    package func hasBypassedCommits(of primary: ObservedServer) -> Bool {  // RENAME hasBypassedCommits=hasStoredBypassCommits
+    package func hasStoredBypassCommits(of primary: ObservedServer) -> Bool {
         // The marker alone is not enough. This server also has it if the bypass is on a former primary, which may still commit.
         let areItsOwn = bypasses.allSatisfy { $0.id == primary.bypass?.record.id && $0.primaryUUID == primary.serverUUID }
         return areItsOwn && primary.isSuperReadOnly && primary.executed.isSubset(of: log)

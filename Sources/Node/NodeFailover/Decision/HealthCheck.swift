@@ -58,7 +58,7 @@ package struct HealthCheck: Sendable {
     }
 
     private func reasonInLag(_ response: ServerMonitor.Response, maxLag: UInt64) -> String? {
-        guard !settings.isAhead(of: log, allFacts) else { return "its lag is unknown because the primary commits without the cluster" }
+        guard !settings.mayClientsBeAhead(of: log, allFacts) else { return "its lag is unknown because the primary commits without the cluster" }
         guard let lag = response.progress.lagSeconds(of: response.facts, behind: log) else { return "its lag is unknown" }
         guard lag <= maxLag else { return "it lags by \(lag) s" }
         // Lag is measured against this node's log. If that log is old, the result counts only if the primary has committed nothing since.
@@ -80,7 +80,7 @@ package struct HealthCheck: Sendable {
 
 extension FailoverSettings {
     /// Whether clients may have seen commits that the log lacks, as in a bypass. Lag is measured against the log, so it is not known then.
-    package func isAhead(of log: GTIDSet, _ allFacts: [String: ObservedServer]) -> Bool {  // RENAME isAhead=mayClientsBeAhead
+    package func mayClientsBeAhead(of log: GTIDSet, _ allFacts: [String: ObservedServer]) -> Bool {
         let ended = Set(bypasses.filter { $0.step == .ended }.map(\.id))
         // The nodes may have been down when a bypass began, so only its marker at a server may show it.
         let isMarked = allFacts.values.contains { $0.bypass.map { !ended.contains($0.record.id) } == true }

@@ -83,7 +83,7 @@ extension ServerOverview {
     /// Requires `--force` during a bypass, unless the cluster log already has all commits of the bypass.
     private func checkBypass(_ request: FailoverRequest) throws(AdminError) {
         guard !view.bypasses.isEmpty, request.force != true else { return }
-        if let old = settings.openPrimary.flatMap({ view[$0.name].facts }), view.hasBypassedCommits(of: old) { return }
+        if let old = settings.openPrimary.flatMap({ view[$0.name].facts }), view.hasStoredBypassCommits(of: old) { return }
         throw .bypassRunning
     }
 

@@ -103,7 +103,7 @@ package struct ServerOverview: Sendable {
 
     private func lagSeconds(of name: String, behind log: GTIDSet) -> UInt64? {
         // Lag is measured against the cluster log. If the primary is ahead of the log, as in a bypass, the lag of the replicas is unknown.
-        guard name == settings.openPrimary?.name || !settings.isAhead(of: view.log, view.allFacts) else { return nil }
+        guard name == settings.openPrimary?.name || !settings.mayClientsBeAhead(of: view.log, view.allFacts) else { return nil }
         return view[name].facts.flatMap { view[name].progress.lagSeconds(of: $0, behind: log) }
     }
 
