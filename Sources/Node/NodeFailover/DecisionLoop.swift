@@ -8,9 +8,7 @@ import NodeUpstream
 import Synchronization
 
 /// The thread on which the leader decides about failover. In each round, it observes the servers and the cluster, lets ``FailoverDecision``
-/// choose one action, and passes the action to the ``StepWriter`` or the ``TaskRunner``. On a follower, the thread only waits for
-/// leadership.
-///
+/// choose one action, and passes the action to the ``StepWriter`` or the ``TaskRunner``. On a follower, it only waits for leadership.
 /// Events wake the thread through the ``WakeSignal``. It also wakes by itself, because some rules wait for time to pass.
 final class DecisionLoop: @unchecked Sendable {  // Only the thread uses the variables, except `thread`, which `start` and `join` use.
     /// What other threads may read about the last decision.
@@ -28,17 +26,16 @@ final class DecisionLoop: @unchecked Sendable {  // Only the thread uses the var
     /// The longest pause on a follower, and on a leader while no rule waits for time to pass.
     private static let quietIntervalMilliseconds: UInt64 = 1000
 
+    let signal = WakeSignal()
+    let proxyDrain = ProxyDrain()
+    let writer: StepWriter
+    let tasks: TaskRunner
+    /// See ``Failover/waiveHook(in:)``.
+    let waivedEpoch = Mutex<UInt64?>(nil)
     private let environment: FailoverEnvironment
-    private let writer: StepWriter
-    private let tasks: TaskRunner
     private let reporter: FailoverReporter
     private let flowControl: FlowControl
-    private let proxyDrain: ProxyDrain
-    private let signal: WakeSignal
-    private let logger: Logger
     private let published = Mutex(Summary())
-    /// See ``HookSchedule/waivedEpoch``.
-    private let waivedEpoch = Mutex<UInt64?>(nil)
 
     private var thread: WorkerThread?
     private var hooks: HookDriver
@@ -50,25 +47,17 @@ final class DecisionLoop: @unchecked Sendable {  // Only the thread uses the var
     private var wasPrimaryUnreachable = false
     private var wasDumpSuspect = false
 
-    init(
-        environment: FailoverEnvironment, writer: StepWriter, tasks: TaskRunner, hooks: HookDriver, reporter: FailoverReporter,
-        flowControl: FlowControl, proxyDrain: ProxyDrain, signal: WakeSignal, logger: Logger
-    ) {
+    init(environment: FailoverEnvironment, reporter: FailoverReporter, flowControl: FlowControl, hook: FailoverHook?) {
         self.environment = environment
-        self.writer = writer
-        self.tasks = tasks
-        self.hooks = hooks
         self.reporter = reporter
         self.flowControl = flowControl
-        self.proxyDrain = proxyDrain
-        self.signal = signal
-        self.logger = logger
+        writer = StepWriter(consensus: environment.consensus, logger: environment.logger)
+        tasks = TaskRunner(environment: environment, reporter: reporter, signal: signal)
+        let runner = hook.map { HookRunner($0, logger: environment.logger) }
+        hooks = HookDriver(schedule: HookSchedule(for: hook), runner: runner, writer: writer, reporter: reporter, signal: signal)
     }
 
     var summary: Summary { published.withLock { $0 } }
-
-    /// See ``Failover/waiveHook(in:)``.
-    func waiveHook(in epoch: UInt64) { waivedEpoch.withLock { $0 = epoch } }
 
     func start() { thread = WorkerThread { [self] in run() } }
 
@@ -79,18 +68,15 @@ final class DecisionLoop: @unchecked Sendable {  // Only the thread uses the var
         hooks.reset()
     }
 
-    // MARK: - The thread
-
     private func run() {
-        let consensus = environment.consensus
         while signal.sleep(atMostMilliseconds: isQuiet ? Self.quietIntervalMilliseconds : Self.intervalMilliseconds) {
-            let role = consensus.currentRole
+            let role = environment.consensus.currentRole
             let term = role.isLeader ? role.term : nil
             if term != memoryTerm { reset(for: term) }
             isQuiet = !role.isLeader && role.leader != nil
             guard let term else { continue }
             while decide(in: term) || hooks.reconcile(in: term) {}
-            let step = consensus.committed.snapshot.state.settings.failover.primary?.step ?? .open
+            let step = environment.settings.primary?.step ?? .open
             let isChanging = step != .open || hooks.isRunning
             isQuiet = isQuiet && !isChanging && hooks.schedule.wanted.isEmpty
             published.withLock { $0.isChanging = isChanging }
@@ -98,8 +84,6 @@ final class DecisionLoop: @unchecked Sendable {  // Only the thread uses the var
     }
 
     /// Stops and forgets all that belongs to the last term. Another node may have led since, so the old memory proves nothing.
-    ///
-    /// - Parameter term: nil if this node no longer leads.
     private func reset(for term: UInt64?) {
         memory = FailoverMemory()
         memoryTerm = term
@@ -109,15 +93,10 @@ final class DecisionLoop: @unchecked Sendable {  // Only the thread uses the var
         flowControl.end()
         proxyDrain.end()
         reporter.resetStatus()
-        published.withLock { summary in
-            summary.lacksCandidate = false
-            summary.evidence = [:]
-        }
+        published.withLock { $0 = Summary(isChanging: $0.isChanging) }
     }
 
-    /// Makes one decision, and carries it out.
-    ///
-    /// - Returns: whether the next decision can be made at once.
+    /// Makes one decision, and carries it out. Returns whether the next decision can be made at once.
     private func decide(in term: UInt64) -> Bool {
         tasks.collectOutcomes(of: term, into: &memory)
         let view = leaderView(in: term)
@@ -144,7 +123,7 @@ final class DecisionLoop: @unchecked Sendable {  // Only the thread uses the var
         guard environment.consensus.isConfirmedLeader(in: term) else { return false }
         let latest = leaderView(in: term)
         guard FailoverDecision(latest).next == action else { return true }
-        logger.debug("decided the next step", metadata: ["rule": "\(trace.rules(of: action).first ?? "")"])
+        environment.logger.debug("decided the next step", metadata: ["rule": "\(trace.rules(of: action).first ?? "")"])
         switch action {
         case .idle, .wait: return false
         case .change(let change): return commit(change, view: latest, epoch: epoch, term: term)
@@ -166,9 +145,8 @@ final class DecisionLoop: @unchecked Sendable {  // Only the thread uses the var
         memory.recordDecision(action)
         if proxyDrain.update(after: action, in: view, at: .now()) { reporter.sendNow() }
         isQuiet = action == .idle && view.isQuiet
-        published.withLock { summary in
-            summary.lacksCandidate = lacksCandidate
-            summary.evidence = view.servers.mapValues(\.evidence)
+        published.withLock {
+            $0 = Summary(lacksCandidate: lacksCandidate, evidence: view.servers.mapValues(\.evidence), isChanging: $0.isChanging)
         }
         reporter.updateStatus { status in
             status.keep(only: view.settings.servers.map(\.name))

@@ -9,13 +9,13 @@ import NodeConsensus
 extension Failover {
     /// Lets the primary commit without the cluster. This needs no leader. It prefers the connections that this node keeps in reserve,
     /// because blocked commits may have used up the primary's `max_connections`.
-    ///
     /// - Parameter perform: gets the plan on a thread of its own, and carries it out unless this is a dry run.
     package func bypass(isForced: Bool, perform: @escaping @Sendable (BypassRun, BypassPlan) throws(BypassRefusal) -> Void)
         async throws(BypassRefusal) -> BypassPlan
     {
         let state = consensus.committed.snapshot.state
         let settings = state.settings.failover
+        // The plan must know which servers are former primaries that have not rejoined, and which have non-durable settings.
         var known = BypassPlan.Knowledge(
             primaryUUID: settings.openPrimary?.serverUUID,
             closedUUIDs: Set(settings.servers.filter { $0.standing != .member }.map(\.serverUUID)),
@@ -25,8 +25,8 @@ extension Failover {
         let targets = settings.servers.map { bypassTarget($0, isNeeded: $0.priority > 0 || $0.serverUUID == known.primaryUUID) }
         let result: Result<BypassPlan, BypassRefusal> = await withCheckedContinuation { continuation in
             WorkerThread { [known] in
-                // The run returns the reserve connections when it is released. The next request needs them, so that must happen before
-                // this request returns.
+                // `BypassRun` gives the reserved connections back when it is deallocated, as this function ends. The next request needs
+                // them, so that must happen before this request returns.
                 func run() throws(BypassRefusal) -> BypassPlan {
                     let run = BypassRun(targets)
                     let plan = try run.plan(known: known, isForced: isForced)
@@ -40,6 +40,7 @@ extension Failover {
         return try result.get()
     }
 
+    /// `isNeeded` is false for a server that neither is nor can become the primary. Its login gets less time.
     private func bypassTarget(_ server: RegisteredServer, isNeeded: Bool) -> BypassRun.Target {
         let target = environment.target(server)
         let reserve = monitor.reserve(at: server.name)

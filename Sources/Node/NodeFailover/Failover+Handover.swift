@@ -6,33 +6,26 @@ import NodeConsensus
 
 /// Serves the operator's requests that add a MySQL server to the cluster or remove it. A ``Takeover`` gives a server the plugins, settings
 /// and replication source that Kingbus needs. A ``Handback`` restores what the server had before.
-///
-/// The admin API calls these functions from any task. Each can be repeated after an interruption at any of its statements, and throws a
-/// ``NodeError`` with the reason as a clause.
+/// The admin API calls these functions from any task. Each can be repeated after an interruption at any of its statements.
 extension Failover {
     /// This is long because STOP REPLICA waits for the transaction that the replica is applying.
     static let handoverTimeout = Duration.seconds(30)
     /// How long pending commits may need to get their ACKs, and the leader to reconnect without semi-sync.
     private static let drainTimeout = Duration.seconds(2)
 
-    /// Applies a takeover to a server.
-    ///
-    /// - Parameter server: it need not be registered.
-    /// - Returns: a warning, if there is one.
+    /// Applies a takeover to a server, which need not be registered. Returns a warning, if there is one.
     package func perform(_ takeover: Takeover, at server: RegisteredServer) async throws(NodeError) -> String? {
-        guard !takeover.plugins.isEmpty || takeover.movesReplication || takeover.update != nil || !takeover.tuning.isEmpty else {
-            return nil
-        }
+        let hasChanges = !takeover.plugins.isEmpty || takeover.movesReplication || takeover.update != nil || !takeover.tuning.isEmpty
+        guard hasChanges else { return nil }
         let login = environment.nodeLogin()
         return try await withLockedSession(server) { (session) throws(ServerTaskError) in try session.perform(takeover, login) }
     }
 
     /// Prepares a replica in maintenance for an update of Debian's package.
-    ///
     /// - Returns: false if it does not have that package, does not respond, or is not a read-only replica of a current primary.
     package func allowPackageUpdate(at server: RegisteredServer) async throws(NodeError) -> Bool {
         guard server.standing == .member, monitor.responses[server.name]?.facts.isReadOnly == true,
-            consensus.committed.snapshot.state.settings.failover.primary.map({ $0.step == .open && $0.server != server.name }) == true
+            environment.settings.primary.map({ $0.step == .open && $0.server != server.name }) == true
         else { return false }
         // This does not acquire the `TaskLock`, so that a task that is running on the server can finish.
         return try await withTarget(server, within: .seconds(3)) { (target) throws(ServerTaskError) in
@@ -46,7 +39,6 @@ extension Failover {
     }
 
     /// Makes a replica replicate directly from the primary, instead of from the nodes.
-    ///
     /// - Returns: nil on success. Otherwise why the replica cannot connect to the primary; it then replicates from the nodes again.
     package func moveToPrimary(_ handback: Handback, at server: RegisteredServer, password: String) async throws(NodeError) -> String? {
         guard let source = handback.source else { return nil }
@@ -66,7 +58,6 @@ extension Failover {
     }
 
     /// Stops the primary's commits from waiting for the cluster's ACKs. Semi-sync stays enabled if the primary's own replicas send ACKs.
-    ///
     /// - Returns: nil on success. Otherwise why the change is not safe now; nothing is changed then.
     package func stopWaitingForACKs(_ handback: Handback, at server: RegisteredServer) async throws(NodeError) -> String? {
         try await withLockedSession(server) { (session) throws(ServerTaskError) in
@@ -82,9 +73,7 @@ extension Failover {
         }
     }
 
-    /// Restores the server's former variables and persisted settings, and uninstalls the plugins that Kingbus has installed.
-    ///
-    /// - Returns: a warning if a plugin remains installed.
+    /// Restores the server's former variables, and uninstalls the plugins that Kingbus has installed. Returns a warning if one remains.
     package func restore(_ handback: Handback, at server: RegisteredServer) async throws(NodeError) -> String? {
         try await withLockedSession(server) { (session) throws(ServerTaskError) in
             try session.run("SET SESSION lock_wait_timeout = 3")
@@ -102,16 +91,13 @@ extension Failover {
         }
     }
 
-    /// Like ``withTarget(_:within:_:)``, in a session that holds the ``TaskLock``, so that no task of the leader changes the server
-    /// meanwhile.
+    /// Runs `body` in a session that holds the ``TaskLock``, so that no task of the leader changes the server meanwhile.
     func withLockedSession<Value: Sendable>(
         _ server: RegisteredServer, within time: Duration = handoverTimeout,
         _ body: @escaping @Sendable (ServerSession) throws(ServerTaskError) -> Value
     ) async throws(NodeError) -> Value {
         environment.beginRequest(at: server.name)
         defer { environment.endRequest(at: server.name) }
-        return try await withTarget(server, within: time) { (target) throws(ServerTaskError) in
-            try ServerSession.change(target, body)
-        }
+        return try await withTarget(server, within: time) { (target) throws(ServerTaskError) in try ServerSession.change(target, body) }
     }
 }

@@ -7,8 +7,7 @@ import NodeBase
 ///
 /// The first uses MySQL's dual passwords, so that no login fails meanwhile: the primary accepts the new password in addition, the cluster
 /// stores it, and the primary then discards the old one. The *stored* password is the one in the cluster's settings.
-///
-/// The admin API calls these functions from any task. Each can be repeated, and throws a ``NodeError`` with the reason as a clause.
+/// The admin API calls these functions from any task. Each can be repeated.
 extension Failover {
     /// Less than the six seconds for which a follower waits after it has forwarded a request to the leader.
     private static let changeTimeout = Duration.seconds(3)
@@ -24,7 +23,9 @@ extension Failover {
     /// Whether a login with the password works now.
     package func accepts(_ password: String, at server: RegisteredServer) async -> Bool {
         let accepts = try? await withTarget(server, within: Self.loginTimeout) { (target) throws(ServerTaskError) in
-            target.accepts(password)
+            var target = target
+            target.password = SecretBytes(password.utf8)
+            return (try? ServerSession(at: target)) != nil
         }
         return accepts == true
     }
@@ -59,22 +60,13 @@ extension Failover {
     }
 }
 
-extension ServerTarget {
-    fileprivate func accepts(_ password: String) -> Bool {
-        var target = self
-        target.password = SecretBytes(password.utf8)
-        return (try? ServerSession(at: target)) != nil
-    }
-}
-
 extension ServerSession {
     fileprivate func alter(_ accounts: [String], _ change: String) throws(ServerTaskError) {
         try runTogether(["ALTER USER " + accounts.map { "\($0) \(change)" }.joined(separator: ", ")])
     }
 
-    /// Makes the stored password the primary one of two. RETAIN CURRENT PASSWORD and DISCARD OLD PASSWORD both drop the secondary password.
-    /// After an interrupted rotation, the stored password is the secondary one, and MySQL does not show that. Dropping it would lock the
-    /// nodes out.
+    /// Makes the stored password the first of an account's two. RETAIN CURRENT PASSWORD and DISCARD OLD PASSWORD both drop the second.
+    /// After an interrupted rotation, the stored password is the second, and MySQL does not show that. Dropping it locks the nodes out.
     fileprivate func putStoredPasswordFirst(_ accounts: [String]) throws(ServerTaskError) {
         try alter(accounts, "IDENTIFIED BY \(SQLText.quoted(target.password.withBytes { String(decoding: $0, as: UTF8.self) }))")
     }

@@ -6,7 +6,7 @@ import NodeBase
 import NodeConsensus
 
 /// Serves an operator's requests that examine one MySQL server, mostly for errant transactions: those that the server has, and the cluster
-/// log lacks. The admin API calls these functions from any task. A thrown ``NodeError`` has the reason as a clause.
+/// log lacks. The admin API calls these functions from any task.
 extension Failover {
     /// Polls a server, and waits at most two seconds for a response that is newer than this call. The operator may have changed the server
     /// just before the request.
@@ -23,11 +23,8 @@ extension Failover {
         { [consensus] in adoption.apply(to: &$0, required: consensus.latestState.requiredOfServers, at: UnixTime.now.seconds) }
     }
 
-    /// Finds a server's errant transactions. Those that Kingbus has already rolled back do not count.
-    ///
-    /// - Parameters:
-    ///   - among: limits the result to these GTIDs; nil for no limit.
-    ///   - readingTime: how long the server's binlog may be read for what the transactions change; nil for the GTIDs alone.
+    /// Finds a server's errant transactions, optionally only `among` some GTIDs. Those that Kingbus has already rolled back do not count.
+    /// - Parameter readingTime: how long the server's binlog may be read for what the transactions change; nil for the GTIDs alone.
     package func errantTransactions(
         of server: RegisteredServer, among: GTIDSet? = nil, readingTime: Duration?
     ) async throws(NodeError) -> ErrantTransactions {
@@ -63,7 +60,6 @@ extension Failover {
     }
 
     /// A transaction that a held server has applied after an errant one. It may depend on the errant one, so a rollback is not possible.
-    ///
     /// - Returns: nil if there is none, or if none is found within three seconds.
     package func transactionAfterErrant(of server: RegisteredServer) async -> GTID? {
         let log = view().log
@@ -79,7 +75,6 @@ extension Failover {
 
     /// Commits empty transactions with these GTIDs on the primary, so that they are no longer errant. It stops after a second, so the
     /// caller must repeat it for a large set.
-    ///
     /// - Returns: the subset of `gtids` that the primary has now.
     package func cover(_ gtids: GTIDSet, at primary: RegisteredServer) async throws(NodeError) -> GTIDSet {
         try await withTarget(primary, within: .seconds(4)) { (target) throws(ServerTaskError) in
@@ -98,25 +93,21 @@ extension Failover {
     }
 
     /// Runs `body` on a thread of its own, because each query blocks. After the timeout, the target's stopper interrupts the query.
+    /// The message of a thrown error is a clause about the server, such as "it does not respond", for the caller's own sentence.
     func withTarget<Value: Sendable>(
         _ server: RegisteredServer, within time: Duration, _ body: @escaping @Sendable (ServerTarget) throws(ServerTaskError) -> Value
     ) async throws(NodeError) -> Value {
         guard var target = environment.target(server) else { throw NodeError("its password cannot be decrypted") }
         let stopper = Stopper()
         target.tools.stopper = stopper
-        target.isCurrent = consensus.validityCheck(
-            term: consensus.currentRole.term, epoch: consensus.committed.snapshot.state.settings.failover.primary?.epoch)
+        target.isCurrent = consensus.validityCheck(term: consensus.currentRole.term, epoch: environment.settings.primary?.epoch)
         let timer = Task {
             try await Task.sleep(for: time)
             stopper.stop()
         }
         defer { timer.cancel() }
         let result: Result<Value, ServerTaskError> = await withCheckedContinuation { [target] continuation in
-            WorkerThread {
-                do throws(ServerTaskError) { continuation.resume(returning: .success(try body(target))) } catch {
-                    continuation.resume(returning: .failure(error))
-                }
-            }.detach()
+            WorkerThread { continuation.resume(returning: Result { () throws(ServerTaskError) in try body(target) }) }.detach()
         }
         return try result.mapError {
             stopper.isStopped ? NodeError("the server did not respond in time") : NodeError($0.reason, refusal: $0.refusal)

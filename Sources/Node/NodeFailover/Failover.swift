@@ -8,6 +8,7 @@ import NIOCore
 import NodeBase
 import NodeConsensus
 import NodeUpstream
+import Synchronization
 
 /// Chooses the primary among the registered MySQL servers, and makes former primaries rejoin as replicas. Each node has one `Failover`.
 /// Every node polls the servers and reports what it sees, but only the leader changes anything.
@@ -19,54 +20,39 @@ import NodeUpstream
 /// - ``StepWriter`` commits an action that is an entry of the cluster log, and ``TaskRunner`` runs an action that changes a server.
 /// - ``HookDriver`` runs the operator's `--failover-hook` around a primary change.
 /// - ``FailoverReporter`` builds the report for the other members.
+/// - ``FlowControl`` slows the writers while the best candidate lags, and ``ProxyDrain`` pauses them before a switchover.
 ///
 /// The extensions serve the requests of operators and proxies. Any thread may call this type.
 package final class Failover: Sendable {
-    /// Polls the servers, and keeps their last responses.
     package let monitor: ServerMonitor
     package let flowControl: FlowControl
-    package let proxyDrain: ProxyDrain = ProxyDrain()
-    /// Nil without `--failover-hook`.
+    /// Serves an operator's test of the hook; nil without `--failover-hook`.
     package let hookTrial: HookTrial?
-    let consensus: Consensus
     let environment: FailoverEnvironment
-    let lagCauses = LagCauses()
-    private let times: LogTimes
-    private let logger: Logger
-    private let signal = WakeSignal()
+    private let logTimes: LogTimes
+    private let misplacedWriters: MisplacedWriters
     private let reporter: FailoverReporter
-    private let writer: StepWriter
-    private let tasks: TaskRunner
     private let decisions: DecisionLoop
 
-    /// - Parameters:
-    ///   - address: the address at which replicas connect to this node.
-    ///   - caFile: the file from which MySQL servers may be able to read the CA of the nodes; nil if there is none.
-    ///   - hook: the program that the leader runs around a primary change.
+    package var proxyDrain: ProxyDrain { decisions.proxyDrain }
+    var consensus: Consensus { environment.consensus }
+
+    /// `sealer` decrypts the stored passwords. Replicas connect to this node at `address`. For `caFile`, see ``NodeLogin/caFile``.
     package init(
         consensus: Consensus, upstream: Upstream, sealer: Sealer, times: LogTimes, address: HostPort?, caFile: String? = nil,
         hook: FailoverHook?, logger: Logger
     ) {
-        let monitor = ServerMonitor(logger: logger) {
-            times.moment(of: consensus.committed.snapshot, isLeader: consensus.currentRole.isLeader)
-        }
+        monitor = ServerMonitor(logger: logger) { times.moment(of: consensus.committed.snapshot, isLeader: consensus.currentRole.isLeader) }
         let tools = ServerTools(
             directory: Self.absolute(consensus.log.directory) + "/surplus", node: consensus.log.recovered.identity.name, logger: logger)
-        self.consensus = consensus
-        self.times = times
-        self.logger = logger
-        self.monitor = monitor
+        logTimes = times
+        misplacedWriters = MisplacedWriters(logger: logger)
         hookTrial = hook.map { HookTrial($0, logger: logger) }
         flowControl = FlowControl(upstream: upstream, monitor: monitor)
         environment = FailoverEnvironment(
             consensus: consensus, upstream: upstream, monitor: monitor, sealer: sealer, tools: tools, address: address, caFile: caFile)
-        reporter = FailoverReporter(environment: environment, flowControl: flowControl, lagCauses: lagCauses)
-        writer = StepWriter(consensus: consensus, logger: logger)
-        tasks = TaskRunner(environment: environment, reporter: reporter, signal: signal, logger: logger)
-        decisions = DecisionLoop(
-            environment: environment, writer: writer, tasks: tasks,
-            hooks: HookDriver(hook: hook, consensus: consensus, writer: writer, reporter: reporter, signal: signal, logger: logger),
-            reporter: reporter, flowControl: flowControl, proxyDrain: proxyDrain, signal: signal, logger: logger)
+        reporter = FailoverReporter(environment: environment, flowControl: flowControl)
+        decisions = DecisionLoop(environment: environment, reporter: reporter, flowControl: flowControl, hook: hook)
     }
 
     /// The absolute path of a directory that exists. Messages show this path, and a relative one would be useless on another host.
@@ -76,10 +62,7 @@ package final class Failover: Sendable {
         return String(cString: resolved)
     }
 
-    // MARK: - Start and stop
-
     /// Starts the polling and the decision loop.
-    ///
     /// - Parameters:
     ///   - cluster: returns what the members report.
     ///   - onResponse: called on any thread if a server's response differs from its last one.
@@ -90,7 +73,7 @@ package final class Failover: Sendable {
     ) {
         environment.setWitnesses(cluster)
         reporter.setSender(onChange)
-        settingsChanged(consensus.committed.snapshot.state.settings.failover)
+        settingsChanged(environment.settings)
         monitor.onChange { [weak self] in
             guard let self else { return }
             onResponse()
@@ -102,22 +85,36 @@ package final class Failover: Sendable {
             if let primary = self?.environment.primaryName { self?.monitor.pollNow(primary) }
             self?.wake()
         }
-        examineAtLogins(logger: logger)
+        monitor.onLogin { [weak self] in self?.inspectAsLeader($0, over: $1, $2) }
         decisions.start()
+    }
+
+    /// On the leader, uses one of the monitor's regular logins to a server, which saves another connection: it kills the sessions that
+    /// try to write to a replica, and finds out why a replica lags.
+    private func inspectAsLeader(_ name: String, over connection: MySQLConnection, _ facts: ObservedServer) {
+        let role = consensus.currentRole
+        let settings = environment.settings
+        guard role.isLeader else { return }
+        if MisplacedWriters.shouldBeKilled(at: name, facts, settings: settings, now: UnixTime.now.seconds) {
+            let isCurrent = consensus.validityCheck(term: role.term, epoch: settings.primary?.epoch)
+            misplacedWriters.killSessions(at: name, over: connection, isCurrent: isCurrent)
+        }
+        guard let response = monitor.responses[name] else { return }
+        reporter.lagCauses.examine(name, response, over: connection, logger: environment.logger)
     }
 
     /// Returns once the decision loop, all tasks and the hook have stopped. The next leader repeats a task that was interrupted.
     package func stop() {
-        signal.stop()
+        decisions.signal.stop()
         hookTrial?.stop()
         monitor.stop()
         decisions.join()
-        tasks.interruptAll()
-        signal.wait(while: { tasks.isRunningAny || hookTrial?.isRunning == true })
+        decisions.tasks.interruptAll()
+        decisions.signal.wait(while: { decisions.tasks.isRunningAny || hookTrial?.isRunning == true })
     }
 
     /// Makes the decision loop decide again now. Call this if this node's role has changed, or if another member reports something new.
-    package func wake() { signal.wake() }
+    package func wake() { decisions.signal.wake() }
 
     /// Passes the committed settings to the monitor, and wakes the decision loop.
     package func settingsChanged(_ settings: FailoverSettings) {
@@ -127,15 +124,14 @@ package final class Failover: Sendable {
         wake()
     }
 
-    // MARK: - What this node knows
-
     /// What this node reports to the other members.
     package var report: FailoverReport { reporter.report }
 
     /// Call this with each ``report`` that goes to the other members, so that the next important change of it follows at once.
     package func markSent(_ report: FailoverReport?) { reporter.markSent(report) }
 
-    /// The current view, for the status and for an operator's request. Of the leader's ``FailoverMemory``, it has only the evidence.
+    /// The input of the failover rules, for the status and for an operator's request. Of all that the leader remembers about the servers,
+    /// it has only the ``ServerRecord/Evidence``, by which the rules judge the candidates.
     package func view() -> FailoverDecision.View {
         var view = FailoverDecision.View(environment.observe())
         for (name, evidence) in decisions.summary.evidence { view[name].evidence = evidence }
@@ -144,12 +140,12 @@ package final class Failover: Sendable {
 
     /// What this node can report to a load balancer about a server now.
     package func healthCheck(of name: String) -> HealthCheck {
-        // Read the responses before the log and its age, so that the responses do not look older than they are.
+        // Read the responses before the log. Otherwise a transaction that arrives in between would look errant.
         let responses = monitor.responses
         let state = consensus.committed.snapshot.state
         var check = HealthCheck(
             settings: state.settings.failover, log: state.executed, response: responses[name], now: UnixTime.now.seconds)
-        check.logAgeSeconds = times.ageSeconds()
+        check.logAgeSeconds = logTimes.ageSeconds()
         check.allFacts = responses.mapValues(\.facts)
         return check
     }
@@ -161,7 +157,8 @@ package final class Failover: Sendable {
     /// primary that has responded to this node. The nodes need their standby connections before the commits begin to wait.
     package var areACKsExpected: Bool { environment.primaryName.flatMap(monitor.lastResponse) != nil }
 
-    /// Whether SHOW REPLICAS on the primary lacks this node. The standby connection of a 0.8.0 follower replaces the leader's row.
+    /// Whether SHOW REPLICAS on the primary lacks this node, so that the leader must register there again. All nodes use one
+    /// `server_id`, and the standby connection of a 0.8.0 follower replaces the leader's row.
     package var isUnlisted: Bool {
         guard let readers = environment.primaryName.flatMap({ monitor.responses[$0] })?.facts.readers else { return false }
         let serverID = consensus.committed.snapshot.state.serverID
@@ -179,21 +176,17 @@ package final class Failover: Sendable {
     package var unreachableCandidates: [String] {
         guard decisions.summary.lacksCandidate else { return [] }
         let unreachable = monitor.unreachable
-        let servers = consensus.committed.snapshot.state.settings.failover.servers
-        return servers.filter { $0.priority > 0 && unreachable.contains($0.name) }.map(\.name)
+        return environment.settings.servers.filter { $0.priority > 0 && unreachable.contains($0.name) }.map(\.name)
     }
 
     /// Whether a leadership transfer would interrupt a primary change, a task on a server, or the hook.
-    package var isBusy: Bool { tasks.isRunningAny || decisions.summary.isChanging }
-
-    // MARK: - Steps that an operator requests
+    package var isBusy: Bool { decisions.tasks.isRunningAny || decisions.summary.isChanging }
 
     /// Commits a step that an operator has requested, such as the start of a switchover.
-    ///
-    /// - Parameter change: returns false if the step no longer fits the settings. It is called twice.
+    /// - Parameter change: returns false if the step no longer fits the settings. It is called twice, first on a trial copy.
     /// - Throws: ``ClusterSettings/LevelError`` if some members cannot read the step.
     package func request(_ change: @escaping @Sendable (inout ClusterSettings) -> Bool) async throws -> Consensus.Outcome {
-        let outcome = try await writer.commitRequested(change)
+        let outcome = try await decisions.writer.commitRequested(change)
         wake()
         return outcome
     }
@@ -201,7 +194,7 @@ package final class Failover: Sendable {
     /// Lets the primary change of an epoch continue although its required hook fails. Only this leader's memory has the permission. If the
     /// leader changes before the hook's failure is in the cluster log, the operator must repeat the request.
     package func waiveHook(in epoch: UInt64) {
-        decisions.waiveHook(in: epoch)
+        decisions.waivedEpoch.withLock { $0 = epoch }
         wake()
     }
 }

@@ -1,5 +1,6 @@
 import Common
 import LogFormat
+import Logging
 import MySQLClient
 import MySQLWire
 import NIOCore
@@ -9,8 +10,7 @@ import NodeUpstream
 import Synchronization
 
 /// What failover reads from the rest of the node: the cluster log, the leader's binlog dump, the responses of the MySQL servers, and the
-/// reports of the other members. It combines them into the input of a decision, and into the logins that a task on a server needs. Any
-/// thread may call it.
+/// reports of the other members. It combines them into the input of a decision, and into a task's logins. Any thread may call it.
 final class FailoverEnvironment: Sendable {
     private struct State {
         var witnesses: (@Sendable () -> any PrimaryWitnesses)?
@@ -24,7 +24,6 @@ final class FailoverEnvironment: Sendable {
     let address: HostPort?
     private let sealer: Sealer
     private let tools: ServerTools
-    /// See ``NodeLogin/caFile``.
     private let caFile: String?
     private let shared = Mutex(State())
 
@@ -46,8 +45,11 @@ final class FailoverEnvironment: Sendable {
     /// What the members report now; nil while the node starts.
     private var witnesses: (any PrimaryWitnesses)? { shared.withLock { $0.witnesses }?() }
 
+    var logger: Logger { tools.logger }
+    /// The committed failover settings.
+    var settings: FailoverSettings { consensus.committed.snapshot.state.settings.failover }
     /// The name of the current primary; nil during a failover, or if no server is registered.
-    var primaryName: String? { consensus.committed.snapshot.state.settings.failover.openPrimary?.name }
+    var primaryName: String? { settings.openPrimary?.name }
 
     /// The name of the current primary if this node cannot reach it; otherwise nil.
     var unreachablePrimary: String? { primaryName.flatMap { monitor.unreachable.contains($0) ? $0 : nil } }
@@ -70,8 +72,6 @@ final class FailoverEnvironment: Sendable {
             refusingLogins: Set(monitor.loginFailures.keys), requested: changedByOperator, witnesses: primary == nil ? nil : witnesses,
             dump: dump, isPortClosed: primary.map(monitor.isPortClosed) ?? false, address: address, now: UnixTime.now.seconds)
     }
-
-    // MARK: - Logins
 
     /// How this node logs in to a server; nil if the server's password cannot be decrypted. The status of the secret reports that failure.
     func target(_ server: RegisteredServer) -> ServerTarget? {
@@ -98,15 +98,12 @@ final class FailoverEnvironment: Sendable {
             usualTLS: strongestTLS, caFile: caFile)
     }
 
-    /// See ``Failover/wantedChannel``.
     var wantedChannel: WantedChannel {
         var wanted = WantedChannel()
         wanted.nodes = witnesses?.sources.all ?? []
         wanted.tls = consensus.committed.snapshot.state.settings.tls.ofReplicas
         return wanted
     }
-
-    // MARK: - Changes that an operator has requested
 
     /// Records that an operator's request starts to change a server. The request's session holds the ``TaskLock``, and the leader would
     /// otherwise kill that session as a leftover of an earlier task.

@@ -9,11 +9,8 @@ extension FailoverReport.Shutdown {
     private static let drainTime = TimeAmount.seconds(5)
 
     /// What one node has seen of a shutdown of the primary; nil if nothing.
-    ///
-    /// - Parameters:
-    ///   - reportedAt: when the server reported that it is shutting down; nil if it has not. A dump that ended cleanly, together with a
-    ///     closed port, also shows a shutdown.
-    ///   - hasSlowCommits: according to the server's last response.
+    /// - Parameter reportedAt: when the server reported that it is shutting down; nil if it has not. A dump that ended cleanly, together
+    ///   with a closed port, also shows a shutdown.
     init?(reportedAt: NIODeadline?, dump: Upstream.Status, isPortClosed: Bool, hasSlowCommits: Bool, now: NIODeadline) {
         let hasEndedCleanly = dump.isDumpBroken && dump.isDrained
         guard let time = reportedAt ?? (hasEndedCleanly && isPortClosed ? dump.lastArrival : nil) else { return nil }

@@ -33,7 +33,8 @@ package struct FailoverReport: Codable, Hashable, Sendable {
     package struct Shutdown: Codable, Hashable, Sendable {
         /// How long ago the node saw the shutdown.
         package var ageSeconds: Double
-        /// Whether the node kept reading the binlog during the shutdown, and has processed all of it. This counts only if the node leads.
+        /// Whether the node kept reading the binlog during the shutdown, and has processed all of it. On the leader, this means that the
+        /// cluster has acknowledged every confirmed commit. A follower's value does not count.
         package var isAcknowledged: Bool
 
         package static let risk: String = "it was shut down while the cluster could not acknowledge its commits"
@@ -43,7 +44,7 @@ package struct FailoverReport: Codable, Hashable, Sendable {
     package struct Throttling: Codable, Hashable, Sendable {
         /// The candidate that sets the rate.
         package var server: String
-        /// The mean delay of the last ACKs, up to 100. It is 0 in a pause of a few seconds, as while the server is stalled.
+        /// The mean delay of the last ACKs, at most 100 ms. It is 0 in a pause of a few seconds, as while the server is stalled.
         package var delayMilliseconds: UInt64
         /// The server's catch-up time at the last delayed ACK.
         package var catchUpSeconds: Double
@@ -66,7 +67,7 @@ package struct FailoverReport: Codable, Hashable, Sendable {
     package var quietSeconds: [String: Double]
     /// Nil if the primary has never responded to the node.
     package var primary: Primary?
-    /// From a leader: see ``LeaderDigest``.
+    /// From a leader: a hash of each server's rarely changing facts. A follower with the same hash polls with fewer queries.
     package var digests: [String: UInt32]?
     /// From a leader: nil unless it delays ACKs.
     package var throttling: Throttling?

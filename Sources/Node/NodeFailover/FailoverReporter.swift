@@ -7,7 +7,6 @@ import NodeUpstream
 import Synchronization
 
 /// Builds the ``FailoverReport`` that this node sends to the other members, and decides when a report cannot wait for the regular interval.
-///
 /// The leader needs the followers' reports to judge whether the primary has failed. The followers need the leader's report to show what a
 /// primary change waits for, and which tasks have failed. Any thread may call this type.
 final class FailoverReporter: Sendable {
@@ -18,15 +17,14 @@ final class FailoverReporter: Sendable {
         var send: @Sendable () -> Void = {}
     }
 
-    private let environment: FailoverEnvironment
+    let lagCauses = LagCauses()
     private let flowControl: FlowControl
-    private let lagCauses: LagCauses
+    private let environment: FailoverEnvironment
     private let state = Mutex(State())
 
-    init(environment: FailoverEnvironment, flowControl: FlowControl, lagCauses: LagCauses) {
+    init(environment: FailoverEnvironment, flowControl: FlowControl) {
         self.environment = environment
         self.flowControl = flowControl
-        self.lagCauses = lagCauses
     }
 
     var report: FailoverReport {
@@ -34,8 +32,7 @@ final class FailoverReporter: Sendable {
         let monitor = environment.monitor
         var report = FailoverReport(
             silent: monitor.unreachable.sorted(), waitsFor: status.waitsFor, problems: status.problems,
-            quietSeconds: monitor.secondsSinceContact,
-            primary: primaryReport, denied: status.denied, refusing: monitor.refusing.sorted())
+            quietSeconds: monitor.secondsSinceContact, primary: primaryReport, denied: status.denied, refusing: monitor.refusing.sorted())
         if environment.consensus.currentRole.isLeader {
             report.digests = monitor.digests
             report.throttling = flowControl.report
@@ -61,8 +58,6 @@ final class FailoverReporter: Sendable {
                 hasSlowCommits: !response.facts.slowCommits.isEmpty, now: .now()))
     }
 
-    // MARK: - The leader's status
-
     /// Changes what the leader reports about its work. If the report differs after the change, the other members get it at once.
     func updateStatus(_ change: (inout FailoverStatus) -> Void) {
         let hasChanged = state.withLock { state in
@@ -75,8 +70,6 @@ final class FailoverReporter: Sendable {
 
     /// Forgets the status without sending a report.
     func resetStatus() { state.withLock { $0.status = FailoverStatus() } }
-
-    // MARK: - Sending
 
     /// - Parameter send: makes the node send its report to the other members. It is called on any thread.
     func setSender(_ send: @escaping @Sendable () -> Void) { state.withLock { $0.send = send } }

@@ -4,7 +4,6 @@ import NodeUpstream
 import Synchronization
 
 /// Slows the primary's writers while the best candidate for promotion lags too much, so that a failover or switchover stays short.
-///
 /// ``FlowRule`` computes the allowed commit rate. This type runs the rule on the leader, and passes the rate to ``Upstream``, which delays
 /// its semi-sync ACKs accordingly. All state is in memory, so a new leader starts without a limit. Any thread may call it.
 package final class FlowControl: Sendable {

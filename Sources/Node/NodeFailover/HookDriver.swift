@@ -1,31 +1,19 @@
 import LogFormat
-import Logging
 import NIOCore
 import NodeBase
 import NodeConsensus
 
 /// Runs the operator's `--failover-hook` on the leader. ``HookSchedule`` decides which calls are due, and ``HookRunner`` runs the program.
-/// This type passes the calls and their results between the two, and commits the results to the cluster log.
-///
-/// It belongs to the thread of the ``DecisionLoop``.
+/// This type, on the thread of the ``DecisionLoop``, passes calls and results between the two, and commits the results to the cluster log.
 struct HookDriver {
     /// Each view of the leader gets from here whether the primary change must wait for the hook.
     var schedule: HookSchedule
     /// Nil without `--failover-hook`.
-    private let runner: HookRunner?
-    private let consensus: Consensus
-    private let writer: StepWriter
-    private let reporter: FailoverReporter
-    private let signal: WakeSignal
-
-    init(hook: FailoverHook?, consensus: Consensus, writer: StepWriter, reporter: FailoverReporter, signal: WakeSignal, logger: Logger) {
-        schedule = HookSchedule(for: hook)
-        runner = hook.map { HookRunner($0, logger: logger) }
-        self.consensus = consensus
-        self.writer = writer
-        self.reporter = reporter
-        self.signal = signal
-    }
+    let runner: HookRunner?
+    let writer: StepWriter
+    let reporter: FailoverReporter
+    let signal: WakeSignal
+    private var consensus: Consensus { writer.consensus }
 
     /// Whether the program runs for a call that is due.
     var isRunning: Bool { schedule.wanted.contains { runner?.isRunning($0) == true } }
@@ -37,7 +25,6 @@ struct HookDriver {
     }
 
     /// Commits the results of the calls that have ended, kills the calls that are no longer due, and starts the new ones.
-    ///
     /// - Returns: whether a result has arrived or was committed, so that the leader should decide again at once.
     mutating func reconcile(in term: UInt64) -> Bool {
         guard !signal.isStopped else { return false }

@@ -37,10 +37,8 @@ package final class ProxyDrain: Sendable {
     /// Nil unless this node leads, and a switchover has come this far.
     package var request: Request? { state.withLock { $0.request } }
 
-    /// Records a proxy's poll of this node.
-    ///
-    /// - Parameter drained: the number of the last drain that it has completed; nil if it cannot drain, or stops.
-    /// - Returns: whether a switchover may be able to continue now.
+    /// Records a proxy's poll of this node, and returns whether a switchover may be able to continue now.
+    /// - Parameter drained: the number of the last drain that the proxy has completed; nil if it cannot drain, or stops.
     package func recordPoll(_ proxy: String, drained: UInt64?, at now: NIODeadline = .now()) -> Bool {
         state.withLock { state in
             if state.proxies.count >= Self.maxProxies { state.proxies = state.proxies.filter { now - $0.value.at < Self.proxyExpiry } }
@@ -58,9 +56,7 @@ package final class ProxyDrain: Sendable {
         }
     }
 
-    /// Starts, escalates or ends the drain. The decision loop calls this after each decision.
-    ///
-    /// - Returns: whether ``request`` has changed.
+    /// Starts, escalates or ends the drain after a decision of the leader. Returns whether ``request`` has changed.
     func update(after action: FailoverDecision.Action, in view: FailoverDecision.View, at now: NIODeadline) -> Bool {
         state.withLock { state in
             let before = state.request
@@ -78,8 +74,7 @@ package final class ProxyDrain: Sendable {
         }
     }
 
-    /// Whether the primary is still writable, and the switchover waits for a server that can be promoted. The writers are not paused for
-    /// that wait.
+    /// Whether the primary is still writable, and the switchover waits for a promotable server. Writers are not paused for that wait.
     private static func lacksTarget(_ step: PrimaryStep, _ view: FailoverDecision.View) -> Bool {
         guard view[step.server].facts?.isReadOnly == false, view[step.server].task == nil else { return false }
         return FailoverDecision(view).switchoverTarget(named: step.target.isEmpty ? nil : step.target) == nil

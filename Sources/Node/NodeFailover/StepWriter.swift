@@ -17,7 +17,7 @@ final class StepWriter: Sendable {
     /// For tests only: the node exits as soon as it has committed this step as the leader.
     private static let lastStep = getenv("KINGBUS_TEST_LAST_STEP").map { String(cString: $0) }
 
-    private let consensus: Consensus
+    let consensus: Consensus
     private let logger: Logger
     private let proposed = Mutex<(step: PrimaryStep, term: UInt64)?>(nil)
 
@@ -29,10 +29,8 @@ final class StepWriter: Sendable {
     /// The last step of a primary change that this node has proposed as the leader of this term; nil if there is none.
     func ownStep(in term: UInt64) -> PrimaryStep? { proposed.withLock { $0?.term == term ? $0?.step : nil } }
 
-    /// Commits a step that the leader has decided. This blocks the calling thread.
-    ///
+    /// Commits a step that the leader has decided, and returns whether that has succeeded. This blocks the calling thread.
     /// - Parameter event: for the history, in addition to the events that follow from the changed settings.
-    /// - Returns: whether the step is committed.
     func commit(_ change: FailoverDecision.Change, event: HistoryEvent?, epoch: UInt64, term: UInt64) -> Bool {
         let now = UnixTime.now.seconds
         let isCommitted = commit(term: term) { settings in
@@ -47,10 +45,8 @@ final class StepWriter: Sendable {
         return true
     }
 
-    /// Commits any change of the settings. This blocks the calling thread.
-    ///
-    /// - Parameter change: returns false if it no longer fits the settings. It is called twice.
-    /// - Returns: whether the change is committed.
+    /// Commits any change of the settings, and returns whether that has succeeded. This blocks the calling thread.
+    /// - Parameter change: returns false if it no longer fits the settings. It is called twice, first on a trial copy.
     func commit(
         term: UInt64, _ change: @escaping @Sendable (inout ClusterSettings) -> Bool,
         onError: @escaping @Sendable (any Error) -> Void = { _ in }
@@ -61,8 +57,7 @@ final class StepWriter: Sendable {
                 completion(.rejected)
             }
         }
-        guard case .committed = outcome else { return false }
-        return true
+        return if case .committed = outcome { true } else { false }
     }
 
     /// See ``Failover/request(_:)``.
@@ -132,8 +127,7 @@ final class StepWriter: Sendable {
         case .checked(let gtids, let name): logger.info("\(name) has no changes of the rolled-back \(gtids.brief)", metadata: metadata)
         case .standing(.held, let name, _, let reason, _):
             logger.error("\(name) is held until an operator acts: \(reason)", metadata: metadata)
-        case .standing(let standing, let name, _, _, _):
-            logger.notice("the former primary \(name) \(standing.text)", metadata: metadata)
+        case .standing(let standing, let name, _, _, _): logger.notice("the former primary \(name) \(standing.text)", metadata: metadata)
         }
     }
 }

@@ -8,13 +8,11 @@ import NodeUpstream
 import Synchronization
 
 /// Runs the tasks that the leader has decided for MySQL servers, such as fencing a former primary or making the new one writable.
-///
 /// Each task has a thread of its own, so that a slow server never delays the decisions about another server. A task that ends wakes the
 /// ``DecisionLoop``, which then collects the outcome.
 final class TaskRunner: Sendable {
     private struct EndedTask {
         var task: ServerTask
-        /// The server on which the task ran.
         var server: String
         var outcome: ServerTask.Outcome
         var term: UInt64
@@ -30,14 +28,13 @@ final class TaskRunner: Sendable {
     private let environment: FailoverEnvironment
     private let reporter: FailoverReporter
     private let signal: WakeSignal
-    private let logger: Logger
     private let state = Mutex(State())
+    private var logger: Logger { environment.logger }
 
-    init(environment: FailoverEnvironment, reporter: FailoverReporter, signal: WakeSignal, logger: Logger) {
+    init(environment: FailoverEnvironment, reporter: FailoverReporter, signal: WakeSignal) {
         self.environment = environment
         self.reporter = reporter
         self.signal = signal
-        self.logger = logger
     }
 
     var isRunningAny: Bool { state.withLock { !$0.running.isEmpty } }
@@ -46,7 +43,6 @@ final class TaskRunner: Sendable {
     func interruptAll() { for stopper in state.withLock({ Array($0.running.values) }) { stopper.stop() } }
 
     /// Starts a task that was decided from `view`, and records the start in the leader's memory.
-    ///
     /// - Returns: false if the server is no longer registered, or its password cannot be decrypted.
     func start(
         _ task: ServerTask, on name: String, view: FailoverDecision.View, epoch: UInt64, term: UInt64, memory: inout FailoverMemory
@@ -75,7 +71,7 @@ final class TaskRunner: Sendable {
             // This task kills the session that holds the `TaskLock`. Since the decision, an operator's request may have acquired that lock.
             if task == .killEarlierTask { return !environment.isRequestRunning(at: name) }
             // A server that is being removed gets its former settings back. A late task must not apply those of Kingbus again.
-            return environment.consensus.committed.snapshot.state.settings.failover[name]?.isLeaving == false
+            return environment.settings[name]?.isLeaving == false
         }
     }
 

@@ -3,9 +3,6 @@ import Common
 /// Lets other threads wake or stop the ``DecisionLoop``, which sleeps here between two decisions. A wake-up that comes during a decision is
 /// kept, so the loop never sleeps through an event.
 final class WakeSignal: @unchecked Sendable {  // `lock` protects the two flags.
-    /// How often ``wait(while:)`` checks its condition without a wake-up.
-    private static let checkMilliseconds: UInt64 = 250
-
     private let lock = Monitor()
     private var isWoken = false
     private var hasStopped = false
@@ -27,9 +24,7 @@ final class WakeSignal: @unchecked Sendable {  // `lock` protects the two flags.
         }
     }
 
-    /// Sleeps until a wake-up, the stop, or the timeout. Only the decision loop calls this.
-    ///
-    /// - Returns: false if the loop must stop.
+    /// Sleeps until a wake-up, the stop, or the timeout, and returns false after the stop. Only the decision loop calls this.
     func sleep(atMostMilliseconds timeout: UInt64) -> Bool {
         lock.locked {
             let deadline = MonotonicTime.inMilliseconds(timeout)
@@ -41,6 +36,6 @@ final class WakeSignal: @unchecked Sendable {  // `lock` protects the two flags.
 
     /// Blocks until the condition is false, even after the stop. The condition is checked at each wake-up, and must not use this signal.
     func wait(while condition: () -> Bool) {
-        lock.locked { while condition() { _ = lock.wait(until: .inMilliseconds(Self.checkMilliseconds)) } }
+        lock.locked { while condition() { _ = lock.wait(until: .inMilliseconds(250)) } }
     }
 }

@@ -39,8 +39,7 @@ package struct Handback: Sendable {
     ///   - clusterUUID: the `server_uuid` with which the cluster reads from the primary.
     package init(
         of server: RegisteredServer, _ inventory: ServerInventory, in cluster: ClusterSettings, keepsReplication: Bool,
-        user: String? = nil,
-        clusterUUID: String
+        user: String? = nil, clusterUUID: String
     ) {
         self.inventory = inventory
         own = cluster.formerSettings(of: server.serverUUID)
@@ -62,9 +61,8 @@ package struct Handback: Sendable {
             planSemiSync(&former, otherReplicas: inventory.acknowledgers.subtracting([clusterUUID]).count)
         } else if let primary = cluster.failover.openPrimary {
             replicate(from: primary, as: user, needsTLS: cluster.tls.ofReplicas != nil)
-            whileStopped =
-                former.removeValue(forKey: ServerInventory.timeoutVariable).map { statements(ServerInventory.timeoutVariable, $0) }
-                ?? []
+            let timeout = former.removeValue(forKey: ServerInventory.timeoutVariable)
+            whileStopped = timeout.map { statements(ServerInventory.timeoutVariable, $0) } ?? []
         }
         for name in ServerInventory.roleVariables + [ServerInventory.timeoutVariable, ServerInventory.startVariable] {
             guard let variable = former[name] else { continue }
@@ -75,8 +73,7 @@ package struct Handback: Sendable {
         }
         for name in ObservedServer.syncVariables {
             guard let variable = own?.variables[name], facts[name] == "1" || facts.persisted?[name] == "1" else { continue }
-            // A primary whose commits still wait for the cluster keeps its durable settings. A value that an operator has changed since is
-            // kept, too.
+            // A primary whose commits still wait for the cluster keeps its durable settings. So does a value that an operator changed.
             let isKept = keepsReplication && isPrimary || facts[name] != "1"
             if !isKept, variable.value != "1" {
                 changes.append("restore \(name)=\(variable.value), which can lose rows in a power failure")

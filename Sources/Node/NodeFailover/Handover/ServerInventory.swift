@@ -30,6 +30,7 @@ package struct ServerInventory: Sendable {
 
     /// Queries the server for what `facts` does not contain, without changing anything. What the account may not read is left out.
     package init(_ facts: ObservedServer, over connection: MySQLConnection) throws(ClientError) {
+        func firstColumn(_ query: String) throws(ClientError) -> [String] { try connection.permitted(query)?.firstColumn ?? [] }
         do throws(ClientError) { replica = try ReplicaServer(facts, over: connection) } catch {
             guard case .server = error.code else { throw error }
             replica = ReplicaServer(facts: facts)
@@ -37,26 +38,22 @@ package struct ServerInventory: Sendable {
         replica.facts.variables.merge(try ApplierWorkers.variables(at: connection)) { $1 }
         readers = try DirectReader.all(at: connection)
         plugins = Set(try ServerPlugin.active(at: connection).map(\.name))
-        if let rows = try connection.permitted(
-            "SELECT VARIABLE_NAME FROM performance_schema.variables_info WHERE VARIABLE_SOURCE NOT IN ('COMPILED', 'DYNAMIC', 'PERSISTED')")
-        {
-            options = Set(rows.rows.indices.compactMap { rows.text(row: $0, column: 0) })
-        }
-        if facts.isReadOnly,
-            let rows = try connection.permitted(
+        options = Set(
+            try firstColumn(
+                "SELECT VARIABLE_NAME FROM performance_schema.variables_info WHERE VARIABLE_SOURCE NOT IN ('COMPILED', 'DYNAMIC', 'PERSISTED')"
+            ))
+        if facts.isReadOnly {
+            enabledEvents = try firstColumn(
                 "SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) FROM information_schema.EVENTS WHERE STATUS = 'ENABLED' ORDER BY 1 LIMIT 5")
-        {
-            enabledEvents = rows.rows.indices.compactMap { rows.text(row: $0, column: 0) }
         }
-        if facts.semiSyncReplicas > 0,
-            let rows = try connection.permitted(
+        if facts.semiSyncReplicas > 0 {
+            let uuids = try firstColumn(
                 """
                 SELECT u.VARIABLE_VALUE FROM performance_schema.user_variables_by_thread u JOIN performance_schema.user_variables_by_thread s \
                 USING (THREAD_ID) JOIN performance_schema.threads t USING (THREAD_ID) WHERE u.VARIABLE_NAME IN ('slave_uuid', 'replica_uuid') \
                 AND s.VARIABLE_NAME IN ('rpl_semi_sync_slave', 'rpl_semi_sync_replica') AND t.PROCESSLIST_COMMAND LIKE 'Binlog Dump%'
                 """)
-        {
-            acknowledgers = Set(rows.rows.indices.compactMap { rows.text(row: $0, column: 0) })
+            acknowledgers = Set(uuids)
         }
         guard let present = facts.channel,
             let rows = try connection.permitted(
@@ -117,7 +114,6 @@ package struct ServerInventory: Sendable {
 
 extension FormerSettings.Channel {
     /// The statements that give these settings to a replica whose replication is stopped.
-    ///
     /// - Parameters:
     ///   - password: nil for a placeholder, in text that is shown to an operator.
     ///   - tls: the TLS options, apart from `SOURCE_SSL`; nil to keep the present ones, except the CA of the nodes.

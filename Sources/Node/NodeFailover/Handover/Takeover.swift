@@ -4,10 +4,6 @@ import MySQLWire
 
 /// The plan of what `apply` and `servers add` change on a server before it is registered: plugins, some variables, and the source of a
 /// replica. It does no IO, so the changes can be checked and shown first. ``Handback`` plans the reverse.
-///
-///     let takeover = Takeover(of: inventory, role: .replica, isCandidate: true, clone: .wanted, clusterUUID: uuid)
-///     try check(takeover.expected)
-///     try await failover.perform(takeover, at: server)
 package struct Takeover: Sendable {
     package enum Role: Sendable {
         case primary
@@ -94,9 +90,7 @@ package struct Takeover: Sendable {
                 ? [] : ["its source list for asynchronous connection failover will be replaced, and kingbus-ctl leave does not restore it"])
     }
 
-    /// Each change as a phrase, including the changes that the leader makes after the registration.
-    ///
-    /// - Parameter isNew: whether the server is not registered yet.
+    /// Each change as a phrase. For a server that is not registered yet, this includes what the leader changes after the registration.
     package func changes(isNew: Bool) -> [String] {
         var changes = plugins.map { "install the plugin \($0.name)" }
         if movesReplication {
@@ -126,7 +120,6 @@ package struct Takeover: Sendable {
 
 extension ServerSession {
     /// Carries out a takeover. Each step can be repeated. If the replica cannot connect to the nodes, its former source is restored.
-    ///
     /// - Returns: a warning if the optional clone plugin could not be installed.
     func perform(_ takeover: Takeover, _ login: NodeLogin?) throws(ServerTaskError) -> String? {
         var warning: String?

@@ -22,7 +22,6 @@ package struct FailoverHook: Hashable, Sendable {
     private static let maxOutputBytes: Int = 16 << 10, maxLines: Int = 100
 
     let path: String
-    /// A call is killed after this time.
     package let timeoutSeconds: UInt64
     /// Whether an automatic failover waits until the call `closed` has succeeded.
     package let isRequired: Bool

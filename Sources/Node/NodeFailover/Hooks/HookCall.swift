@@ -25,9 +25,7 @@ struct HookCall: Hashable, Sendable {
         return HookCall("test", for: event, in: settings)
     }
 
-    /// - Parameters:
-    ///   - name: the argument; nil for the name of the event's kind.
-    ///   - event: its number is 0 if it is not in the history.
+    /// `name` is the program's argument; nil for the name of the event's kind. An event that is not in the history has the number 0.
     init(_ name: String? = nil, for event: HistoryEvent, in settings: ClusterSettings) {
         let isRecorded = event.number > 0
         self.name = name ?? event.kind.rawValue

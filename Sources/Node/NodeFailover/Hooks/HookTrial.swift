@@ -55,7 +55,6 @@ package final class HookTrial: Sendable {
         return .running
     }
 
-    /// Whether the program runs now.
     var isRunning: Bool { state.withLock { $0.isRunning } }
 
     /// Kills the program, and begins no further test.

@@ -9,9 +9,6 @@ import SystemPackage
 
 /// Runs an external program without a shell, with a timeout, and blocks the calling thread meanwhile. The node uses it for the failover
 /// hook, and to run `flashback` for the rollback of errant transactions.
-///
-///     let result = try Program(path: "/bin/cat", input: "text").run(within: 1000, stopper: stopper)
-///     result.ending; result.output  // .exited(0), "text"
 struct Program: Sendable {
     enum Ending: Hashable, Sendable {
         case exited(Int32)
@@ -50,41 +47,26 @@ struct Program: Sendable {
     }()
 
     /// What the task that runs the program hands to the thread that waits.
-    private final class Run: @unchecked Sendable {  // `monitor` protects `status`.
-        let monitor = Monitor()
-        var status: Swift.Result<TerminationStatus, any Error>?
+    private final class Run: Sendable {
+        let status = Waiter<Swift.Result<TerminationStatus, any Error>>()
         let output = Mutex<[UInt8]>([])
         /// The program's process group, while its output is read.
         let group = Mutex<pid_t?>(nil)
-
-        func wait(until deadline: MonotonicTime) -> Swift.Result<TerminationStatus, any Error>? {
-            monitor.locked {
-                while status == nil, monitor.wait(until: deadline) {}
-                return status
-            }
-        }
     }
 
     /// Blocks the thread until the program has exited. After the timeout, or if the stopper interrupts the wait, the program is killed with
     /// its process group. Child processes that it leaves behind when it exits are not waited for.
-    ///
-    /// - Throws: ``NodeError`` if it cannot be started.
     func run(within milliseconds: UInt64, stopper: Stopper) throws(NodeError) -> Result {
         // Otherwise a program that exits before it has got its input would kill this process.
         signal(SIGPIPE, SIG_IGN)
         let deadline = MonotonicTime.inMilliseconds(milliseconds)
         let run = Run()
         let task = Task.detached {
-            let status: Swift.Result<TerminationStatus, any Error>
-            do { status = .success(try await execute(run)) } catch { status = .failure(error) }
-            run.monitor.locked {
-                run.status = status
-                run.monitor.changed()
-            }
+            do { run.status.deliver(.success(try await execute(run))) } catch { run.status.deliver(.failure(error)) }
         }
         var ending: Ending?
         while ending == nil {
-            switch run.wait(until: min(deadline, .inMilliseconds(Self.interval))) {
+            switch run.status.wait(until: min(deadline, .inMilliseconds(Self.interval))) {
             case .success(.exited(let code))?: ending = .exited(code)
             case .success(.signaled(let signal))?: ending = .killed(signal: signal)
             case .failure(let error)?: throw NodeError("\(path) cannot be started: \(Self.reason(for: error))")
@@ -97,7 +79,7 @@ struct Program: Sendable {
                 task.cancel()
                 // The program may have exited long ago, and left a child that keeps printing; its exit code then counts. The wait is
                 // limited, because a program that is blocked on a disk does not die even from SIGKILL.
-                if case .success(.exited(let code))? = run.wait(until: .inMilliseconds(Self.killTimeout)) { ending = .exited(code) }
+                if case .success(.exited(let code))? = run.status.wait(until: .inMilliseconds(Self.killTimeout)) { ending = .exited(code) }
             }
         }
         return Result(ending: ending ?? .timedOut, output: run.output.withLock { String(decoding: $0, as: UTF8.self) })

@@ -1,12 +1,10 @@
 import NIOCore
 import NodeUpstream
 
-/// Estimates how long a replica needs to apply its backlog, from a series of polls. Flow control and the choice of a candidate use the
-/// estimate. The caller passes in the time.
+/// Estimates from a series of polls how long a replica needs to apply its backlog, for flow control and the choice of a candidate.
 ///
 /// Each poll gives the end of the cluster log and the number of transactions that the replica lacks. The estimate is the backlog divided by
-/// the recent apply rate. Both are measured in *work*, which counts transactions and their bytes; see
-/// ``ACKPacer/work(transactions:bytes:)``.
+/// the recent apply rate. Both are measured in *work*, which counts transactions and bytes; see ``ACKPacer/work(transactions:bytes:)``.
 ///
 /// `Seconds_Behind_Source` cannot replace this. It is the age of the oldest missing transaction, which grows only after the backlog has
 /// grown, and does not show how fast the replica applies.
@@ -44,8 +42,7 @@ package struct CatchUp: Hashable, Sendable {
     private static let pauseTime = TimeAmount.milliseconds(500)
     /// A replica commits in groups, so the rate of a shorter time can be far off.
     private static let minSpan = TimeAmount.milliseconds(150)
-    /// A replica that keeps up shows only the write rate, not what it could apply. It is assumed to manage at least this much work a
-    /// second.
+    /// A replica that keeps up shows only the write rate, not what it could apply. It is assumed to manage this much work a second.
     private static let minIdleRate = 100.0
     private static let maxMarks = 256
     /// Writes below this share of the highest rate in the backlog are another load, such as the usual traffic after a batch job.
@@ -74,7 +71,6 @@ package struct CatchUp: Hashable, Sendable {
     var age: TimeAmount { marks.first { $0.transactions > applied }.flatMap { mark in polledAt.map { $0 - mark.time } } ?? .zero }
 
     /// Whether the writes that caused the backlog go on, and exceed what the replica applies.
-    ///
     /// The ``fullRate`` is measured on the oldest transactions of the backlog. If they came in a burst that has ended, that rate does not
     /// apply to the present writes, and throttling them would gain nothing.
     var isOverloaded: Bool { fullRate.map { writeRate.lasting.work > max($0, Self.sameLoadShare * peakWriteRate) } ?? false }
@@ -108,11 +104,7 @@ package struct CatchUp: Hashable, Sendable {
         (marks.filter { $0.transactions > applied }.map(\.workPerSecond) + lastSteps(in: Self.window).map(\.writeRate)).max() ?? 0
     }
 
-    /// Records a poll, and updates the estimate.
-    ///
-    /// - Parameters:
-    ///   - missing: the number of the log's `transactions` that the replica lacks.
-    ///   - bytes: see ``LogMoment/eventBytes``.
+    /// Records a poll at which the replica lacks `missing` of the log's `transactions`. For `bytes`, see ``LogMoment/eventBytes``.
     mutating func record(missing: UInt64, of transactions: UInt64, bytes: UInt64, at now: NIODeadline) {
         let count = transactions - min(transactions, missing)
         // Start over if a count has fallen: the server has lost transactions, or an operator has accepted a loss.
@@ -174,8 +166,7 @@ package struct CatchUp: Hashable, Sendable {
     }
 
     /// The mean rate since the end of the first stall; nil unless stalls recur, and the next one is not long overdue. It affects only
-    /// ``seconds``. If flow control used it as the ``fullRate``, writers would get far less than half of what the replica applies between
-    /// stalls.
+    /// ``seconds``. As the ``fullRate``, it would throttle writers to far less than half of what the replica applies between stalls.
     private var rateWithStalls: Double? {
         let gaps = steps.split(omittingEmptySubsequences: false, whereSeparator: \.isStall).dropFirst().map(Self.duration)
         guard gaps.count >= Self.recurring.pauses, let last = gaps.last, let longest = gaps.dropLast().max(), last <= 2 * longest

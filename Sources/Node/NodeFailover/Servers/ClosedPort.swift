@@ -1,10 +1,8 @@
 import NIOCore
 
 /// Tracks for how long a server's host has refused connections to the MySQL port. If MySQL crashes but its host is up, this lets a failover
-/// start sooner than the timeout for an unreachable primary. The caller passes in the time.
-///
-/// Only the time between the first and the last refusal counts, not the time until now. A node that was paused after one refusal has
-/// observed nothing since.
+/// start sooner than the timeout for an unreachable primary. Only the time between the first and the last refusal counts, not the time
+/// until now, because a node that was paused after one refusal has observed nothing since.
 struct ClosedPort: Sendable {
     /// See ``FailoverPolicy/crashMilliseconds``.
     var crashTime: TimeAmount?

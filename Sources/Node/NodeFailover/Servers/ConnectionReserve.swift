@@ -38,9 +38,7 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
     private var acquired: (id: UInt32, facts: ObservedServer, hasRole: Bool)?
 
     /// Adds a new connection, and drops the oldest one if there are enough. The reserve is emptied instead unless commits on the server
-    /// wait for ACKs, or will wait again after a bypass.
-    ///
-    /// - Returns: whether it has kept the connection.
+    /// wait for ACKs, or will wait again after a bypass. Returns whether the connection was kept.
     @discardableResult
     func renew(with connection: MySQLConnection, _ facts: ObservedServer, _ roles: AccountRoles) -> Bool {
         // A nearly full server needs its last connections for its clients, the binlog dump and the tasks.
@@ -60,7 +58,6 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
     }
 
     /// Removes a working connection from the reserve, and returns it; nil if there is none, or the server does not respond.
-    ///
     /// - Parameter milliseconds: the limit for each of three waits: for a running ``poll()``, for the ping of a connection with a role, and
     ///   for the ping of one without.
     func acquire(withinMilliseconds milliseconds: UInt64 = pingMilliseconds) -> MySQLConnection? {
@@ -76,17 +73,14 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
     /// Returns a connection to the reserve, if it is the one that was acquired last.
     func giveBack(_ connection: MySQLConnection) {
         monitor.locked {
-            if let last = acquired.take(), last.id == connection.connectionID {
-                connection.answerTimeoutMilliseconds = Self.queryMilliseconds
-                putBack(Kept(connection: connection, facts: last.facts, hasRole: last.hasRole))
-            }
+            guard let last = acquired.take(), last.id == connection.connectionID else { return }
+            connection.answerTimeoutMilliseconds = Self.queryMilliseconds
+            putBack(Kept(connection: connection, facts: last.facts, hasRole: last.hasRole))
         }
     }
 
-    /// Polls a former primary whose logins are blocked. The reserve is emptied once semi-sync is off there, because no fence is needed
-    /// then.
-    ///
-    /// - Returns: nil without a response. `hasTask` is ``ServerMonitor/Response/hasTask``.
+    /// Polls a former primary whose logins are blocked; nil without a response. `hasTask` is whether a session holds the ``TaskLock``.
+    /// The reserve is emptied once semi-sync is off there, because no fence is needed then.
     func poll() -> (facts: ObservedServer, hasTask: Bool)? {
         let responsive = monitor.locked {
             let last = removeResponsive(Self.pingMilliseconds)
@@ -106,11 +100,10 @@ final class ConnectionReserve: @unchecked Sendable {  // `monitor` protects the 
     }
 
     /// Whether the server reports that it is shutting down. This uses up one connection, if possible one that a fence can do without.
-    ///
-    /// - Parameter mayAsk: if false, only the late response to an earlier ping counts.
-    func reportsShutdown(mayAsk: Bool) -> Bool {
+    /// Unless `mayPing`, only the late response to an earlier ping counts.
+    func reportsShutdown(mayPing: Bool) -> Bool {
         monitor.locked {
-            let spare = mayAsk ? kept.firstIndex { !$0.hasRole } ?? kept.indices.first : nil
+            let spare = mayPing ? kept.firstIndex { !$0.hasRole } ?? kept.indices.first : nil
             guard let index = kept.firstIndex(where: \.isPinged) ?? spare else { return false }
             var one = kept.remove(at: index)
             if !one.isPinged { one.connection.begin("DO 1") }

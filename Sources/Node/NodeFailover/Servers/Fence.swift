@@ -34,10 +34,7 @@ struct Fence {
     private var lacksSpare = false
 
     /// Opens the other two connections in advance, because a CREATE USER or GRANT that begins to wait would block later logins.
-    ///
-    /// - Parameters:
-    ///   - session: holds the ``TaskLock``.
-    ///   - isLockedOut: whether a login has just failed. The reserve is then used first.
+    /// `session` holds the ``TaskLock``. `isLockedOut` means that a login has just failed, so that the reserve is used first.
     init(in session: ServerSession, isLockedOut: Bool = false) throws(ServerTaskError) {
         var isLockedOut = isLockedOut
         self.session = session
@@ -47,8 +44,6 @@ struct Fence {
     }
 
     /// Fences a server, even if its blocked commits have used up all connections or block all logins.
-    ///
-    /// - Parameter unconfirmed: see ``runSteps(unconfirmed:)``.
     static func run(at target: ServerTarget, unconfirmed: inout GTIDSet) throws(ServerTaskError) {
         var isLockedOut = false
         var session = try connect(to: target, isLockedOut: &isLockedOut)
@@ -79,10 +74,8 @@ struct Fence {
         }
     }
 
-    /// Runs steps 1 to 5.
-    ///
-    /// - Parameter unconfirmed: collects the transactions that were still waiting after their clients were disconnected, even if this
-    ///   throws. They were not confirmed to any client, whatever the server's settings were.
+    /// Runs steps 1 to 5. Even if this throws, `unconfirmed` collects the transactions that were still waiting after their clients were
+    /// disconnected. They were not confirmed to any client, whatever the server's settings were.
     mutating func runSteps(unconfirmed: inout GTIDSet) throws(ServerTaskError) {
         try readOnlySetter.run("SET SESSION lock_wait_timeout = 10")
         // These statements also prove that `session` still held the task lock after `readOnlySetter` logged in. So the fence of a later
@@ -167,10 +160,9 @@ struct Fence {
 extension ServerSession {
     /// Raises `max_connections` for the time of the fence. A blocked commit keeps its connection after its client is disconnected, and that
     /// client connects again, so both need room. If the leader dies or is locked out, the higher limit stays until the server's next start.
-    ///
     /// - Returns: the former `max_connections`; nil if it is high enough.
     fileprivate func raiseConnectionLimit(for sessions: Int) throws(ServerTaskError) -> UInt32? {
-        let limit = try run("SELECT @@GLOBAL.max_connections").text(row: 0, column: 0).flatMap { UInt32($0) }
+        let limit = try value(of: "SELECT @@GLOBAL.max_connections").flatMap { UInt32($0) }
         let needed = 3 * sessions + 50
         guard let limit, limit < needed else { return nil }
         try run("SET GLOBAL max_connections = \(needed)")

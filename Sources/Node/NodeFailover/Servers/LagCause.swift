@@ -16,15 +16,10 @@ package struct LagCause: Codable, Hashable, Sendable {
     private static let largeSeconds = 3
     private static let select = "SELECT /*+ MAX_EXECUTION_TIME(500) */"
 
-    /// Queries a replica, and blocks the thread for about 0.2 seconds.
-    ///
-    /// - Returns: nil if no cause is seen, as without performance_schema.
+    /// Queries a replica, and blocks the thread for about 0.2 seconds. Returns nil if no cause is seen, as without performance_schema.
     /// - Throws: ``ClientError`` if the user may not read performance_schema, or the server does not respond.
     static func find(at name: String, over connection: MySQLConnection) throws(ClientError) -> LagCause? {
-        func column(_ sql: String) throws(ClientError) -> [String] {
-            let result = try connection.query("\(select) \(sql)")
-            return result.rows.indices.compactMap { result.text(row: $0, column: 0) }
-        }
+        func column(_ sql: String) throws(ClientError) -> [String] { try connection.query("\(select) \(sql)").firstColumn }
         func wait() throws(ClientError) -> ApplierWait? {
             try ApplierWait.find(among: SessionList(ofReplica: connection), over: connection)
         }
@@ -54,7 +49,7 @@ package struct LagCause: Codable, Hashable, Sendable {
         guard !states.isEmpty, let workers = try column(workerCount).first.flatMap({ Int($0) }) else { return nil }
         let hasWriteSets = ServerVersion(parsing: connection.serverVersion) >= ServerVersion(8, 3, 0)
         return cause(
-            ofWorkers: workers, coordinatorStates: states, at: name, hasWriteSets: hasWriteSets, settings: try column(settingsForWorkers))
+            ofWorkers: workers, coordinator: states, at: name, hasWriteSets: hasWriteSets, settings: try column(settingsForWorkers))
     }
 
     /// - Parameter holder: a session that has blocked the applier throughout; nil if none is known.
@@ -70,12 +65,8 @@ package struct LagCause: Codable, Hashable, Sendable {
             hint: "If that session is not needed, run on \(name): KILL \(holder).")
     }
 
-    /// - Parameters:
-    ///   - hasWriteSets: whether its release always finds dependencies by WRITESET.
-    ///   - settings: the statements that more workers need at this server.
-    private static func cause(
-        ofWorkers workers: Int, coordinatorStates states: [String], at name: String, hasWriteSets: Bool, settings: [String]
-    )
+    /// `hasWriteSets` is whether the release always finds dependencies by WRITESET. `settings` are the statements that more workers need.
+    private static func cause(ofWorkers workers: Int, coordinator states: [String], at name: String, hasWriteSets: Bool, settings: [String])
         -> LagCause?
     {
         func isMostly(_ part: String) -> Bool { 2 * states.count { $0.lowercased().contains(part) } >= states.count }
@@ -117,8 +108,7 @@ package struct LagCause: Codable, Hashable, Sendable {
         AND processlist_state IN ('altering table', 'copy to tmp table')
         """
 
-    /// The tables in which the applier is updating or deleting rows, as `database/name`. Both parts are hexadecimal, because a name can
-    /// contain any character.
+    /// The tables in which the applier updates or deletes rows, as `database/name`, in hex because a name can contain any character.
     private static let searchedTables = """
         DISTINCT CONCAT(HEX(l.object_schema), '/', HEX(l.object_name)) FROM performance_schema.metadata_locks l \
         JOIN performance_schema.threads t ON t.thread_id = l.owner_thread_id WHERE t.name \(replicationThread) \

@@ -2,8 +2,7 @@ import MySQLClient
 import NIOCore
 
 /// Lets a follower poll a server with fewer queries. The leader reports a hash of the server's rarely changing facts, the
-/// ``ObservedServer/digest``, and the follower's ``ServerPoller`` compares it with the hash of its own facts. The caller passes in the
-/// time.
+/// ``ObservedServer/digest``, and the follower's ``ServerPoller`` compares it with the hash of its own facts.
 ///
 /// While the two digests are equal, the follower's polls are brief. If they differ, or the leader reports none, the follower queries
 /// everything; it never copies a fact from the leader. So the follower sees each change one report after the leader. If the leader's query
@@ -43,9 +42,7 @@ struct LeaderDigest {
         return own
     }
 
-    /// Records the digest from a report of the leader.
-    ///
-    /// - Parameter digest: nil if the leader has no recent response.
+    /// Records the digest from a report of the leader, which is nil if the leader has no recent response.
     /// - Returns: whether the leader has seen a change that this node has not. The server must then be polled at once.
     mutating func record(_ digest: UInt32?, at now: NIODeadline) -> Bool {
         let isNews = digest != nil && own != nil && digest != own && digest != reported?.digest
@@ -57,10 +54,8 @@ struct LeaderDigest {
     /// Whether the leader has recently reported the same digest, so that brief polls are enough.
     func isConfirmed(at now: NIODeadline) -> Bool { reported.map { $0.digest == own && now - $0.at < Self.maxAge } ?? false }
 
-    /// Call this after a complete poll over the open connection.
-    ///
-    /// - Returns: whether a login must follow: either the poll did not find the change that the leader has seen, or the last login was
-    ///   brief. It is true once for each cause.
+    /// Whether a login must follow a complete poll over the open connection: either the poll did not find the change that the leader has
+    /// seen, or the last login was brief. It is true once for each cause.
     mutating func needsLogin() -> Bool {
         defer {
             isUnchecked = false

@@ -3,8 +3,7 @@ import LogFormat
 import NodeBase
 import NodeConsensus
 
-/// The state of this node's cluster log at the time of a poll. ``ServerProgress`` compares the server's GTIDs with it to find lag and
-/// stalls.
+/// This node's cluster log at the time of a poll. ``ServerProgress`` compares the server's GTIDs with it to find lag and stalls.
 struct LogMoment: Sendable {
     /// A log that was complete less than this many seconds ago is current. The members report once a second.
     static let currentSeconds = 3.0
@@ -17,7 +16,6 @@ struct LogMoment: Sendable {
     var eventBytes: UInt64 = 0
     /// Whether this node's log has all that the cluster had a moment ago.
     var isCurrent = true
-    /// Whether this node leads.
     var isLeader = true
     /// Whether the cluster is configured to read the primary's binlog; false after `upstream stop`.
     var isStarted = true
@@ -28,8 +26,7 @@ struct LogMoment: Sendable {
     var isUnattended: Bool { !isStarted || !isCurrent }
 }
 
-/// Gives the failover code two times: how far this node's log lags behind the cluster, and when a transaction was committed. The node
-/// supplies both as functions.
+/// The node's functions that give failover two times: how far this node's log lags behind the cluster, and when a transaction committed.
 package struct LogTimes: Sendable {
     /// How long a poll waits for a search in the log, in milliseconds. If this node's disk hangs, the server must not look unreachable.
     private static let searchTimeout: UInt64 = 200
@@ -64,7 +61,6 @@ package struct LogTimes: Sendable {
 }
 
 extension LogState {
-    /// The transactions that every server must get. This leaves out those that the cluster never got, and those whose loss an operator has
-    /// accepted.
+    /// The GTIDs that every server must get: the log's, except those that the cluster never got, or whose loss an operator has accepted.
     var requiredOfServers: GTIDSet { executed.subtracting(lost).subtracting(settings.upstream.acceptedLoss) }
 }

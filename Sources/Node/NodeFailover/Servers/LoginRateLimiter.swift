@@ -3,7 +3,7 @@ import NIOCore
 import NodeUpstream
 
 /// Sets the timeouts of the poller's logins and the pauses between them, so that Kingbus's own logins never block a server. The caller
-/// passes in the time, and starts with a new value after each successful login. There are three dangers:
+/// starts with a new value after each successful login. There are three dangers:
 ///
 /// - A stalled server queues connections. When it continues, it counts each abandoned one as an error, and after `max_connect_errors` it
 ///   blocks the node's address. So the wait for a greeting grows with the length of the stall: a day costs about 45 connections.
@@ -22,9 +22,7 @@ struct LoginRateLimiter: Sendable {
     private var refusals = 0
     private var ungreetedSince: NIODeadline?
 
-    /// Records a failed login, and adjusts the timeouts and the pause.
-    ///
-    /// - Parameter wasGreeted: whether the server has sent anything.
+    /// Records a failed login, and adjusts the timeouts and the pause. `wasGreeted` is whether the server has sent anything.
     mutating func recordFailure(_ error: ClientError, wasGreeted: Bool, at now: NIODeadline) {
         let hasTimedOut = error.code == .silent
         ungreetedSince = hasTimedOut && !wasGreeted ? ungreetedSince ?? now : nil

@@ -31,10 +31,7 @@ final class MisplacedWriters: Sendable {
 
     init(logger: Logger) { self.logger = logger }
 
-    /// Whether writers on this server should be disconnected: it is a read-only replica that Kingbus may change, and another server is the
-    /// primary.
-    ///
-    /// - Parameter now: seconds since 1970.
+    /// Whether the server is a read-only replica that Kingbus may change, and another server is the primary. `now` is in Unix seconds.
     static func shouldBeKilled(at name: String, _ facts: ObservedServer, settings: FailoverSettings, now: UInt64) -> Bool {
         guard let server = settings[name], let primary = settings.openPrimary, primary.name != name else { return false }
         return server.standing == .member && !server.isLeaving && server.serverUUID == facts.serverUUID && facts.isReadOnly
@@ -43,18 +40,15 @@ final class MisplacedWriters: Sendable {
     }
 
     /// Finds and kills the sessions. It finds none without performance_schema, or without the privilege to read it.
-    ///
     /// - Parameter isCurrent: confirms the leader and the primary. It is called only if there is a session to kill.
     func killSessions(at name: String, over connection: MySQLConnection, isCurrent: () -> Bool) {
         connection.answerTimeoutMilliseconds = 2 * Self.queryMilliseconds
         do throws(ClientError) {
             let sessions = try connection.query(Self.query)
-            let ids = sessions.rows.indices.compactMap { sessions.text(row: $0, column: 0).flatMap { UInt64($0) } }
+            let ids = sessions.firstColumn.compactMap { UInt64($0) }
             guard !ids.isEmpty, isCurrent() else { return }
-            var batch = StatementBatch()
-            for id in ids { batch.append(Array("KILL \(id)".utf8).span.bytes) }
             var count = 0
-            try connection.run(batch) { _, response in
+            try connection.run(StatementBatch(ids.map { "KILL \($0)" })) { _, response in
                 if case .refused = response { return }
                 count += 1
             }

@@ -22,9 +22,7 @@ struct NodeLogin: Sendable {
     private var passwordText: String { password.withBytes { String(decoding: $0, as: UTF8.self) } }
 
     /// The statements that make the nodes the source of a server whose replication is stopped.
-    ///
-    /// - Parameter isNew: whether the server has no channel of its own. It then gets ``usualTLS``, so that it verifies no less than the
-    ///   other servers.
+    /// A server without a channel of its own (`isNew`) gets ``usualTLS``, so that it verifies no less than the other servers.
     func statements(at replica: ReplicaServer, isNew: Bool = false) -> [String] {
         let present = replica.facts.channel?.tls ?? ChannelTLS()
         var tls = present.withoutNodeAuthority
@@ -44,8 +42,7 @@ package struct WantedChannel: Sendable {
     package init() {}
 }
 
-/// The changes that bring a replica's channel to the nodes in line with the ``WantedChannel``. It only computes statements; a
-/// ``ServerSession`` runs them.
+/// The statements and options that bring a replica's channel to the nodes in line with the ``WantedChannel``.
 struct ChannelUpdate: Sendable {
     /// Each change as a phrase; empty if there is none.
     private(set) var changes: [String] = []

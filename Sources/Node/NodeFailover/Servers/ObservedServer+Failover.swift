@@ -9,7 +9,8 @@ extension ObservedServer {
     var actsAsPrimary: Bool { !isReadOnly || waitsForACK }
 
     /// Whether the server is read-only, and Kingbus has not made it a writable primary since its start. Kingbus enables semi-sync when it
-    /// does that. So this is false for a primary that an operator has made read-only, because its semi-sync is still enabled.
+    /// does that, so this is false for a primary that an operator has made read-only. Semi-sync that is only on from the saved
+    /// configuration, and that nobody has set since the start (`hasSavedSwitch`), does not count.
     package var isYetToBeMadeWritable: Bool { isReadOnly && (!waitsForACK || hasSavedSwitch) }
 
     /// The lock that would delay the server's promotion, as a phrase with an article; nil if there is none.
@@ -44,6 +45,7 @@ extension ObservedServer {
 
     static let bypassRisk = "a bypass allowed it to commit without an ACK from the cluster"
 
+    /// The semi-sync variables that differ from what a primary needs. Kingbus restores them itself.
     package var wrongSemiSyncSettings: [Finding] {
         findings(for: .primary, .restored).filter { finding in Requirement.semiSyncSettings.contains { $0.name == finding.requirement } }
     }
@@ -51,10 +53,8 @@ extension ObservedServer {
     /// The settings that keep the server from being the primary, whatever transactions it has.
     package var obstacles: [Finding] { findings(for: .primary, .obstacle) }
 
-    /// The server's filters: settings that make it record the GTID of a transaction without all of its changes.
+    /// The obstacles that only a new copy of the data repairs: filters, with which the server records a GTID without all its changes.
     var filters: [Finding] { obstacles.filter(\.remedy.needsCopy) }
-
-    // MARK: - The next start
 
     /// Whether the server will start read-only; also true if that is unknown.
     package var startsReadOnly: Bool { !findings.contains { $0.requirement == "super_read_only" } }
@@ -66,8 +66,6 @@ extension ObservedServer {
         return startsReadOnly && persisted["skip_replica_start"] == "ON" && persisted[name(of: Requirement.semiSyncSwitch)] == "OFF"
     }
 
-    // MARK: - Transactions that it has lost
-
     /// Temporary values of `server_id` for a server that replicates its own lost transactions, which MySQL would otherwise ignore. Hardly
     /// any server has one of these numbers permanently.
     static let borrowedServerIDs: ClosedRange<UInt32> = 0xffff_0000...0xffff_ffff
@@ -75,8 +73,10 @@ extension ObservedServer {
     /// Whether the server can replicate the transactions that it has lost in a crash. It cannot if it has later transactions, its own or
     /// replicated ones, because the lost ones would overwrite newer rows.
     func canRecover(_ lost: GTIDSet) -> Bool {
+        // A server that started its replication by itself may have applied later transactions of any source.
         guard self["skip_replica_start"] == "ON" else { return false }
-        // A borrowed server_id shows that the recovery has begun. Gaps are then no obstacle, because parallel appliers leave them.
+        // `holes` are the lost GTIDs below a GTID that the server has. A borrowed server_id shows that the recovery has begun. Such gaps
+        // are then no obstacle, because parallel appliers leave them.
         return Self.borrowedServerIDs.contains(serverID) || !isReplicating && lost.holes(in: executed).isEmpty
     }
 }

@@ -13,12 +13,8 @@ final class PrimaryClock: Sendable {
 
     private let offsetSeconds: Atomic<UInt64> = Atomic(0)
 
-    /// Records a poll of the primary. The offset is kept if the primary crashes, because the replicas' backlog still has that server's
-    /// times.
-    ///
-    /// - Parameters:
-    ///   - primaryTime: see ``ObservedServer/time``.
-    ///   - queriedAt: when this node sent the query. Using this time keeps a slow response from looking like a slow clock.
+    /// Records a poll of the primary. The offset outlasts a crash of the primary, because the replicas' backlog still has its times.
+    /// `queriedAt` is when this node sent the query, so that a slow response does not look like a slow clock.
     func record(primaryTime: UInt64?, queriedAt: NIODeadline) {
         guard let primaryTime else { return }
         let ownTime = UInt64(max(0, Double(UnixTime.milliseconds) / 1000 - (NIODeadline.now() - queriedAt).inSeconds))

@@ -12,7 +12,6 @@ package struct RunningWrite: Hashable, Sendable {
     /// The first word of its statement; nil if none runs. The rest may contain data or a password.
     package var statement: String?
 
-    /// The most sessions that are listed.
     static let maxCount = 20
 
     /// Statements that count as writes even before they have changed a row, or without a transaction.
@@ -33,14 +32,12 @@ package struct RunningWrite: Hashable, Sendable {
         HAVING seconds >= 1 ORDER BY seconds DESC, p.id
         """
 
-    /// Queries a server for its running writes, and blocks the thread meanwhile.
-    ///
-    /// - Returns: the sessions, the oldest first.
+    /// Queries a server for its running writes, the oldest first. This blocks the thread.
     static func all(at target: ServerTarget) throws(ServerTaskError) -> [RunningWrite] {
         let session = try ServerSession(at: target)
         // InnoDB shows the start of a transaction in the system's time zone.
         try session.run("SET SESSION time_zone = 'SYSTEM', max_execution_time = 1000")
-        let holders = (try? session.run(lockQuery)).map { locks in locks.rows.indices.map { locks.text(row: $0, column: 0) } } ?? []
+        let holders: [String?] = (try? session.run(lockQuery))?.firstColumn ?? []
         let sessions = try session.run(sessionQuery)
         let writes = sessions.rows.indices.compactMap { row -> RunningWrite? in
             func number(_ column: Int) -> UInt64 { sessions.text(row: row, column: column).flatMap { UInt64($0) } ?? 0 }

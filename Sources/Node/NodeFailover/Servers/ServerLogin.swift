@@ -33,17 +33,13 @@ struct ServerLogin {
     /// Whether the pause after a refusal is over.
     var isDue: Bool { .now() >= rateLimiter.next }
 
-    /// Logs in, and reads the complete state of the server.
-    ///
+    /// Logs in, and reads the complete state of the server. `hasTask` is whether a session holds the ``TaskLock``.
     /// - Parameters:
     ///   - isForPolls: whether the connection is kept for polls. It then deactivates ``AccountRoles/empty`` roles.
     ///   - known: the last response over a connection that is still open; nil if there is none.
     ///   - onGreeting: called when the server has sent its first packet.
-    /// - Returns: `hasTask` is ``ServerMonitor/Response/hasTask``.
     mutating func connect(isForPolls: Bool, isUnattended: Bool, known: ObservedServer?, onGreeting: @escaping @Sendable () -> Void)
-        throws(ClientError) -> (
-            connection: MySQLConnection, facts: ObservedServer, hasTask: Bool
-        )
+        throws(ClientError) -> (connection: MySQLConnection, facts: ObservedServer, hasTask: Bool)
     {
         // `known` can be reused only if the polling thread has already merged the variables of the last login into it.
         let last = known.map { Set($0.variables.keys) } == variableNames ? plugins : nil
@@ -76,14 +72,13 @@ struct ServerLogin {
     }
 
     /// The names of the plugins that were loaded from files. Only they add variables while a server runs.
-    ///
     /// - Returns: nil if the server that responds is not the known one.
     private static func plugins(at connection: MySQLConnection, of known: ObservedServer) throws(ClientError) -> [String]? {
         let rows = try connection.query(
             "SELECT PLUGIN_NAME, @@GLOBAL.server_uuid FROM information_schema.PLUGINS "
                 + "WHERE PLUGIN_LIBRARY IS NOT NULL OR PLUGIN_NAME = 'InnoDB'")
         guard rows.text(row: 0, column: 1) == known.serverUUID else { return nil }
-        return rows.rows.indices.compactMap { rows.text(row: $0, column: 0) }.sorted()
+        return rows.firstColumn.sorted()
     }
 
     private static func roles(at connection: MySQLConnection, _ facts: ObservedServer) throws(ClientError) -> AccountRoles {
@@ -127,9 +122,4 @@ struct ServerLogin {
             throw error
         }
     }
-}
-
-extension ServerTarget {
-    /// Whether both have the same URL and password.
-    func hasLogin(of other: ServerTarget) -> Bool { url == other.url && password == other.password }
 }

@@ -6,8 +6,7 @@ import NIOCore
 import NodeBase
 import NodeUpstream
 
-/// Polls one registered MySQL server for the ``ServerMonitor``, about once a second, and tracks whether the server is reachable. It has two
-/// threads:
+/// Polls one registered MySQL server for the ``ServerMonitor`` about once a second, and tracks whether it is reachable. It has two threads:
 ///
 /// - The polling thread keeps a connection open, and queries the state that can change at any moment, such as GTID sets and replication.
 /// - The login thread logs in every five seconds, and queries the complete state. Every ``ServerTask`` needs a new login, so the node must
@@ -15,7 +14,8 @@ import NodeUpstream
 ///
 /// On a follower, both threads query less while the ``LeaderDigest`` shows that the rest of the state has not changed.
 final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`; only the polling thread uses the rest.
-    private struct Shared {
+    /// What the two threads share with each other and with the ``ServerMonitor``.
+    struct Shared {
         var target: ServerTarget
         /// Whether the polling connection was opened with another URL or other privileges. It stays in use until it has a replacement.
         var isOutdated = false
@@ -28,7 +28,6 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         var respondedAt = NIODeadline.uptimeNanoseconds(0)
         /// The time of the last contact. It begins as the start of this poller, so that a server is not unreachable before its first poll.
         var lastContactAt = NIODeadline.now()
-        /// Whether there has been any contact with the server.
         var hasHadContact = false
         /// Whether a login is under way that the server has greeted, or the server has refused the last one.
         var isLoggingIn = false
@@ -45,9 +44,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         /// When the server reported that it is shutting down; nil if it has responded since.
         var shutdownAt: NIODeadline?
         var isPollRequested = false
-        /// See ``ServerMonitor/setFastPolling(_:)``.
-        var isHurried: Bool
-        /// See ``FlowRule/closelyPolled``.
+        var isPollingFast: Bool
+        /// Whether flow control needs frequent polls of this server.
         var isCloselyPolled = false
         var isPrimary = false
         /// Since when the server has been the primary, but read-only or in offline mode.
@@ -57,6 +55,21 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         /// Whether the primary may accept writes soon. All nodes must see that change at about the same time, so they poll faster. A load
         /// balancer checks the nodes in turn, and would disconnect its clients again if one node reported the old state.
         var mayBecomeWritableSoon: Bool { refusesWritesSince.map { NIODeadline.now() - $0 < ServerPoller.writableWaitTime } ?? false }
+
+        /// The last response; nil if it is too old, the link flaps, or the host keeps refusing connections.
+        var recentResponse: ServerMonitor.Response? {
+            let isRecent = NIODeadline.now() - respondedAt < ServerPoller.timeout
+            return isRecent && outages.flappingSince == nil && !closedPort.isLasting ? response : nil
+        }
+
+        var isUnreachable: Bool {
+            let timeout = isLoggingIn ? ServerPoller.loginTimeout : ServerPoller.timeout
+            return outages.flappingSince != nil || NIODeadline.now() - lastContactAt >= timeout
+        }
+
+        /// Contacts over a flapping link do not count. Without any contact the result is a billion, so that a node that has just started
+        /// does not seem to have reached the server recently.
+        var secondsSinceContact: Double { hasHadContact ? (NIODeadline.now() - (outages.flappingSince ?? lastContactAt)).inSeconds : 1e9 }
 
         /// Records that the server has sent something: a greeting, a result or an error.
         mutating func recordContact() {
@@ -74,7 +87,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     private static let loginTimeout = TimeAmount.seconds(70)
     /// The usual pause between two polls, in milliseconds.
     private static var interval: UInt64 { Beat.pause }
-    private static let hurriedInterval: UInt64 = 100
+    private static let fastInterval: UInt64 = 100
     private static let closeInterval: UInt64 = 200
     /// A primary that refuses writes for longer than this probably waits for an operator, so it is polled at the usual interval again.
     private static let writableWaitTime = TimeAmount.seconds(30)
@@ -108,9 +121,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     /// The reason of the last failed poll, so that it is logged only once.
     private var problem: String?
 
-    /// - Parameter log: returns this node's log as it is now.
     init(
-        of target: ServerTarget, isHurried: Bool, logger: Logger, log: @escaping @Sendable () -> LogMoment, clock: PrimaryClock,
+        of target: ServerTarget, isPollingFast: Bool, logger: Logger, log: @escaping @Sendable () -> LogMoment, clock: PrimaryClock,
         onLogin: @escaping ServerMonitor.LoginAction, onChange: @escaping @Sendable () -> Void
     ) {
         name = target.name
@@ -119,7 +131,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         self.clock = clock
         self.onChange = onChange
         self.onLogin = onLogin
-        shared = Shared(target: target, isHurried: isHurried)
+        shared = Shared(target: target, isPollingFast: isPollingFast)
         login = ServerLogin(to: target)
         let second = ServerLogin(to: target)
         stoppers = [login.stopper, second.stopper]
@@ -127,10 +139,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         WorkerThread { [self] in checkLogins(second) }.detach()
     }
 
-    /// Uses the URL and the password of `other` from now on, if it is the same server. The open connections and the last response are kept,
-    /// because a new login may not be possible.
-    ///
-    /// - Returns: false if `other` has another address or `server_uuid`.
+    /// Uses the URL and the password of `other` from now on, unless it has another address or `server_uuid`; the result is false then.
+    /// The open connections and the last response are kept, because a new login may not be possible.
     func updateLogin(of other: ServerTarget) -> Bool {
         monitor.locked {
             let old = shared.target
@@ -145,56 +155,13 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         }
     }
 
-    /// The binlog clients that were connected directly to the server when it last accepted writes.
-    var formerReaders: [DirectReader] { monitor.locked { shared.formerReaders } }
-
-    /// The last response; nil if it is too old, the link flaps, or the host keeps refusing connections.
-    var response: ServerMonitor.Response? {
-        monitor.locked {
-            let isRecent = NIODeadline.now() - shared.respondedAt < Self.timeout
-            return isRecent && shared.outages.flappingSince == nil && !shared.closedPort.isLasting ? shared.response : nil
-        }
-    }
-
-    /// See ``LeaderDigest/toReport(respondedAt:at:)``.
-    var digest: UInt32? { monitor.locked { shared.digest.toReport(respondedAt: shared.respondedAt, at: .now()) } }
+    /// Reads the shared state under the lock.
+    func read<Value>(_ value: (Shared) -> Value) -> Value { monitor.locked { value(shared) } }
 
     /// Records the leader's digest, and polls at once if it shows a change that this node has not seen.
     func record(leaderDigest digest: UInt32?) { if monitor.locked({ shared.digest.record(digest, at: .now()) }) { pollNow() } }
 
-    var roles: AccountRoles { monitor.locked { shared.account.roles } }
-
-    var isPortClosed: Bool { monitor.locked { shared.closedPort.isClosed } }
-
-    var shutdownAt: NIODeadline? { monitor.locked { shared.shutdownAt } }
-
-    /// See ``ClosedPort/isLasting``.
-    var isRefusing: Bool { monitor.locked { shared.closedPort.isLasting } }
-
     func setCrashTime(_ time: TimeAmount?) { monitor.locked { shared.closedPort.crashTime = time } }
-
-    /// The last response, however old.
-    var lastResponse: ServerMonitor.Response? { monitor.locked { shared.response } }
-
-    /// Why a new login fails although the server is reachable; nil if logins work.
-    var failure: ClientError? { isUnreachable ? nil : monitor.locked { shared.failure } }
-
-    /// Whether the last contact is too long ago, or the link flaps.
-    var isUnreachable: Bool {
-        monitor.locked {
-            shared.outages.flappingSince != nil
-                || NIODeadline.now() - shared.lastContactAt >= (shared.isLoggingIn ? Self.loginTimeout : Self.timeout)
-        }
-    }
-
-    /// Seconds since the last contact. Contacts over a flapping link do not count. Without any contact the result is a billion, so that a
-    /// node that has just started does not seem to have reached the server recently.
-    var secondsSinceContact: Double {
-        monitor.locked {
-            shared.hasHadContact
-                ? Double((NIODeadline.now() - (shared.outages.flappingSince ?? shared.lastContactAt)).nanoseconds) / 1e9 : 1e9
-        }
-    }
 
     func pollNow() {
         monitor.locked {
@@ -203,9 +170,9 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         }
     }
 
-    func setFastPolling(_ isHurried: Bool) {
-        monitor.locked { shared.isHurried = isHurried }
-        if isHurried { pollNow() }
+    func setFastPolling(_ isPollingFast: Bool) {
+        monitor.locked { shared.isPollingFast = isPollingFast }
+        if isPollingFast { pollNow() }
     }
 
     func pollClosely(_ isOn: Bool) {
@@ -233,16 +200,14 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         while waitForTurn(pause) {
             let hasNews: Bool
             (pause, hasNews) = turn()
-            let state = (isUnreachable, isPortClosed, isRefusing)
+            let state = read { ($0.isUnreachable, $0.closedPort.isClosed, $0.closedPort.isLasting) }
             if hasNews || state != lastState { onChange() }
             lastState = state
         }
         session = nil
     }
 
-    /// Waits until the pause is over or a poll is requested.
-    ///
-    /// - Returns: false if the poller was stopped.
+    /// Waits until the pause is over or a poll is requested. Returns false if the poller was stopped.
     private func waitForTurn(_ milliseconds: UInt64) -> Bool {
         monitor.locked {
             let deadline = MonotonicTime.inMilliseconds(milliseconds)
@@ -252,9 +217,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         }
     }
 
-    /// Polls the server once.
-    ///
-    /// - Returns: the pause until the next poll, in milliseconds, and whether the response differs from the last one.
+    /// Polls the server once. Returns the pause until the next poll, in milliseconds, and whether the response differs from the last one.
     private func turn() -> (pause: UInt64, hasNews: Bool) {
         login.target = monitor.locked { shared.target }
         if let replacement = monitor.locked({ shared.replacement.take() }), session != nil {
@@ -270,16 +233,16 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             if problem != nil { logger.notice("the MySQL server \(name) is responding again") }
             problem = nil
             guard session != nil else { return (Self.interval, hasNews) }
-            let (isUrgent, isClose) = monitor.locked { (shared.isHurried || shared.mayBecomeWritableSoon, shared.isCloselyPolled) }
-            return (isUrgent ? Self.hurriedInterval : isClose ? Self.closeInterval : Self.interval, hasNews)
+            let (isUrgent, isClose) = monitor.locked { (shared.isPollingFast || shared.mayBecomeWritableSoon, shared.isCloselyPolled) }
+            return (isUrgent ? Self.fastInterval : isClose ? Self.closeInterval : Self.interval, hasNews)
         } catch {
             let wasConnected = session != nil
             session = nil
             isLockedOut = !wasConnected && error.code != .unreachable
-            // If a shutdown begins during a poll, MySQL closes the connection without an error, as at a crash. An idle connection still gets
+            // If a shutdown begins during a poll, MySQL closes the connection without an error, as at a crash. An idle one still gets
             // the error. Do not wait for a refused connection: a TCP proxy in front of the server accepts each one, and then closes it.
-            let mayHaveStopped = shutdownAt == nil && (error.isPortClosed || error.code == .closed)
-            let isShutdown = error.isShutdown || mayHaveStopped && reserve.reportsShutdown(mayAsk: !isPortClosed)
+            let mayHaveStopped = read(\.shutdownAt) == nil && (error.isPortClosed || error.code == .closed)
+            let isShutdown = error.isShutdown || mayHaveStopped && reserve.reportsShutdown(mayPing: !read(\.closedPort.isClosed))
             let hadContact = monitor.locked {
                 if isShutdown { shared.shutdownAt = shared.shutdownAt ?? .now() }
                 if case .server = error.code { shared.recordContact() }
@@ -291,9 +254,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
                 if !wasConnected { shared.failure = shared.lastContactAt >= begin ? error : nil }
                 return shared.lastContactAt >= begin
             }
-            if problem != error.reason, !login.stopper.isStopped {
-                logger.warning("failed to poll the MySQL server \(name): \(error)")
-            }
+            if problem != error.reason, !login.stopper.isStopped { logger.warning("failed to poll the MySQL server \(name): \(error)") }
             problem = error.reason
             // Only a new connection shows whether the primary is gone.
             if wasConnected, error.code == .closed, monitor.locked({ shared.isPrimary }) { return (0, isShutdown) }
@@ -321,9 +282,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             }
             facts.isUnattended = log().isUnattended
             // In a session without a role, a GRANT that waits for its ACK can block the query for the persisted variables. That query then
-            // blocks new binlog dumps, so if no dump is running, the ACK never comes. A brief poll leaves the query out; the login thread
-            // still runs it.
-            let mayDeadlock = facts.isUnattended && facts.waitsForACK && !facts.isReadOnly && roles == .empty
+            // blocks new binlog dumps, so without a running dump, the ACK never comes. A brief poll leaves that query to the login thread.
+            let mayDeadlock = facts.isUnattended && facts.waitsForACK && !facts.isReadOnly && read(\.account.roles) == .empty
             try facts.poll(over: connection, mayDeadlock ? .brief : scope)
             if scope == .all, facts.isReadOnly || facts.isReplicating, !facts.hasBackupLock {
                 facts.hasBackupLock = try WaitingFlush.exists(at: connection)
@@ -331,7 +291,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             let countsSessions = !mayDeadlock && monitor.locked { shared.isPrimary && shared.isCloselyPolled }
             progress.sessions = countsSessions ? try SessionCounts.read(of: facts, over: connection) ?? progress.sessions : nil
             // An operator may have disabled a scheduled event just before a switchover, and the new primary must not enable it.
-            if monitor.locked({ shared.isHurried }), facts.waitsForACK, facts.executed != eventsReadAt {
+            if monitor.locked({ shared.isPollingFast }), facts.waitsForACK, facts.executed != eventsReadAt {
                 try facts.readEvents(over: connection)
                 eventsReadAt = facts.executed
             }
@@ -367,9 +327,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
         return (facts, hasTask)
     }
 
-    /// Publishes the result of a poll to the other threads.
-    ///
-    /// - Returns: whether the response differs from the last one.
+    /// Publishes the result of a poll to the other threads, and returns whether the response differs from the last one.
     private func recordResponse(_ facts: ObservedServer, hasTask: Bool, queriedAt: NIODeadline, _ scope: ObservedServer.Scope) -> Bool {
         if case let steady = facts.steady, steady != digested?.facts { digested = (steady, LeaderDigest.of(steady)) }
         var facts = facts
@@ -420,9 +378,7 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             let isOutdated: Bool
             (login.target, isOutdated) = monitor.locked { (shared.target, shared.isOutdated) }
             // While there is no polling connection, the polling thread itself keeps logging in.
-            guard case (let connectedAt?, let last?) = monitor.locked({ (shared.connectedAt, shared.response) }), login.isDue else {
-                continue
-            }
+            guard case (let connectedAt?, let last?) = read({ ($0.connectedAt, $0.response) }), login.isDue else { continue }
             let queriedAt = NIODeadline.now()
             let log = log()
             let scope = isOutdated ? .all : scope(in: log)

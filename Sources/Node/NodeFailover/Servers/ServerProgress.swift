@@ -4,9 +4,8 @@ import NIOCore
 
 /// What a series of polls shows about a server, and a single poll cannot: whether a replica catches up, whether a primary's commits finish,
 /// and whether the server has lost GTIDs. The ``ServerPoller`` records each poll, with its time. Failover rules, alerts and load balancer
-/// checks read the results. "The log" is the cluster log.
-///
-/// `Seconds_Behind_Source` cannot replace this. It is 0 while a replica receives nothing, or discards what it receives.
+/// checks read the results. "The log" is the cluster log. `Seconds_Behind_Source` cannot replace this, because it is 0 while a replica
+/// receives nothing, or discards what it receives.
 package struct ServerProgress: Hashable, Sendable {
     /// How long a stall or a wait must last before it counts, in seconds.
     package static let stuckSeconds: UInt64 = 5
@@ -26,12 +25,10 @@ package struct ServerProgress: Hashable, Sendable {
     private(set) var starvedSeconds: UInt64 = 0
     /// For how long a commit has been in progress while none has finished, and neither the binlog nor the log has grown, in seconds.
     private(set) var commitSeconds: UInt64 = 0
-    /// For how long commits have waited for an ACK while none has finished, in seconds. Unlike ``commitSeconds``, it keeps counting while
-    /// the log grows.
+    /// For how long commits have waited for an ACK while none has finished, in seconds. This keeps counting while the log grows.
     package private(set) var awaitingSeconds: UInt64 = 0
-    /// For how long a commit has waited for the server itself while no other has finished, in seconds. A full or hung disk looks like this,
-    /// and so does the fsync of a very large transaction. Time does not count while commits wait for an ACK or a lock, or while the binlog
-    /// grows.
+    /// For how long a commit has waited for the server itself while no other has finished, in seconds: a full or hung disk, or the fsync
+    /// of a very large transaction. Time does not count while commits wait for an ACK or a lock, or while the binlog grows.
     package private(set) var diskSeconds: UInt64 = 0
     /// For how long a global read lock, or a backup lock at a read-only server, has been held, in seconds.
     private(set) var lockSeconds: UInt64 = 0
@@ -63,11 +60,12 @@ package struct ServerProgress: Hashable, Sendable {
     private var ownedSince = NIODeadline.uptimeNanoseconds(0)
     private var awaitingSince: NIODeadline?
     private var lockedSince: NIODeadline?
-    /// The sessions that were in a commit at all polls since ``slowSince``, and what the server had committed then.
+    /// The sessions that were in a commit at all polls since ``slowSince``.
     private var slowCommits: Set<UInt64> = []
     private var slowSince = NIODeadline.uptimeNanoseconds(0)
-    private var executed = GTIDSet()
-    private var binlogBytes: UInt64 = 0
+    /// The server's `gtid_executed` and binlog size at ``slowSince``. While no commit is slow, that is the last poll.
+    private var executedAtSlowStart = GTIDSet()
+    private var binlogBytesAtSlowStart: UInt64 = 0
     /// The server's `server_uuid` and `gtid_executed` at the last poll.
     private var lastUUID = ""
     private var lastExecuted = GTIDSet()
@@ -76,11 +74,12 @@ package struct ServerProgress: Hashable, Sendable {
 
     package init() {}
 
-    /// Records a poll.
     mutating func record(_ facts: ObservedServer, log: LogMoment, at now: NIODeadline) {
         updateLag(facts, log, at: now)
         updateCommitWaits(facts, log, at: now)
         updateForgotten(facts, log)
+        lastUUID = facts.serverUUID
+        lastExecuted = facts.executed
         syncs.record(facts, at: now)
         let missing = log.required.subtracting(facts.executed).count
         let count = log.required.count
@@ -88,31 +87,24 @@ package struct ServerProgress: Hashable, Sendable {
         if facts.isReplicating, log.isCurrent { usualRate.record(missing: missing, of: count, at: now) } else { usualRate.interrupt() }
     }
 
-    /// The time that the replica needs for its backlog; nil if it is unknown, or could be far off.
-    ///
-    /// - Parameter isThrottled: whether flow control delays commits. A change of the write rate is then no sign of another load.
+    /// The time that the replica needs for its backlog; nil if it is unknown, or could be far off. It can be far off if the backlog was
+    /// written at another rate than the measured transactions, which suggests a lighter or heavier load. While flow control delays
+    /// commits (`isThrottled`), a changed write rate suggests nothing.
     package func reliableCatchUpSeconds(isThrottled: Bool) -> Double? {
         guard catchUp.isAtLimit else { return catchUp.hasNewBacklog && !isThrottled ? nil : catchUp.seconds }
-        // A replica at its limit that applies fewer transactions than usual is working on heavy ones. It is unknown how many of them are
-        // left.
+        // A replica that applies as fast as it can, but fewer transactions than usual, works on heavy ones. How many are left is unknown.
         let isSlowerThanUsual = catchUp.lowCommitsPerSecond ?? 0 < usualRate.commitsPerSecond
         let mayBeTooHigh = isSlowerThanUsual || catchUp.hasMixedBacklog && !isThrottled
         // Any failover takes about a second, so a smaller error does not matter.
         return catchUp.seconds.flatMap { mayBeTooHigh && $0 > 1 ? nil : $0 }
     }
 
-    /// Updates ``forgotten``.
     private mutating func updateForgotten(_ facts: ObservedServer, _ log: LogMoment) {
         let own = facts.isReadOnly ? GTIDSet() : log.required.committed(at: facts.serverUUID)
         let unknown = own.subtracting(facts.executed).subtracting(facts.owned)
-        defer {
-            lastUUID = facts.serverUUID
-            lastExecuted = facts.executed
-            lastUnknown = unknown
-        }
+        defer { lastUnknown = unknown }
         guard facts.serverUUID == lastUUID, !facts.isReplicating else { return forgotten = GTIDSet() }
-        // Only GTIDs that vanish from a running primary count. After a crash, the server starts read-only, and can recover lost
-        // transactions.
+        // Only GTIDs that vanish from a running primary count. After a crash, the server starts read-only, and can recover what it lost.
         if !facts.isYetToBeMadeWritable { forgotten.formUnion(lastExecuted.subtracting(facts.executed)) }
         // If this node started after the reset, it never saw the GTIDs vanish. It then finds them as the server's own transactions that
         // only the log has. Two polls must agree, because the log may be newer than one response.
@@ -158,7 +150,8 @@ package struct ServerProgress: Hashable, Sendable {
         lastRequired = log.isCurrent ? required : nil
         lastPollAt = now
 
-        let channel = missing.isEmpty || !facts.owned.isEmpty || facts.channel?.lagSeconds ?? 0 > 0 ? nil : facts.channel
+        let hasNothingToApply = facts.owned.isEmpty && facts.channel?.lagSeconds ?? 0 == 0
+        let channel = !missing.isEmpty && hasNothingToApply ? facts.channel : nil
         if channel == nil || channel?.source != starvedChannel?.source || channel?.receivedPosition != starvedChannel?.receivedPosition {
             starvedChannel = channel
             starvedSince = now
@@ -169,7 +162,7 @@ package struct ServerProgress: Hashable, Sendable {
     /// Updates ``commitSeconds``, ``awaitingSeconds``, ``diskSeconds`` and ``lockSeconds``.
     private mutating func updateCommitWaits(_ facts: ObservedServer, _ log: LogMoment, at now: NIODeadline) {
         func seconds(since time: NIODeadline) -> UInt64 { now.wholeSeconds(since: time) }
-        let hasAdvanced = facts.executed != executed || facts.binlogBytes > binlogBytes
+        let hasAdvanced = facts.executed != executedAtSlowStart || facts.binlogBytes > binlogBytesAtSlowStart
         // gtid_owned alone does not prove a commit: a session that has set gtid_next owns its GTID long before it commits.
         let committing = facts.isAwaitingACK || !facts.slowCommits.isEmpty ? facts.owned : GTIDSet()
         owned = hasAdvanced || log.index != logIndex ? GTIDSet() : owned.intersection(committing)
@@ -185,17 +178,15 @@ package struct ServerProgress: Hashable, Sendable {
         if slowCommits.isEmpty {
             slowCommits = facts.slowCommits
             slowSince = now
-            executed = facts.executed
-            binlogBytes = facts.binlogBytes
+            executedAtSlowStart = facts.executed
+            binlogBytesAtSlowStart = facts.binlogBytes
         }
         diskSeconds = seconds(since: slowSince)
         lockedSince = facts.hasLock ? lockedSince ?? now : nil
         lockSeconds = lockedSince.map(seconds) ?? 0
     }
 
-    /// How old the server's data is, in seconds; nil if that is not known.
-    ///
-    /// - Parameter log: every committed transaction.
+    /// How old the server's data is, in seconds; nil if that is not known. `log` has every committed transaction.
     package func lagSeconds(of facts: ObservedServer, behind log: GTIDSet) -> UInt64? {
         log.isSubset(of: facts.executed) ? 0 : isBehindKnown ? facts.channel?.lagSeconds.map { max($0, behindSeconds) } : nil
     }

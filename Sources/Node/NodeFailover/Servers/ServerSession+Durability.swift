@@ -10,13 +10,11 @@ extension ServerSession {
     /// Sets and persists ``ObservedServer/relaxedSyncVariables`` to 1, and flushes the earlier commits to disk.
     func startSyncing(_ names: [String]) throws(ServerTaskError) {
         if !names.isEmpty { try run("SET " + names.map { "PERSIST \($0) = 1" }.joined(separator: ", ")) }
-        // Without the privilege RELOAD, the next commit does the same.
+        // `permitted` ignores a missing RELOAD privilege. The next commit then syncs the earlier ones.
         do throws(ClientError) { _ = try connection.permitted("FLUSH BINARY LOGS") } catch {
             throw ServerTaskError(reason: "FLUSH BINARY LOGS failed: \(error.reason)")
         }
     }
-
-    // MARK: - Crash detection
 
     /// An encrypted binlog file has a header of this size, which its positions do not count.
     private static let encryptionHeaderBytes: UInt64 = 512
@@ -53,7 +51,6 @@ extension ServerSession {
     }
 
     /// Whether the last event of a file has this type and size, with or without a checksum.
-    ///
     /// - Parameter type: as SHOW BINLOG EVENTS prints it.
     private func ends(_ file: (name: String, size: UInt64), with type: String, bodyBytes: Int) throws(ClientError) -> Bool {
         for checksumBytes in [4, 0] {
@@ -78,23 +75,21 @@ extension ServerSession {
     /// ER_ERROR_WHEN_EXECUTING_COMMAND.
     private static let noEventThere = ErrorCode(rawValue: 1220)
 
-    // MARK: - Repairs
-
     /// Adds GTIDs to the server's `gtid_purged`. The server then neither requests their transactions nor assigns these GTIDs to new ones.
     /// MySQL refuses if the server already has one of them.
     func skip(_ gtids: GTIDSet) throws(ServerTaskError) { try run("SET GLOBAL gtid_purged = \(SQLText.quoted("+\(gtids)"))") }
 
     /// Lets a suspect server replicate again after a crash has left gaps in its `gtid_executed`, by skipping the missing GTIDs. If the
     /// server commits in order, it has applied these transactions, and they changed nothing.
-    ///
     /// - Parameter required: the transactions that every server must get.
     func skipGaps(in required: GTIDSet) throws(ServerTaskError) {
         let channel = try defaultChannel()
         // The nodes refuse a replica that has gaps. So if the replica is connected, its gaps come from parallel appliers, and will close.
         guard !channel.isConnected else { return }
         if case let gaps = required.holes(in: try gtidSet("gtid_executed")), !gaps.isEmpty {
-            let order = try run("SELECT @@binlog_order_commits AND (@@replica_preserve_commit_order OR @@replica_parallel_workers < 2)")
-            guard order.text(row: 0, column: 0) == "1" else {
+            let isOrdered = try value(
+                of: "SELECT @@binlog_order_commits AND (@@replica_preserve_commit_order OR @@replica_parallel_workers < 2)")
+            guard isOrdered == "1" else {
                 throw ServerTaskError(
                     reason: "it does not preserve commit order, so it may be missing the rows of \(gaps.brief). "
                         + "To continue without them, run on it: SET GLOBAL gtid_purged = '+\(gaps)'")
@@ -111,6 +106,7 @@ extension ServerSession {
     func refetchRelayLog() throws(ServerTaskError) {
         let change = "CHANGE REPLICATION SOURCE TO"
         // A change while both threads are stopped deletes the relay log. Unlike RESET REPLICA, it needs no RELOAD, and keeps the delay.
+        // If the server refuses any of that, RESET REPLICA is the fallback.
         do throws(ServerTaskError) { try runTogether(["STOP REPLICA", "\(change) SOURCE_AUTO_POSITION = 1", "START REPLICA"]) } catch {
             let delay = try defaultChannel().delaySeconds
             try runTogether(["STOP REPLICA", "RESET REPLICA", "\(change) SOURCE_DELAY = \(delay)", "START REPLICA"])

@@ -33,7 +33,7 @@ extension ServerSession {
             } catch { failure = failure ?? error }
         }
         // Many sites keep the scheduler off in the my.cnf of their replicas, so persist the setting for the next restart.
-        if try run("SELECT @@GLOBAL.event_scheduler").text(row: 0, column: 0) != "ON" { try run("SET PERSIST event_scheduler = ON") }
+        if try value(of: "SELECT @@GLOBAL.event_scheduler") != "ON" { try run("SET PERSIST event_scheduler = ON") }
         if let failure { throw failure }
     }
 }

@@ -5,8 +5,8 @@ import MySQLWire
 /// Kills the sessions, such as backups and reports, whose locks keep the server chosen in a failover from becoming the primary. It kills as
 /// few as possible; see "A blocked candidate" in docs/reference/failover-rules.md.
 extension ServerSession {
-    /// The sessions that may block the server, from the fewest to all.
-    private enum Suspects: CaseIterable {
+    /// The sessions that may block the server, from the fewest to all. If the holders are known, each round kills only those.
+    private enum Victims: CaseIterable {
         /// The sessions that performance_schema shows as holders of the lock.
         case holders
         /// The sessions that run a long statement or have an open transaction.
@@ -15,7 +15,7 @@ extension ServerSession {
         case clients
     }
 
-    /// A query without SELECT for the sessions that hold a backup lock or a global read lock, or wait for one.
+    /// The sessions that hold a backup lock or a global read lock, or wait for one. `sessionIDs` adds the leading SELECT.
     private static let backups = """
         processlist_id FROM performance_schema.threads WHERE thread_id IN (SELECT owner_thread_id FROM performance_schema.metadata_locks \
         WHERE object_type IN ('BACKUP LOCK', 'BACKUP TABLES', 'GLOBAL') AND lock_type = 'SHARED')
@@ -29,17 +29,17 @@ extension ServerSession {
     private static let lockedForBackup = ErrorCode(rawValue: 3857)
 
     /// Kills the sessions of a backup, and then the sessions whose lock or flush blocks the applier. If the server stays blocked, the
-    /// holder is hidden, so the next group of ``Suspects`` is killed. No session is killed for an applier that is only busy.
+    /// holder is hidden, so the next group of ``Victims`` is killed. No session is killed for an applier that is only busy.
     func killLockHolders() throws(ServerTaskError) {
         do throws(ClientError) {
             let executed = try connection.query("SELECT @@GLOBAL.gtid_executed").rows
             var killed = kill(try connection.sessionIDs(Self.backups).union(WaitingFlush.sessions(at: connection)))
-            for suspects in Suspects.allCases {
+            for victims in Victims.allCases {
                 // A session that is killed may need a long time to exit, and is the likely holder until then.
                 guard let (sessions, holders) = try lastingBlock(after: executed, checks: killed.isEmpty ? 1 : Self.checks.count),
                     !sessions.all.contains(where: { killed.contains($0.id) })
                 else { return }
-                killed.formUnion(kill(try ids(of: suspects, among: sessions, holders: holders)))
+                killed.formUnion(kill(try ids(of: victims, among: sessions, holders: holders)))
             }
         } catch { throw ServerTaskError(reason: error.reason) }
     }
@@ -58,10 +58,8 @@ extension ServerSession {
     }
 
     /// Checks several times whether the server is blocked by a lock or a flush.
-    ///
-    /// - Parameter executed: the rows with `gtid_executed` from before the first kill.
-    /// - Returns: the sessions and lock holders at the last check; nil if any check found no block, or the server has applied a
-    ///   transaction.
+    /// - Returns: the sessions and lock holders at the last check; nil if any check found no block, or if `gtid_executed` is no longer
+    ///   `executed`, its value from before the first kill.
     private func lastingBlock(after executed: [[[UInt8]?]], checks: Int) throws(ClientError) -> (SessionList, holders: Set<UInt32>)? {
         var block: (SessionList, holders: Set<UInt32>)?
         for _ in 0..<checks {
@@ -75,8 +73,8 @@ extension ServerSession {
         return block
     }
 
-    private func ids(of suspects: Suspects, among sessions: SessionList, holders: Set<UInt32>) throws(ClientError) -> Set<UInt32> {
-        switch suspects {
+    private func ids(of victims: Victims, among sessions: SessionList, holders: Set<UInt32>) throws(ClientError) -> Set<UInt32> {
+        switch victims {
         case .holders: return holders
         case .active:
             let transactions = try connection.sessionIDs("trx_mysql_thread_id FROM information_schema.innodb_trx")

@@ -10,16 +10,13 @@ extension ServerSession {
     private static let connectTime = Duration.seconds(4)
     private static let connectPollMilliseconds: UInt64 = 150
 
-    /// Sends statements at once, so that a refused one cannot leave replication stopped. They may contain a password.
-    ///
+    /// Sends statements in one batch, so that a refused one cannot leave replication stopped. They may contain a password.
     /// - Throws: the first refusal. The later statements have run nevertheless.
     func runTogether(_ statements: [String]) throws(ServerTaskError) {
         guard !statements.isEmpty else { return }
-        var batch = StatementBatch()
-        for sql in statements { batch.append(Array(sql.utf8).span.bytes) }
         var failure: ServerTaskError?
         do throws(ClientError) {
-            try connection.run(batch) { index, response in
+            try connection.run(StatementBatch(statements)) { index, response in
                 guard failure == nil, case .refused(let packet) = response else { return }
                 let error = ClientError(.server(packet.code), at: connection.endpoint, packet.message)
                 failure = ServerTaskError(ToolError(error), refusal: packet.code)
@@ -36,7 +33,6 @@ extension ServerSession {
     }
 
     /// Waits until the receiver is connected. It throws if the receiver stops, is refused, or does not connect in time.
-    ///
     /// - Parameter endsAtTLSError: whether to give up at the first node with which TLS fails.
     func waitUntilConnected(endsAtTLSError: Bool = false) throws(ServerTaskError) {
         let end = ContinuousClock.now + Self.connectTime
@@ -46,32 +42,27 @@ extension ServerSession {
             // One check is not enough: after the login, the source may still refuse to send the transactions that the replica requests.
             if channel.isConnected, wasConnected { return }
             wasConnected = channel.isConnected
-            guard wasConnected || .now < end && channel.isReceiving && !channel.isRefused && !(endsAtTLSError && channel.hasTLSError),
-                stopper.pause(milliseconds: Self.connectPollMilliseconds)
-            else {
+            let isStillTrying = .now < end && channel.isReceiving && !channel.isRefused && !(endsAtTLSError && channel.hasTLSError)
+            guard channel.isConnected || isStillTrying, stopper.pause(milliseconds: Self.connectPollMilliseconds) else {
                 let cause = channel.receiverError.isEmpty ? "the source does not respond" : channel.receiverError
                 throw ServerTaskError(reason: "it cannot replicate from \(channel.source): \(cause)")
             }
         }
     }
 
-    /// Configures the nodes as the server's source if it has no source, or only the unused ``NodeLogin/staleSource``. The cluster's first
-    /// primary needs a source only after it has been replaced.
-    ///
-    /// - Returns: false if the server already has a source.
+    /// Configures the nodes as the server's source, and returns false if it has a source already. The cluster's first primary needs one
+    /// only after it has been replaced. It may still have an unused channel from its time as a replica before Kingbus, which is replaced.
     @discardableResult
     func createChannel(_ login: NodeLogin?) throws(ServerTaskError) -> Bool {
         let channel = try defaultChannel()
-        guard let login,
-            channel.source.host.isEmpty
-                || "\(channel.source)" == login.staleSource && !channel.hasPosition && !login.nodes.contains(channel.source)
-        else { return false }
+        guard let login else { return false }
+        let isLeftover = "\(channel.source)" == login.staleSource && !channel.hasPosition && !login.nodes.contains(channel.source)
+        guard channel.source.host.isEmpty || isLeftover else { return false }
         try runTogether(["STOP REPLICA"] + login.statements(at: try replica(), isNew: true))
         return true
     }
 
-    /// Updates the channel of a former primary with what may have changed while it did not replicate: the password, the list of nodes, and
-    /// TLS.
+    /// Updates a former primary's channel with what may have changed while it did not replicate: the password, the nodes, and TLS.
     func updateUnconnectedChannel(_ login: NodeLogin?) throws(ServerTaskError) {
         let channel = try defaultChannel()
         guard let login, !channel.isReceiving || channel.isRefused, !channel.source.host.isEmpty else { return }
@@ -81,7 +72,7 @@ extension ServerSession {
     }
 
     /// Gives a replica the current password, if it logs in as ``ClusterSettings/serverUser``. A receiver that an operator has stopped stays
-    /// stopped.
+    /// stopped. A receiver whose old password the nodes have refused is started.
     func renew(_ login: NodeLogin?) throws(ServerTaskError) {
         let channel = try defaultChannel()
         guard channel.user == ClusterSettings.serverUser else { return }
@@ -103,8 +94,6 @@ extension ServerSession {
 
     /// Makes a replica that uses TLS without a CA verify the nodes' certificates. Only a connection shows whether the replica can read the
     /// CA file, so the previous options are restored if it cannot connect.
-    ///
-    /// - Parameter caFile: see ``NodeLogin/caFile``.
     func tryToVerifyNodes(with caFile: String?) throws(ServerTaskError) {
         guard let caFile, case let present = try defaultChannel().tls, present.isOn, !present.link.isVerified else { return }
         let verifying = present.raised(to: LinkTLS(mode: .verifyIdentity, authority: caFile))
@@ -114,9 +103,7 @@ extension ServerSession {
         }
     }
 
-    /// Changes options of the receiver, while the applier keeps running.
-    ///
-    /// - Parameter options: without `SOURCE_`.
+    /// Runs `statements`, and then changes options of the receiver, given without `SOURCE_`. The applier keeps running.
     private func changeReceiver(_ options: [String], after statements: [String] = [], starts: Bool) throws(ServerTaskError) {
         guard !options.isEmpty else { return try runTogether(statements) }
         let change = "CHANGE REPLICATION SOURCE TO " + options.map { "SOURCE_\($0)" }.joined(separator: ", ")

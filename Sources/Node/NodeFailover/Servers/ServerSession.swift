@@ -3,8 +3,7 @@ import LogFormat
 import MySQLClient
 import MySQLWire
 
-/// A connection to a MySQL server for one ``ServerTask`` or one operator request, with the statements that promote, repair and rejoin
-/// servers.
+/// A connection to a MySQL server for one ``ServerTask`` or operator request, with the statements that promote, repair and rejoin servers.
 ///
 /// The leader uses it on a worker thread: every call blocks, and every statement has a timeout. A session that changes the server first
 /// acquires the ``TaskLock``, so that a former leader's delayed statements cannot interfere.
@@ -65,14 +64,13 @@ struct ServerSession {
     }
 
     /// Acquires the ``TaskLock``, and kills any session that holds it.
-    ///
     /// - Throws: an error with ``ServerTaskError/isOutdated`` if ``ServerTarget/isCurrent`` is false, or if a bypass has marked the server
     ///   since the task was decided.
     func acquireLock() throws(ServerTaskError) {
         let end = ContinuousClock.now + Self.maxWait
         var seconds = 0
         while true {
-            let holder = try run(TaskLock.take(within: seconds)).text(row: 0, column: 0)
+            let holder = try value(of: TaskLock.take(within: seconds))
             // Confirm the leadership after reading the holder. The holder is then older than the confirmation, so it cannot be the session
             // of a later leader, and may be killed.
             try target.confirm()
@@ -111,6 +109,9 @@ struct ServerSession {
         do { return try session.query(sql) } catch { throw ServerTaskError(error, refusal: session.lastRefusal) }
     }
 
+    /// The first value of a query's result.
+    func value(of query: String) throws(ServerTaskError) -> String? { try run(query).text(row: 0, column: 0) }
+
     /// The value of a variable that is a GTID set.
     func gtidSet(_ variable: String) throws(ServerTaskError) -> GTIDSet {
         do { return try session.gtids("@@GLOBAL.\(variable)") } catch { throw ServerTaskError(error) }
@@ -126,7 +127,6 @@ struct ServerSession {
     func kill(_ id: String) { _ = try? connection.query("KILL \(id)") }
 
     /// Returns a function that translates the name of a semi-sync variable for the server's plugin, which may use the old `master` names.
-    ///
     /// The query needs no privilege check, so it also works while a CREATE USER waits for its ACK.
     func semiSyncNames() throws(ServerTaskError) -> (String) -> String {
         do throws(ClientError) { try connection.query("SELECT @@GLOBAL.\(Requirement.semiSyncSwitch)") } catch {
@@ -154,7 +154,7 @@ struct ServerSession {
         try persistSafeStartup()
         // Only offline_mode needs CONNECTION_ADMIN. It is set only if necessary, so that a restarted primary becomes writable even if that
         // privilege was revoked.
-        if try run("SELECT @@GLOBAL.offline_mode").text(row: 0, column: 0) != "0" { try run("SET GLOBAL offline_mode = OFF") }
+        if try value(of: "SELECT @@GLOBAL.offline_mode") != "0" { try run("SET GLOBAL offline_mode = OFF") }
         // Set both in one statement. If the leader died between two, the server would be read-only with semi-sync enabled. That looks like
         // an operator's decision, so the next leader would not make it writable.
         try run("SET GLOBAL \(name(Requirement.semiSyncSwitch)) = ON, GLOBAL read_only = OFF")
@@ -178,9 +178,8 @@ struct ServerSession {
         let name = try semiSyncNames()
         // The server may have restarted since its last poll, and be read-only now. Semi-sync must then stay off: a read-only primary with
         // semi-sync enabled looks like an operator's decision, and Kingbus would never make it writable.
-        let isReadOnly = try run("SELECT @@GLOBAL.read_only").text(row: 0, column: 0) == "1"
-        let source = isReadOnly ? try run(ObservedServer.savedSwitch(name(Requirement.semiSyncSwitch))) : nil
-        let hasRestarted = source?.text(row: 0, column: 0) == "1"
+        let isReadOnly = try value(of: "SELECT @@GLOBAL.read_only") == "1"
+        let hasRestarted = isReadOnly ? try value(of: ObservedServer.savedSwitch(name(Requirement.semiSyncSwitch))) == "1" : false
         try run("SET \(Self.semiSyncAssignments(name))" + (hasRestarted ? "" : ", GLOBAL \(name(Requirement.semiSyncSwitch)) = ON"))
     }
 
@@ -201,8 +200,7 @@ struct ServerSession {
     /// Makes the server start read-only, without replication and without semi-sync. At its next start, another server may be the primary,
     /// and this server may have lost its last transactions in a crash.
     func persistSafeStartup() throws(ServerTaskError) {
-        // MySQL records the time of these statements. `ObservedServer.hasReportedWithoutACK` uses it as the time since when the server may
-        // have had clients.
+        // MySQL records the time of these statements. `hasReportedWithoutACK` uses it as the earliest time at which clients could write.
         for statement in Requirement.readOnlyStart { try run(statement) }
         // Otherwise the server would replicate later transactions before it has recovered its lost ones.
         try run("SET PERSIST_ONLY skip_replica_start = ON")
@@ -225,7 +223,7 @@ struct ServerSession {
     /// the scan. The rotation creates no GTID.
     private func rotateLargeBinlog() throws(ServerTaskError) {
         // A commit that waits for an ACK would block FLUSH, and a blocked FLUSH would block SHOW.
-        guard try run("SELECT @@GLOBAL.super_read_only").text(row: 0, column: 0) == "1", try waitsForACK() != true else { return }
+        guard try value(of: "SELECT @@GLOBAL.super_read_only") == "1", try waitsForACK() != true else { return }
         let status = try run(ReplicationWords(of: ServerVersion(parsing: connection.serverVersion)).showBinlogStatus)
         guard status.text(row: 0, column: "Position").flatMap({ UInt64($0) }) ?? 0 > Self.maxScannedBytes else { return }
         // If this fails, for example without the RELOAD privilege, the promotion only takes longer.
@@ -240,8 +238,7 @@ struct ServerSession {
         let end = ContinuousClock.now + time
         let failure = "failed to inject empty transactions"
         var batch = StatementBatch()
-        // Each commit waits for the cluster, which can be far away. So the size of a batch follows the speed of the previous batch, and
-        // aims at a quarter of a second.
+        // Each commit waits for the cluster, which can be far away. So a batch is sized from the previous batch's speed, to last 250 ms.
         var count = 0
         var maxCount = 1
         for entry in gtids.entries {
@@ -264,9 +261,7 @@ struct ServerSession {
         try run(&batch, failure: failure)
     }
 
-    /// - Parameters:
-    ///   - failure: begins the reason of an error.
-    ///   - allowed: a refusal that is not an error.
+    /// Runs and empties a batch. `failure` begins the reason of an error, and the refusal `allowed` is not an error.
     private func run(_ batch: inout StatementBatch, failure: String, allowing allowed: ErrorCode? = nil) throws(ServerTaskError) {
         var refusal: ErrorPacket?
         do throws(ClientError) {
@@ -282,14 +277,10 @@ struct ServerSession {
 
     // MARK: - A former primary
 
-    /// Kills all other client sessions, including those of administrators and replicas. Their clients get no further response.
-    ///
-    /// - Parameter spared: the ids of sessions that stay.
+    /// Kills all client sessions except `spared`, including those of administrators and replicas. Their clients get no further response.
     func killOtherSessions(besides spared: [UInt32] = []) throws(ServerTaskError) {
-        var batch = StatementBatch()
-        for other in SessionList(try run("SHOW PROCESSLIST"), ownID: id).clients where !spared.contains(other.id) {
-            batch.append(Array("KILL \(other.id)".utf8).span.bytes)
-        }
+        let others = SessionList(try run("SHOW PROCESSLIST"), ownID: id).clients.filter { !spared.contains($0.id) }
+        var batch = StatementBatch(others.map { "KILL \($0.id)" })
         if !batch.isEmpty { try run(&batch, failure: "failed to kill its client sessions", allowing: .noSuchThread) }
     }
 
@@ -297,7 +288,6 @@ struct ServerSession {
 
     /// Lets a server from Debian's package start with `read_only` instead of `super_read_only`. A package upgrade changes an account when
     /// the server starts, and waits forever if that is refused. ``restoreReplica()`` reverts this.
-    ///
     /// - Returns: false if the server does not have the package's account.
     func allowPackageUpdate() throws(ServerTaskError) -> Bool {
         let account = try? connection.query("SELECT 1 FROM mysql.user WHERE User = '\(StatementHead.packageUser)'")
@@ -324,20 +314,13 @@ struct ServerSession {
     func receive(from address: HostPort, _ login: NodeLogin?) throws(ServerTaskError) {
         var source = "SOURCE_HOST = \(SQLText.quoted(address.host)), SOURCE_PORT = \(address.port)"
         if let login, try defaultChannel().user == ClusterSettings.serverUser { source += ", SOURCE_\(login.passwordOption)" }
-        var batch = StatementBatch()
         // Somebody may have stopped only the applier, so both threads are started.
-        for sql in ["STOP REPLICA IO_THREAD", "CHANGE REPLICATION SOURCE TO \(source)", "START REPLICA"] {
-            batch.append(Array(sql.utf8).span.bytes)
-        }
+        var batch = StatementBatch(["STOP REPLICA IO_THREAD", "CHANGE REPLICATION SOURCE TO \(source)", "START REPLICA"])
         try run(&batch, failure: "failed to change its replication source to \(address)")
     }
 
     /// Starts replication on a rejoining server, and lets clients connect once it has applied `required`. It throws while the server is
-    /// still catching up, and the task is repeated.
-    ///
-    /// - Parameters:
-    ///   - lost: transactions that the server committed itself and no longer has.
-    ///   - caFile: see ``tryToVerifyNodes(with:)``.
+    /// still catching up, and the task is repeated. `lost` are transactions that the server committed itself and no longer has.
     func replicate(until required: GTIDSet, recovering lost: GTIDSet, trying caFile: String?) throws(ServerTaskError) {
         // Until it has caught up, clients would read old data from it.
         try run("SET GLOBAL offline_mode = ON")
@@ -349,8 +332,7 @@ struct ServerSession {
         let channel = try defaultChannel()
         if !channel.isReceiving || !channel.isApplying { try startReplication() }
         try tryToVerifyNodes(with: caFile)
-        try wait(
-            for: required, seconds: Self.timeout.replicaSeconds, "it is still catching up; clients can connect once it has caught up")
+        try wait(for: required, seconds: Self.timeout.replicaSeconds, "it is still catching up; clients can connect once it has caught up")
         try run("SET GLOBAL offline_mode = OFF")
     }
 
@@ -369,10 +351,9 @@ struct ServerSession {
     }
 
     /// Replicates the server's own transactions back from the cluster after it has lost them in a crash. MySQL ignores events with its own
-    /// `server_id`, so the server gets a temporary one. If the node dies before it restores the old id, the server keeps the temporary id
-    /// until its next start, which does no harm.
+    /// `server_id`, so the server gets a temporary one. If the node dies meanwhile, that id stays until a restart, which does no harm.
     private func recoverLostTransactions(_ lost: GTIDSet) throws(ServerTaskError) {
-        let serverID = try run("SELECT @@GLOBAL.server_id").text(row: 0, column: 0) ?? ""
+        let serverID = try value(of: "SELECT @@GLOBAL.server_id") ?? ""
         try run("STOP REPLICA")
         try run("SET GLOBAL server_id = \(UInt32.random(in: ObservedServer.borrowedServerIDs))")
         var failure: ServerTaskError?
@@ -385,9 +366,7 @@ struct ServerSession {
         if let failure { throw failure }
     }
 
-    /// Waits until the server has applied these transactions.
-    ///
-    /// - Parameter reason: the error's reason if the time is over although replication works.
+    /// Waits until the server has applied these transactions. It throws `reason` if the time is over although replication works.
     private func wait(for wanted: GTIDSet, seconds: Double, _ reason: String) throws(ServerTaskError) {
         do throws(ToolError) { if try session.wait(for: wanted, seconds: seconds) { return } } catch { throw ServerTaskError(error) }
         let error = try defaultChannel().error
@@ -397,25 +376,5 @@ struct ServerSession {
     /// The default replication channel, or an empty, stopped one if the server has none.
     func defaultChannel() throws(ServerTaskError) -> ReplicationChannel {
         ReplicationChannel.all(in: try run("SHOW REPLICA STATUS")).first { $0.name.isEmpty } ?? ReplicationChannel()
-    }
-}
-
-extension ServerTarget {
-    /// - Throws: an error with ``ServerTaskError/isOutdated`` if ``isCurrent`` is false.
-    func confirm() throws(ServerTaskError) {
-        guard isCurrent() else { throw ServerTaskError(reason: "the leader or the primary has changed in the meantime", isOutdated: true) }
-    }
-
-    /// Checks the `server_uuid`. A host name, or its last known address, may now lead to another server than the one that was polled.
-    func checkIdentity(of connection: MySQLConnection) throws(ClientError) {
-        let found = try connection.query("SELECT @@GLOBAL.server_uuid").text(row: 0, column: 0) ?? ""
-        try checkIdentity(found, at: connection.endpoint)
-    }
-
-    /// - Parameter found: the `server_uuid` of the server that has responded.
-    func checkIdentity(_ found: String, at endpoint: String) throws(ClientError) {
-        guard serverUUID.isEmpty || found == serverUUID else {
-            throw ClientError(.unreachable, at: endpoint, "a different server responds at this address (server_uuid \(found))")
-        }
     }
 }

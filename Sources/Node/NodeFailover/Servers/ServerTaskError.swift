@@ -14,7 +14,7 @@ struct ServerTaskError: Error, Hashable, Sendable {
     var isOutdated = false
     /// Whether the server has refused a statement for a missing privilege.
     var isDenied = false
-    /// The error number with which the server has refused a statement; nil for other failures.
+    /// MySQL's error number if the server has refused a statement, for whatever cause; nil for other failures.
     var refusal: ErrorCode?
 }
 
@@ -22,7 +22,7 @@ extension ServerTaskError {
     /// ER_PERSIST_ONLY_ACCESS_DENIED_ERROR.
     private static let persistOnlyDenied = ErrorCode(rawValue: 3630)
 
-    /// The error of a session.
+    /// Converts the error of a failed statement.
     init(_ error: ToolError, refusal: ErrorCode? = nil) {
         self.init(reason: error.reason, isDenied: error.code == .notPermitted || refusal == Self.persistOnlyDenied, refusal: refusal)
     }

@@ -8,7 +8,6 @@ struct SessionCounts: Hashable, Sendable {
     var connections: Int
     /// `Innodb_row_lock_current_waits`.
     var rowLockWaits: Int
-    /// `max_connections`.
     var maxConnections: Int
 
     /// Smaller rises happen by chance. Kingbus itself opens and closes a few connections.
@@ -20,25 +19,18 @@ struct SessionCounts: Hashable, Sendable {
         return connections - before.connections >= allowed
             || rowLockWaits - before.rowLockWaits >= max(Self.minRise.rowLockWaits, before.rowLockWaits / 2)
     }
-}
 
-extension SessionCounts {
     /// The query has a time limit because it can wait for the privilege cache lock, which a GRANT holds until it gets its ACK.
     private static let query: String = """
         SELECT /*+ MAX_EXECUTION_TIME(300) */ VARIABLE_VALUE FROM performance_schema.global_status \
         WHERE VARIABLE_NAME IN ('Innodb_row_lock_current_waits', 'Threads_connected') ORDER BY VARIABLE_NAME
         """
 
-    /// Queries a server.
-    ///
-    /// - Returns: nil if the server refuses the query, or needs too long.
-    /// - Throws: ``ClientError`` if the connection fails.
+    /// Queries a server. Returns nil if the server refuses the query or needs too long, and throws if the connection fails.
     static func read(of facts: ObservedServer, over connection: MySQLConnection) throws(ClientError) -> SessionCounts? {
         do throws(ClientError) {
-            let result = try connection.query(query)
             // InnoDB counts the waits without a lock. The number can drift below zero, and is then shown as a huge one.
-            let values = result.rows.indices.compactMap { result.text(row: $0, column: 0).flatMap { UInt64($0) } }
-                .map { Int(Int32(truncatingIfNeeded: $0)) }
+            let values = try connection.query(query).firstColumn.compactMap { UInt64($0) }.map { Int(Int32(truncatingIfNeeded: $0)) }
             guard values.count == 2, let limit = facts["max_connections"].flatMap({ Int32($0) }) else { return nil }
             return SessionCounts(connections: values[1], rowLockWaits: values[0], maxConnections: Int(limit))
         } catch {

@@ -28,8 +28,7 @@ struct SessionList {
     /// The names that MySQL shows for the event scheduler, and for clients that have not logged in yet.
     private static let otherUsers: Set<String> = ["event_scheduler", "unauthenticated user"]
 
-    /// - Parameter applierAccounts: the `PRIVILEGE_CHECKS_USER` of each channel, as `'user'@'host'`. The list shows an applier under that
-    ///   name.
+    /// The list shows an applier under its channel's `PRIVILEGE_CHECKS_USER`. `applierAccounts` has these, as `'user'@'host'`.
     init(_ rows: ResultSet, ownID: UInt32, applierAccounts: [String] = []) {
         self.ownID = ownID
         all = rows.rows.indices.compactMap { row in
@@ -46,9 +45,7 @@ struct SessionList {
     /// Queries a replica for its sessions, and for the accounts under which its appliers run.
     init(ofReplica connection: MySQLConnection) throws(ClientError) {
         let accounts = try connection.permitted("SELECT PRIVILEGE_CHECKS_USER FROM performance_schema.replication_applier_configuration")
-        self.init(
-            try connection.query("SHOW PROCESSLIST"), ownID: connection.connectionID,
-            applierAccounts: accounts.map { rows in rows.rows.indices.compactMap { rows.text(row: $0, column: 0) } } ?? [])
+        self.init(try connection.query("SHOW PROCESSLIST"), ownID: connection.connectionID, applierAccounts: accounts?.firstColumn ?? [])
     }
 
     /// The sessions of other clients that are not killed yet, including those of administrators and replicas.
@@ -56,11 +53,21 @@ struct SessionList {
 }
 
 extension MySQLConnection {
-    /// The ids in the first column of a query; none if the server refuses it or needs too long.
-    ///
-    /// - Parameter query: without SELECT.
+    /// Runs a query that is given without its leading SELECT. Returns the ids in the first column; none after a refusal or a timeout.
     func sessionIDs(_ query: String) throws(ClientError) -> Set<UInt32> {
         guard case .rows(let result) = try answer(to: "SELECT /*+ MAX_EXECUTION_TIME(500) */ \(query)") else { return [] }
-        return Set(result.rows.indices.compactMap { result.text(row: $0, column: 0).flatMap { UInt32($0) } })
+        return Set(result.firstColumn.compactMap { UInt32($0) })
+    }
+}
+
+extension ResultSet {
+    /// The values of the first column, without NULLs.
+    var firstColumn: [String] { rows.indices.compactMap { text(row: $0, column: 0) } }
+}
+
+extension StatementBatch {
+    init(_ statements: [String]) {
+        self.init()
+        for sql in statements { append(Array(sql.utf8).span.bytes) }
     }
 }

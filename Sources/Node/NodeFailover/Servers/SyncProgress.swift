@@ -3,10 +3,8 @@ import MySQLClient
 import NIOCore
 
 /// Detects when a server that ran with non-durable settings has all its earlier commits on disk. Only then does the leader clear the record
-/// that a crash could have lost rows there. The caller passes in the time.
-///
-/// Setting `sync_binlog` and `innodb_flush_log_at_trx_commit` to 1 flushes nothing. The next commit does, because it syncs the whole binlog
-/// file and redo log.
+/// that a crash could have lost rows there. Setting `sync_binlog` and `innodb_flush_log_at_trx_commit` to 1 flushes nothing. The next
+/// commit does, because it syncs the whole binlog file and redo log.
 struct SyncProgress: Hashable, Sendable {
     /// An idle server needs this long: Linux writes its page cache back after 30 seconds.
     private static let writeBackTime = TimeAmount.seconds(60)
@@ -23,7 +21,6 @@ struct SyncProgress: Hashable, Sendable {
             earlier = facts.executed.union(facts.owned)
             return
         }
-        areEarlierCommitsOnDisk =
-            areEarlierCommitsOnDisk || now - syncedSince >= Self.writeBackTime || !facts.executed.isSubset(of: earlier)
+        if now - syncedSince >= Self.writeBackTime || !facts.executed.isSubset(of: earlier) { areEarlierCommitsOnDisk = true }
     }
 }

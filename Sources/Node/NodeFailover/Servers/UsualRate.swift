@@ -1,9 +1,8 @@
 import NIOCore
 
 /// The commit rate that a replica has followed without a backlog: the highest mean of five seconds within the last five minutes. Flow
-/// control uses it as the floor for throttling. The caller passes in the time.
-///
-/// Time with a backlog is left out. So a batch job of an hour does not erase the rate, and an overload never becomes usual.
+/// control uses it as the floor for throttling. Time with a backlog is left out, so that a batch job of an hour does not erase the rate,
+/// and an overload never becomes usual.
 struct UsualRate: Hashable, Sendable {
     /// The time between two polls that have seen no backlog.
     private struct Interval: Hashable {
@@ -20,8 +19,7 @@ struct UsualRate: Hashable, Sendable {
 
     private static let window: TimeAmount = .seconds(5)
     private static let maxMinutes: Int = 5
-    /// Even a replica that keeps up lacks the newest transactions. It has no backlog if it lacks at most the writes of this time, plus this
-    /// many.
+    /// Even a replica that keeps up lacks the newest transactions. The writes of this time, plus this many, are not a backlog.
     private static let inFlight: (seconds: Double, transactions: Double) = (0.25, 3)
 
     private var lastPoll: Poll?
@@ -51,8 +49,7 @@ struct UsualRate: Hashable, Sendable {
         add(Interval(transactions: written + last.missing - min(missing, written + last.missing), duration: duration))
     }
 
-    /// Call this for a poll at which the server does not replicate. A primary never has a backlog, so its polls would make any rate look
-    /// usual.
+    /// Call this for a poll at which the server does not replicate. A primary has no backlog, so it would make any rate look usual.
     mutating func interrupt() { lastPoll = nil }
 
     private mutating func add(_ interval: Interval) {

@@ -1,7 +1,6 @@
 import NIOCore
 
-/// How fast the cluster log grows, from a series of polls. ``CatchUp`` compares this with a replica's apply rate. The caller passes in the
-/// time.
+/// How fast the cluster log grows, from a series of polls. ``CatchUp`` compares this with a replica's apply rate.
 struct WriteRate: Hashable, Sendable {
     private struct Poll: Hashable {
         var transactions: UInt64
@@ -37,6 +36,5 @@ struct WriteRate: Hashable, Sendable {
 }
 
 extension TimeAmount {
-    /// This duration in seconds.
     var inSeconds: Double { Double(nanoseconds) / 1e9 }
 }

@@ -1,0 +1,63 @@
+import Common
+import Logging
+import MySQLClient
+import MySQLWire
+
+/// How to log in to a registered server, with everything that a task on the server needs.
+struct ServerTarget: Sendable {
+    var name: String
+    var url: MySQLURL
+    var password: SecretBytes
+    var tools: ServerTools
+    /// The transactions that a rejoining server must apply before clients may read from it again.
+    var required = GTIDSet()
+    /// The `server_uuid` with which it is registered; empty if that is not known.
+    var serverUUID = ""
+    /// Whether this node still leads in the term and the epoch of the task's decision. It blocks until a quorum has confirmed that.
+    var isCurrent: @Sendable () -> Bool = { false }
+    /// For a task that lets the server replicate; nil if the cluster has no login for its servers.
+    var login: NodeLogin?
+    /// The time of a former primary's last response as the primary, in seconds since 1970 by its own clock.
+    var respondedAt: UInt64?
+    /// The id in the server's ``BypassMark`` when the task was decided, or 0 if it had none; nil if the task does not depend on the mark.
+    var bypassID: UInt64?
+    /// Whether the server's replication receiver was running when the task was decided.
+    var isReceiving = false
+    /// The idle connections that the ``Fence`` uses if it cannot log in.
+    var reserve: ConnectionReserve?
+
+    /// Whether both have the same URL and password.
+    func hasLogin(of other: ServerTarget) -> Bool { url == other.url && password == other.password }
+
+    /// Confirms with a quorum that this node still leads, and that no other primary change has started since the task was decided.
+    func confirm() throws(ServerTaskError) {
+        guard isCurrent() else { throw ServerTaskError(reason: "the leader or the primary has changed in the meantime", isOutdated: true) }
+    }
+
+    /// Checks the `server_uuid`. A host name, or its last known address, may now lead to another server than the one that was polled.
+    func checkIdentity(of connection: MySQLConnection) throws(ClientError) {
+        let found = try connection.query("SELECT @@GLOBAL.server_uuid").text(row: 0, column: 0) ?? ""
+        try checkIdentity(found, at: connection.endpoint)
+    }
+
+    /// - Parameter found: the `server_uuid` of the server that has responded.
+    func checkIdentity(_ found: String, at endpoint: String) throws(ClientError) {
+        guard serverUUID.isEmpty || found == serverUUID else {
+            throw ClientError(.unreachable, at: endpoint, "a different server responds at this address (server_uuid \(found))")
+        }
+    }
+}
+
+/// What every ``ServerTask`` needs from the node that runs it: a directory, the logger, and a way to be stopped.
+struct ServerTools: Sendable {
+    /// The absolute path of the directory in which a former primary's errant transactions are saved before their rollback.
+    var directory: String
+    /// The name of this node. Messages name it with the path, because another node may be the leader when an operator reads them.
+    var node = ""
+    var logger: Logger
+    /// Interrupts a task when the node stops.
+    var stopper = Stopper()
+
+    /// Completes "they are saved …".
+    func place(of path: String) -> String { "on node \(node) in \(path)" }
+}
