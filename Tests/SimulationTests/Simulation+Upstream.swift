@@ -76,7 +76,7 @@ extension Simulation {
         let held = state.epoch == 0 ? source.purged : state.executed
         note(life.node, "asks the source for everything after \(held)")
         let start = DumpAssembler.Start(
-            held: held, stored: state.epoch == 0 ? nil : UpstreamPosition(file: state.file, offset: state.position),
+            requestSet: held, stored: state.epoch == 0 ? nil : UpstreamPosition(file: state.file, offset: state.position),
             format: try? FormatDescriptionEvent(decoding: state.formatDescription.span.bytes), checksum: .crc32, spoolDirectory: "",
             fileTime: try? EventHeader(decoding: state.formatDescription.span.bytes).timestamp)
         upstream.dump = SimulatedUpstream.Dump(

@@ -38,7 +38,7 @@ extension IntegrationTests {
         static func fence(port: Int, reserve: ConnectionReserve? = nil) async throws -> ServerTask.Outcome {
             let target = ServerTarget(
                 name: "db1", url: try MySQLURL(parsing: "mysql://kingbus@127.0.0.1:\(port)?ssl-mode=disabled"), password: SecretBytes([]),
-                tools: ServerTools(folder: "", logger: Logger(label: "fence")), isCurrent: { true }, reserve: reserve)
+                tools: ServerTools(directory: "", logger: Logger(label: "fence")), isCurrent: { true }, reserve: reserve)
             return await withCheckedContinuation { continuation in
                 Thread.detachNewThread { continuation.resume(returning: ServerTask.fence.perform(at: target)) }
             }

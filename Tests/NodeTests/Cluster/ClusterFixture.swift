@@ -46,6 +46,6 @@ enum ClusterFixture {
             reports[MemberID(name: report.name, incarnation: report.incarnation)] = ClusterReports.Received(report: report, at: now - ago)
         }
         return ClusterView(
-            own: own, membership: membership, featureLevel: featureLevel, leader: leader, heard: reports, refusals: refusals, now: now)
+            own: own, membership: membership, featureLevel: featureLevel, leader: leader, received: reports, refusals: refusals, now: now)
     }
 }

@@ -28,7 +28,7 @@ struct BypassDecisionTests {
     private func action(_ overview: ServerOverview) -> FailoverDecision.Action {
         var (view, progress) = (overview.view, BypassProgress())
         for now in (1...4).map(NIODeadline.uptimeNanoseconds) {
-            progress.update(view, view.allFacts.mapValues { ServerMonitor.Response(facts: $0, askedAt: now) }, at: now)
+            progress.update(view, view.allFacts.mapValues { ServerMonitor.Response(facts: $0, queriedAt: now) }, at: now)
         }
         view.bypassProgress = progress
         return FailoverDecision(view).next

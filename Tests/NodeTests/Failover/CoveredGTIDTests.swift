@@ -74,7 +74,7 @@ import Testing
         (view.settings, view.log) = (Self.settings().failover, ServerSamples.set("db1:1-12"))
         view["db3"].facts?.executed = ServerSamples.set(executed)
         #expect(FailoverDecision(view).candidates(besides: ["db1", "db2"]) == (isUsed ? ["db3"] : []))
-        let answer = ServerMonitor.Response(facts: try #require(view["db3"].facts), askedAt: .now())
+        let answer = ServerMonitor.Response(facts: try #require(view["db3"].facts), queriedAt: .now())
         let check = HealthCheck(settings: view.settings, log: view.log, response: answer)
         #expect((check.reasonNotToRead(from: "db3", maxLag: nil) == nil) == isUsed)
     }

@@ -69,7 +69,7 @@ import Testing
         var overview = Self.overview("db2", .unsynced(Self.run), seen: { $0["db2"].facts!.startedAt = 200 })
         #expect(overview.decision.next == .perform(Self.check, on: "db2") && overview.decision.candidates(besides: ["db1"]) == ["db3"])
         #expect(overview.alerts.map(\.code) == ["server_suspect"])
-        let answer = ServerMonitor.Response(facts: overview.view["db2"].facts!, askedAt: .now())
+        let answer = ServerMonitor.Response(facts: overview.view["db2"].facts!, queriedAt: .now())
         #expect(
             HealthCheck(settings: overview.settings, log: overview.view.log, response: answer).reasonNotToRead(from: "db2", maxLag: nil)
                 != nil)
@@ -107,7 +107,7 @@ import Testing
         #expect(Self.overview("db1", .suspect, seen: Self.restart).alerts.contains { $0.has(.primaryClosed) })
         let opened = Self.overview("db1", .suspect, seen: { $0["db1"].facts!.waitsForACK = false })
         #expect(opened.decision.next == .perform(.makeReadOnly, on: "db1"))
-        #expect(opened.settings["db1"]?.reasonNotToWrite(.init(facts: opened.view["db1"].facts!, askedAt: .now())) == Durability.suspicion)
+        #expect(opened.settings["db1"]?.reasonNotToWrite(.init(facts: opened.view["db1"].facts!, queriedAt: .now())) == Durability.suspicion)
     }
 
     @Test func `a suspect primary that is open has the alerts about its commits`() {

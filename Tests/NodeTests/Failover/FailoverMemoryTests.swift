@@ -31,7 +31,7 @@ import Testing
         var memory = FailoverMemory()
         func answering(_ overview: ServerOverview, second: Int64) -> [String] {
             var view = overview.view
-            let answers = view.allFacts.mapValues { ServerMonitor.Response(facts: $0, askedAt: Self.start + .seconds(1)) }
+            let answers = view.allFacts.mapValues { ServerMonitor.Response(facts: $0, queriedAt: Self.start + .seconds(1)) }
             memory.fillIn(&view, with: answers, at: Self.start + .seconds(second))
             return view.allFacts.keys.sorted()
         }
@@ -47,7 +47,7 @@ import Testing
             view["db2"].facts!.channels[0].isReceiving = false
             view["db3"].facts!.channels[0].isReceiving = !hasTask
             let answers = view.allFacts.mapValues {
-                ServerMonitor.Response(facts: $0, askedAt: Self.start + .seconds(second), hasTask: hasTask)
+                ServerMonitor.Response(facts: $0, queriedAt: Self.start + .seconds(second), hasTask: hasTask)
             }
             memory.fillIn(&view, with: answers, at: Self.start + .seconds(second))
             return view.names(where: \.isMoveIncomplete)

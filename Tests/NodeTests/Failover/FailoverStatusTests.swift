@@ -41,7 +41,7 @@ import Testing
     }
 
     @Test func `a message names the node whose folder has the saved transactions`() {
-        let tools = ServerTools(folder: "/var/lib/kingbus/surplus", node: "n2", logger: Logger(label: "test"))
+        let tools = ServerTools(directory: "/var/lib/kingbus/surplus", node: "n2", logger: Logger(label: "test"))
         #expect(tools.place(of: tools.directory + "/db1") == "on node n2 in /var/lib/kingbus/surplus/db1")
     }
 }

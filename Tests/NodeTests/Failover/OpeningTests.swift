@@ -141,27 +141,27 @@ struct OpeningTests {
         let end = NIODeadline.uptimeNanoseconds(10)
         var changes = RequestedChanges()
         func servers(askedAt time: NIODeadline) -> Set<String> {
-            changes.servers(in: ServerSamples.overview().view.allFacts.mapValues { ServerMonitor.Response(facts: $0, askedAt: time) })
+            changes.servers(in: ServerSamples.overview().view.allFacts.mapValues { ServerMonitor.Response(facts: $0, queriedAt: time) })
         }
         changes.begin(at: "db2")
-        #expect(servers(askedAt: end) == ["db2"] && changes.isRunning(at: "db2"))
+        #expect(servers(queriedAt: end) == ["db2"] && changes.isRunning(at: "db2"))
         changes.end(at: "db2", end)
-        #expect(servers(askedAt: end - .nanoseconds(1)) == ["db2"] && !changes.isRunning(at: "db2"))
-        #expect(servers(askedAt: end + .nanoseconds(1)).isEmpty)
+        #expect(servers(queriedAt: end - .nanoseconds(1)) == ["db2"] && !changes.isRunning(at: "db2"))
+        #expect(servers(queriedAt: end + .nanoseconds(1)).isEmpty)
     }
 
     @Test func `an answer from before a rejoin does not count`() {
         var memory = FailoverMemory()
-        func counts(_ standing: RegisteredServer.Standing, askedAt: UInt64, at now: UInt64) -> Bool {
+        func counts(_ standing: RegisteredServer.Standing, queriedAt: UInt64, at now: UInt64) -> Bool {
             var view = ServerSamples.overview { _ = $0.setStanding(standing, of: "db2") }.view
-            let answers = view.allFacts.mapValues { ServerMonitor.Response(facts: $0, askedAt: .uptimeNanoseconds(askedAt)) }
+            let answers = view.allFacts.mapValues { ServerMonitor.Response(facts: $0, queriedAt: .uptimeNanoseconds(askedAt)) }
             memory.fillIn(&view, with: answers, at: .uptimeNanoseconds(now))
             return view["db2"].facts != nil
         }
-        _ = counts(.held, askedAt: 1, at: 1)
-        #expect(counts(.held, askedAt: 2, at: 3))
-        #expect(!counts(.fenced, askedAt: 2, at: 4))
-        #expect(counts(.fenced, askedAt: 5, at: 6))
+        _ = counts(.held, queriedAt: 1, at: 1)
+        #expect(counts(.held, queriedAt: 2, at: 3))
+        #expect(!counts(.fenced, queriedAt: 2, at: 4))
+        #expect(counts(.fenced, queriedAt: 5, at: 6))
     }
 
     @Test func `a leader relies on no server at which another session holds the lock of tasks`() {
@@ -169,7 +169,7 @@ struct OpeningTests {
         func decide(at second: Int64, hasTask: Bool) -> (FailoverDecision.Action, Bool) {
             var view = ServerSamples.overview().view
             let now = NIODeadline.uptimeNanoseconds(0) + .seconds(second)
-            var answers = view.allFacts.mapValues { ServerMonitor.Response(facts: $0, askedAt: now) }
+            var answers = view.allFacts.mapValues { ServerMonitor.Response(facts: $0, queriedAt: now) }
             answers["db2"]?.hasTask = hasTask
             memory.fillIn(&view, with: answers, at: now)
             return (FailoverDecision(view).next, view["db2"].facts != nil)

@@ -16,7 +16,7 @@ import Testing
     private static func target(_ name: String, _ url: String) throws -> ServerTarget {
         ServerTarget(
             name: name, url: try MySQLURL(parsing: url + "?ssl-mode=disabled"), password: SecretBytes([]),
-            tools: ServerTools(folder: "", logger: logger))
+            tools: ServerTools(directory: "", logger: logger))
     }
 
     @Test func `a task changes nothing at another server than the registered one`() async throws {

@@ -232,7 +232,7 @@ import Testing
     private func probe(_ facts: ObservedServer?, after change: (inout ClusterSettings) -> Void = { _ in }) -> HealthCheck {
         HealthCheck(
             settings: ServerSamples.settings(change).failover, log: ServerSamples.set("db1:1-10"),
-            response: facts.map { .init(facts: $0, askedAt: .now()) })
+            response: facts.map { .init(facts: $0, queriedAt: .now()) })
     }
 
     @Test func `clients write to the open primary only, and the log decides which one that is`() {

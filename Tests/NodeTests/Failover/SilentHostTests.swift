@@ -139,7 +139,7 @@ struct SilentHostTests {
     @Test func `a node with an old log sends clients to its primary only while it sees that there is no other one`() {
         func check(of name: String, age: Double, _ seen: (inout FailoverDecision.View) -> Void = { _ in }) -> HealthCheck {
             let view = ServerSamples.overview(seen: seen).view
-            var check = HealthCheck(settings: view.settings, log: view.log, response: .init(facts: view[name].facts!, askedAt: .now()))
+            var check = HealthCheck(settings: view.settings, log: view.log, response: .init(facts: view[name].facts!, queriedAt: .now()))
             (check.logAgeSeconds, check.allFacts) = (age, view.allFacts)
             return check
         }

@@ -143,7 +143,7 @@ final class LogFixture {
     func assemblerStart(held: GTIDSet? = nil) -> DumpAssembler.Start {
         let state = factory.state
         return DumpAssembler.Start(
-            held: held ?? state.executed, stored: state.epoch == 0 ? nil : UpstreamPosition(file: state.file, offset: state.position),
+            requestSet: held ?? state.executed, stored: state.epoch == 0 ? nil : UpstreamPosition(file: state.file, offset: state.position),
             format: try? FormatDescriptionEvent(decoding: state.formatDescription.span.bytes), checksum: .crc32,
             spoolDirectory: log.spoolDirectory, fileTime: try? EventHeader(decoding: state.formatDescription.span.bytes).timestamp)
     }

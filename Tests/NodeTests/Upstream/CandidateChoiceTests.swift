@@ -32,7 +32,7 @@ import Testing
         var count: Int
         /// With the time in milliseconds.
         var inputs: [(Int64, Input)]
-        var askedAt: Int64
+        var queriedAt: Int64
         /// Nil if the node waits.
         var candidate: Int?
     }
@@ -41,62 +41,62 @@ import Testing
     private static func often(_ inputs: Input...) -> [(Int64, Input)] { (0..<20).flatMap { _ in inputs.map { (0, $0) } } }
 
     private static let rows: [Row] = [
-        Row(testDescription: "the first is first", count: 2, inputs: [], askedAt: 0, candidate: 0),
-        Row(testDescription: "one that is away is passed over", count: 2, inputs: [(0, .ended(0, away, .none))], askedAt: 0, candidate: 1),
+        Row(testDescription: "the first is first", count: 2, inputs: [], queriedAt: 0, candidate: 0),
+        Row(testDescription: "one that is away is passed over", count: 2, inputs: [(0, .ended(0, away, .none))], queriedAt: 0, candidate: 1),
         Row(
             testDescription: "a lost connection is made again, and not to the next", count: 2,
-            inputs: [(0, .served(0)), (0, .ended(0, away, .served))], askedAt: 0, candidate: nil),
+            inputs: [(0, .served(0)), (0, .ended(0, away, .served))], queriedAt: 0, candidate: nil),
         Row(
-            testDescription: "and soon", count: 2, inputs: [(0, .served(0)), (0, .ended(0, away, .served))], askedAt: 100, candidate: 0),
+            testDescription: "and soon", count: 2, inputs: [(0, .served(0)), (0, .ended(0, away, .served))], queriedAt: 100, candidate: 0),
         Row(
             testDescription: "a later one that was lost is connected to again, and not the first, which may be an old primary", count: 2,
-            inputs: [(0, .ended(0, away, .none)), (0, .served(1)), (9000, .ended(1, away, .served))], askedAt: 9100, candidate: 1),
+            inputs: [(0, .ended(0, away, .none)), (0, .served(1)), (9000, .ended(1, away, .served))], queriedAt: 9100, candidate: 1),
         Row(
             testDescription: "and the first comes next if it does not answer", count: 2,
             inputs: [(0, .ended(0, away, .none)), (0, .served(1)), (9000, .ended(1, away, .served)), (9100, .ended(1, away, .none))],
-            askedAt: 9100, candidate: 0),
+            queriedAt: 9100, candidate: 0),
         Row(
             testDescription: "a connection that is lost before anything came is made again once", count: 2,
-            inputs: [(0, .ended(0, away, .begun))], askedAt: 100, candidate: 0),
+            inputs: [(0, .ended(0, away, .begun))], queriedAt: 100, candidate: 0),
         Row(
             testDescription: "and not twice", count: 2, inputs: [(0, .ended(0, away, .begun)), (100, .ended(0, away, .begun))],
-            askedAt: 100,
+            queriedAt: 100,
             candidate: 1),
         Row(
             testDescription: "with nobody left it waits", count: 2, inputs: [(0, .ended(0, away, .none)), (0, .ended(1, blocked, .none))],
-            askedAt: 50, candidate: nil),
+            queriedAt: 50, candidate: nil),
         Row(
             testDescription: "and begins with the first again", count: 2,
-            inputs: [(0, .ended(0, away, .none)), (0, .ended(1, blocked, .none))], askedAt: 100, candidate: 0),
+            inputs: [(0, .ended(0, away, .none)), (0, .ended(1, blocked, .none))], queriedAt: 100, candidate: 0),
         Row(
             testDescription: "one that a person must see to is tried again by itself", count: 1,
-            inputs: often(.ended(0, blocked, .none)), askedAt: 5000, candidate: 0),
+            inputs: often(.ended(0, blocked, .none)), queriedAt: 5000, candidate: 0),
         Row(
             testDescription: "one that refuses is asked once a minute in the end", count: 1,
-            inputs: often(.ended(0, refused, .none)), askedAt: 59_000, candidate: nil),
+            inputs: often(.ended(0, refused, .none)), queriedAt: 59_000, candidate: nil),
         Row(
             testDescription: "also if it serves in between", count: 1,
-            inputs: often(.served(0), .ended(0, refused, .served)), askedAt: 59_000, candidate: nil
+            inputs: often(.served(0), .ended(0, refused, .served)), queriedAt: 59_000, candidate: nil
         ),
-        Row(testDescription: "one that Kingbus has left itself keeps its turn", count: 2, inputs: [(0, .left)], askedAt: 100, candidate: 0),
+        Row(testDescription: "one that Kingbus has left itself keeps its turn", count: 2, inputs: [(0, .left)], queriedAt: 100, candidate: 0),
         Row(
             testDescription: "one that is full is tried again before the next", count: 2,
-            inputs: [(0, .ended(0, full(isBeforeGreeting: true), .none))], askedAt: 250, candidate: 0),
+            inputs: [(0, .ended(0, full(isBeforeGreeting: true), .none))], queriedAt: 250, candidate: 0),
         Row(
-            testDescription: "but not forever", count: 2, inputs: often(.ended(0, full(isBeforeGreeting: true), .none)), askedAt: 250,
+            testDescription: "but not forever", count: 2, inputs: often(.ended(0, full(isBeforeGreeting: true), .none)), queriedAt: 250,
             candidate: 1),
         Row(
             testDescription: "one that stays full is tried four times a second", count: 1,
-            inputs: often(.ended(0, full(isBeforeGreeting: true), .none)), askedAt: 250, candidate: 0),
+            inputs: often(.ended(0, full(isBeforeGreeting: true), .none)), queriedAt: 250, candidate: 0),
         Row(
             testDescription: "unless each attempt is a failed login", count: 1,
-            inputs: often(.ended(0, full(isBeforeGreeting: false), .none)), askedAt: 4000, candidate: nil),
+            inputs: often(.ended(0, full(isBeforeGreeting: false), .none)), queriedAt: 4000, candidate: nil),
         Row(
             testDescription: "one that is taken back is next", count: 2,
-            inputs: [(0, .ended(0, away, .none)), (0, .served(1)), (9000, .takenBack(0)), (9000, .left)], askedAt: 9100, candidate: 0),
+            inputs: [(0, .ended(0, away, .none)), (0, .served(1)), (9000, .takenBack(0)), (9000, .left)], queriedAt: 9100, candidate: 0),
         Row(
             testDescription: "one that is taken back and does not serve is left alone for longer each time", count: 2,
-            inputs: often(.takenBack(0), .ended(0, away, .none)), askedAt: 59_000, candidate: 1),
+            inputs: often(.takenBack(0), .ended(0, away, .none)), queriedAt: 59_000, candidate: 1),
     ]
 
     @Test(arguments: rows) func `the next candidate follows from what happened`(row: Row) {

@@ -26,7 +26,7 @@ extension FailoverSimulation {
         }
         report.failover = FailoverReport(silent: servers.map(\.name).filter(isSilent), waitsFor: waitsFor, primary: primary)
         let cluster = ClusterView(
-            own: report, membership: Membership(members: [member]), featureLevel: settings.featureLevel, leader: "n1", heard: [:],
+            own: report, membership: Membership(members: [member]), featureLevel: settings.featureLevel, leader: "n1", received: [:],
             refusals: [], now: clock)
         return ServerOverview(view: makeView(), cluster: cluster)
     }

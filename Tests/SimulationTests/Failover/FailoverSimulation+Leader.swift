@@ -36,9 +36,9 @@ extension FailoverSimulation {
             answeredAt: sabotage == .forgetsLastAnswer ? nil : answeredAt,
             sources: ReplicaSources(serving: Self.nodes.filter { !lostNodes.contains($0) }, lost: lostNodes, all: Self.nodes))
         let seenDump = FailoverObservation.Dump(
-            isPulling: isPulling, isCut: dump?.isCut == true || sabotage == .ignoresDump, quietSeconds: seconds(since: lastArrival))
+            isReading: isPulling, isBroken: dump?.isCut == true || sabotage == .ignoresDump, quietSeconds: seconds(since: lastArrival))
         return FailoverObservation(
-            settings: known, log: executed.union(acceptedLoss), required: executed, purged: purged, answers: recent, lastAnswers: last,
+            settings: known, log: executed.union(acceptedLoss), required: executed, purged: purged, responses: recent, lastResponses: last,
             formerReaders: hasMishaps ? ["db1": [DirectReader(serverID: 7, serverUUID: "")]] : [:],
             refusingLogins: Set(servers.filter { $0.answers && $0.refusesLogins }.map(\.name)), requested: requests.servers(in: recent),
             witnesses: witnesses, dump: seenDump, isPortClosed: sabotage != .ignoresDraining && ports[primary]?.isClosed == true,

@@ -354,7 +354,7 @@ final class FailoverSimulation {
         later(draw(100...30_000)) { simulation in
             var progress = simulation.answers[server.name]?.progress ?? ServerProgress()
             progress.record(facts, log: LogMoment(required: simulation.executed), at: simulation.clock)
-            simulation.answers[server.name] = ServerMonitor.Response(facts: facts, askedAt: askedAt, progress: progress, hasTask: hasTask)
+            simulation.answers[server.name] = ServerMonitor.Response(facts: facts, queriedAt: askedAt, progress: progress, hasTask: hasTask)
             simulation.lastSign[server.name] = simulation.now
         }
     }

@@ -404,8 +404,8 @@ final class SimulatedServer {
 
     /// Does what `ServerTask.perform(at:)` does at a real server.
     func perform(_ task: ServerTask, log: [Transaction], answeredAt: UInt64?, _ sabotage: FailoverSabotage?) -> ServerTask.Outcome {
-        func failed(_ reason: String, needsPerson: Bool = false) -> ServerTask.Outcome {
-            ServerTask.Outcome(failure: ServerTaskError(reason: reason, needsPerson: needsPerson))
+        func failed(_ reason: String, needsOperator: Bool = false) -> ServerTask.Outcome {
+            ServerTask.Outcome(failure: ServerTaskError(reason: reason, needsOperator: needsPerson))
         }
         guard answers else { return failed("\(name) does not answer") }
         switch task {
@@ -452,10 +452,10 @@ final class SimulatedServer {
             let isCrash =
                 unprovedReason == nil && !isLate && (sabotage == .trustsShutdown || changes.allSatisfy { crashed.contains($0.gtid) })
             let isCovered = sabotage == .coversErrantRows && unprovedReason?.contains("replica") == true
-            if sabotage == .holdsHarmless, changes.isEmpty { return failed("they are unknown", needsPerson: true) }
-            return changes.isEmpty || isCrash || isCovered ? .init(expendable: surplus) : failed("they may be reported", needsPerson: true)
+            if sabotage == .holdsHarmless, changes.isEmpty { return failed("they are unknown", needsOperator: true) }
+            return changes.isEmpty || isCrash || isCovered ? .init(expendable: surplus) : failed("they may be reported", needsOperator: true)
         case .rollBack(let surplus):
-            guard !hasDDL else { return failed("a table was created", needsPerson: true) }
+            guard !hasDDL else { return failed("a table was created", needsOperator: true) }
             guard sabotage != .undoesNothing else { break }
             for item in items where surplus.contains(item.transaction.gtid) { if let row = item.transaction.row { rows.remove(row) } }
         case .cover(let gtids, _):
@@ -469,7 +469,7 @@ final class SimulatedServer {
             cover(undone)
             (executed, purged) = (executed.union(kept), kept)
         case .replicate(let lost):
-            guard lost.isEmpty || !hasResetGTIDs else { return failed("it has the rows already", needsPerson: true) }
+            guard lost.isEmpty || !hasResetGTIDs else { return failed("it has the rows already", needsOperator: true) }
             for transaction in log where lost.contains(transaction.gtid) && !executed.contains(transaction.gtid) {
                 items.append(Item(transaction: transaction, isWaiting: false, hasClient: false))
                 execute(transaction)
