@@ -154,7 +154,6 @@ final class DecisionLoop: @unchecked Sendable {  // Only the thread uses the var
         }
     }
 
-    /// - Returns: whether the step is committed.
     private func commit(_ change: FailoverDecision.Change, view: FailoverDecision.View, epoch: UInt64, term: UInt64) -> Bool {
         guard writer.commit(change, event: FailoverDecision(view).event(for: change), epoch: epoch, term: term) else { return false }
         // Once a former primary has rejoined, the failures of its earlier tasks no longer matter.

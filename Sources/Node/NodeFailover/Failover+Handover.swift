@@ -2,7 +2,6 @@ import Common
 import LogFormat
 import MySQLClient
 import NodeBase
-import NodeConsensus
 
 /// Serves the operator's requests that add a MySQL server to the cluster or remove it. A ``Takeover`` gives a server the plugins, settings
 /// and replication source that Kingbus needs. A ``Handback`` restores what the server had before.

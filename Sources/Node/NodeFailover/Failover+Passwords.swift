@@ -4,7 +4,6 @@ import MySQLWire
 import NodeBase
 
 /// Serves an operator's rotation of two passwords: that of Kingbus's account on the MySQL servers, and that of the replicas at the nodes.
-///
 /// The first uses MySQL's dual passwords, so that no login fails meanwhile: the primary accepts the new password in addition, the cluster
 /// stores it, and the primary then discards the old one. The *stored* password is the one in the cluster's settings.
 /// The admin API calls these functions from any task. Each can be repeated.

@@ -73,9 +73,8 @@ extension Failover {
         }
     }
 
-    /// Commits empty transactions with these GTIDs on the primary, so that they are no longer errant. It stops after a second, so the
-    /// caller must repeat it for a large set.
-    /// - Returns: the subset of `gtids` that the primary has now.
+    /// Commits empty transactions with these GTIDs on the primary, so that they are no longer errant, and returns those of them that the
+    /// primary has now. It stops after a second, so the caller must repeat it for a large set.
     package func cover(_ gtids: GTIDSet, at primary: RegisteredServer) async throws(NodeError) -> GTIDSet {
         try await withTarget(primary, within: .seconds(4)) { (target) throws(ServerTaskError) in
             let session = try ServerSession(at: target)

@@ -4,9 +4,8 @@ import NIOCore
 
 /// What the node reports to `kingbus-ctl proxy` from its last poll of each MySQL server, so that the proxy can route writers and readers.
 extension Failover {
-    /// Whether a server's last response shows that it accepts writes, and the time of that poll. A primary whose commits wait for an ACK
-    /// counts as writable, because a proxy has no better server for the writers.
-    /// - Returns: nil if the server does not respond to this node.
+    /// Whether a server's last response shows that it accepts writes, and the time of that poll; nil if it does not respond. A primary
+    /// whose commits wait for an ACK counts as writable, because a proxy has no better server for the writers.
     package func writability(of server: RegisteredServer) -> (isWritable: Bool, askedAt: NIODeadline)? {
         monitor.responses[server.name].map { response in
             (response.facts.serverUUID == server.serverUUID && !response.facts.isReadOnly && !response.facts.isOffline, response.queriedAt)

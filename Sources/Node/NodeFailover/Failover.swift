@@ -62,11 +62,8 @@ package final class Failover: Sendable {
         return String(cString: resolved)
     }
 
-    /// Starts the polling and the decision loop.
-    /// - Parameters:
-    ///   - cluster: returns what the members report.
-    ///   - onResponse: called on any thread if a server's response differs from its last one.
-    ///   - onChange: called on any thread if ``report`` has changed in a way that the other members must know at once.
+    /// Starts the polling and the decision loop. `cluster` returns what the members report. On any thread, `onResponse` is called if a
+    /// server's response has changed, and `onChange` if the other members must get the changed ``report`` at once.
     package func start(
         cluster: @escaping @Sendable () -> any PrimaryWitnesses, onResponse: @escaping @Sendable () -> Void,
         onChange: @escaping @Sendable () -> Void

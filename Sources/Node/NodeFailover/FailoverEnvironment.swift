@@ -99,10 +99,7 @@ final class FailoverEnvironment: Sendable {
     }
 
     var wantedChannel: WantedChannel {
-        var wanted = WantedChannel()
-        wanted.nodes = witnesses?.sources.all ?? []
-        wanted.tls = consensus.committed.snapshot.state.settings.tls.ofReplicas
-        return wanted
+        WantedChannel(nodes: witnesses?.sources.all ?? [], tls: consensus.committed.snapshot.state.settings.tls.ofReplicas)
     }
 
     /// Records that an operator's request starts to change a server. The request's session holds the ``TaskLock``, and the leader would

@@ -5,7 +5,6 @@ import Synchronization
 
 /// Lets each `kingbus-ctl proxy` pause its writers before a switchover makes the primary read-only. Applications survive a wait, and often
 /// a lost connection, but many ignore error 1290 (read-only).
-///
 /// The proxies poll the nodes. The leader's response has the ``request`` to drain, and a proxy's next poll confirms the request's number.
 /// Safety never depends on a drain: the leader continues after ``timeout``, and all state is in memory. Any thread may call this type.
 package final class ProxyDrain: Sendable {

@@ -7,7 +7,6 @@ import NodeConsensus
 import Synchronization
 
 /// Commits the steps of failover to the cluster log, and writes a line about each of the leader's steps to the node's log.
-///
 /// A step is a change of the cluster's settings, such as "db1 is no longer acknowledged" or "db2 was chosen". The leader commits a step
 /// before it acts on it, so that the next leader can continue from there. A step is decided on another thread than the event loop of
 /// consensus, and the settings may change in between. So each step is checked again on the event loop, and rejected if it no longer fits.
@@ -60,7 +59,7 @@ final class StepWriter: Sendable {
         return if case .committed = outcome { true } else { false }
     }
 
-    /// See ``Failover/request(_:)``.
+    /// Commits a step that an operator has requested.
     func commitRequested(_ change: @escaping @Sendable (inout ClusterSettings) -> Bool) async throws -> Consensus.Outcome {
         let promise = consensus.makeOutcomePromise()
         consensus.loop.execute { [self, origin = ChangeOrigin.current] in

@@ -3,7 +3,6 @@ import LogFormat
 import Logging
 import MySQLClient
 import NIOCore
-import NodeConsensus
 import NodeUpstream
 import Synchronization
 
@@ -20,7 +19,6 @@ final class TaskRunner: Sendable {
     }
 
     private struct State {
-        /// The stopper of each running task.
         var running: [ObjectIdentifier: Stopper] = [:]
         var ended: [EndedTask] = []
     }
@@ -94,10 +92,9 @@ final class TaskRunner: Sendable {
             let name = ended.task.owner(at: ended.server)
             memory.recordTaskEnd(for: name, with: ended.outcome, at: ended.endedAt)
             environment.monitor.pollNow(name)
-            if let failure = ended.outcome.failure {
-                reportFailure(failure, of: ended.task, for: name)
-            } else {
-                handleSuccess(of: ended.task, for: name)
+            switch ended.outcome.failure {
+            case let failure?: reportFailure(failure, of: ended.task, for: name)
+            case nil: handleSuccess(of: ended.task, for: name)
             }
         }
     }

@@ -4,7 +4,6 @@ import MySQLClient
 
 /// The plan with which `leave` reverts what Kingbus has changed on a server: semi-sync, startup settings, the replication source and
 /// plugins. It only computes statements, from the ``FormerSettings`` that were recorded at the ``Takeover``.
-///
 /// A server gets its own former settings back. If a failover has changed its role, the settings that depend on the role come from a server
 /// that had this role before Kingbus. Without any record, they get MySQL's defaults, and a replica stays read-only.
 package struct Handback: Sendable {
@@ -117,8 +116,7 @@ package struct Handback: Sendable {
                 if !name.hasSuffix("read_only") || isPrimary { wanted[name] = .init(value: "DEFAULT") }
                 continue
             }
-            // If the role has changed, the server's my.cnf was written for the other role. So a value is persisted if the two servers'
-            // my.cnf differ in it.
+            // After a role change, the server's my.cnf suits the other role. So a value is persisted if the model's my.cnf differs in it.
             let option = own?.variables[name].flatMap { $0.isOption ? $0.value : nil }
             if variable.persisted == nil, own != model, option != (variable.isOption ? variable.value : nil) {
                 variable.persisted = variable.value

@@ -113,10 +113,8 @@ package struct ServerInventory: Sendable {
 }
 
 extension FormerSettings.Channel {
-    /// The statements that give these settings to a replica whose replication is stopped.
-    /// - Parameters:
-    ///   - password: nil for a placeholder, in text that is shown to an operator.
-    ///   - tls: the TLS options, apart from `SOURCE_SSL`; nil to keep the present ones, except the CA of the nodes.
+    /// The statements that give these settings to a replica whose replication is stopped. Without a `password`, they have a placeholder
+    /// for display. `tls` has the options apart from `SOURCE_SSL`; nil keeps the present ones, except the CA of the nodes.
     func statements(at replica: ReplicaServer, password: String?, tls: ChannelTLS? = nil) -> [String] {
         guard let address = HostPort(parsing: source) else { return [] }
         let login = [

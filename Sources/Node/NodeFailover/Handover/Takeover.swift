@@ -31,10 +31,8 @@ package struct Takeover: Sendable {
     /// The variables that are set and persisted on the server.
     package let tuning: [TunedVariable]
 
-    /// - Parameters:
-    ///   - isCandidate: whether the server may become the primary.
-    ///   - clusterUUID: the `server_uuid` with which the cluster serves replicas.
-    ///   - mayTune: whether the server is new, and `leave` could revert a ``TunedVariable``.
+    /// `isCandidate` is whether the server may become the primary. `clusterUUID` is the `server_uuid` with which the cluster serves
+    /// replicas. `mayTune` is whether the server is new, and `leave` could revert a ``TunedVariable``.
     package init(
         of inventory: ServerInventory, role: Role, isCandidate: Bool, clone: CloneNeed, clusterUUID: String,
         wanted: WantedChannel = WantedChannel(), mayTune: Bool = false

@@ -2,8 +2,7 @@ import LogFormat
 import MySQLClient
 import MySQLWire
 
-/// A MySQL variable that Kingbus persists once, when it registers a server, and that `leave` reverts. Kingbus does not set it again if an
-/// operator changes it.
+/// A MySQL variable that Kingbus persists once, when it registers a server, and that `leave` reverts. An operator may change it afterwards.
 package struct TunedVariable: Hashable, Sendable {
     static let all = [ApplierWorkers.setting, ConnectErrors.setting]
 
@@ -44,7 +43,6 @@ enum ApplierWorkers {
 }
 
 /// The `max_connect_errors` that Kingbus sets when it registers a server, so that health checks cannot get an application's host blocked.
-///
 /// MySQL counts each TCP health check through a proxy as a connection error of that host, and by default blocks the host after 100 in a
 /// row. A replica without readers gets no successful login that resets the count, and it may be the next primary.
 package enum ConnectErrors {

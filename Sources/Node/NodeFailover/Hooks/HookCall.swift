@@ -3,8 +3,7 @@ import FoundationEssentials
 import LogFormat
 import MySQLWire
 
-/// The argument, standard input and environment variables for one run of the ``FailoverHook``. They describe an event of the failover
-/// history, such as `closed`.
+/// The argument, standard input and environment for one run of the ``FailoverHook``. They describe a history event, such as `closed`.
 struct HookCall: Hashable, Sendable {
     /// The argument before a switchover. The other arguments are the names of history events.
     static let beforeChange = "before-change"
@@ -18,8 +17,7 @@ struct HookCall: Hashable, Sendable {
     /// The fields of ``input``, for programs that cannot read JSON. An unknown field is empty.
     var variables: [String: String] = [:]
 
-    /// The call for a ``HookTrial``. It is marked as planned and names no old or new primary, so a hook that ignores its argument finds
-    /// nothing to act on.
+    /// The call for a ``HookTrial``. It is planned and names no old or new primary, so a hook that ignores its argument cannot act on it.
     static func test(in settings: ClusterSettings) -> HookCall {
         let event = HistoryEvent(.leaving, "manual test of the hook", subject: settings.failover.openPrimary?.name ?? "", cause: .request)
         return HookCall("test", for: event, in: settings)
@@ -31,8 +29,7 @@ struct HookCall: Hashable, Sendable {
         self.name = name ?? event.kind.rawValue
         number = isRecorded ? event.number : nil
         epoch = isRecorded ? event.epoch : settings.failover.primary?.epoch ?? 0
-        // A failover with --force is requested by an operator, but is not planned. The event `closed` is its first step, and a first step
-        // has no duration.
+        // A failover with --force is requested, but not planned. Its first step is the event `closed`, and a first step has no duration.
         let isForced = settings.history.events.contains { [epoch] in $0.kind == .closed && $0.epoch == epoch && $0.duration == nil }
         var fields: [String: Field] = [
             "event": .text(self.name), "epoch": .number(epoch), "message": .text(event.message),

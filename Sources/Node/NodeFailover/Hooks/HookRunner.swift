@@ -23,7 +23,7 @@ final class HookRunner {
 
     func isRunning(_ call: HookCall) -> Bool { runs[call] != nil }
 
-    /// - Parameter onEnd: called on another thread.
+    /// `onEnd` is called on another thread.
     func start(_ call: HookCall, onEnd: @escaping @Sendable () -> Void) {
         let run = Run()
         let thread = WorkerThread { [hook, logger] in

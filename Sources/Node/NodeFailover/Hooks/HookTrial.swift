@@ -5,7 +5,6 @@ import MySQLClient
 import Synchronization
 
 /// Runs this node's hook with the event `test` at an operator's request, one call at a time. Any thread may use it.
-///
 /// A request cannot choose the event or its fields. Otherwise anyone with an admin token could make the hook power off a working primary.
 package final class HookTrial: Sendable {
     /// How far a test is.

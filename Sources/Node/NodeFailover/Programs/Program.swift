@@ -69,7 +69,9 @@ struct Program: Sendable {
             switch run.status.wait(until: min(deadline, .inMilliseconds(Self.interval))) {
             case .success(.exited(let code))?: ending = .exited(code)
             case .success(.signaled(let signal))?: ending = .killed(signal: signal)
-            case .failure(let error)?: throw NodeError("\(path) cannot be started: \(Self.reason(for: error))")
+            case .failure(let error)?:
+                let reason = (error as? SubprocessError)?.underlyingError.map { "\($0)" } ?? "\(error)"
+                throw NodeError("\(path) cannot be started: \(reason)")
             case nil:
                 guard stopper.isStopped || MonotonicTime.now >= deadline else { continue }
                 ending = stopper.isStopped ? .interrupted : .timedOut
@@ -113,9 +115,5 @@ struct Program: Sendable {
             }
         }
         return result.terminationStatus
-    }
-
-    private static func reason(for error: any Error) -> String {
-        (error as? SubprocessError)?.underlyingError.map { "\($0)" } ?? "\(error)"
     }
 }

@@ -16,7 +16,7 @@ import MySQLWire
 struct Fence {
     /// How often steps 2 and 3 are repeated at most; three turns are usual. The server's next task continues.
     private static let maxTurns = 40
-    /// How long a turn waits for the server to become read-only, in milliseconds.
+    /// How long a turn waits for the server to become read-only.
     private static let turnMilliseconds: UInt64 = 50
     /// How long the query for the end of the binlog may take, in milliseconds.
     private static let statusMilliseconds: UInt64 = 1500
@@ -147,8 +147,7 @@ struct Fence {
             spare = querier
             return end
         }
-        // A binlog rotation that waits for the blocked commits also blocks that query. A binlog dump still finds the end, but makes MySQL
-        // read the whole file.
+        // A binlog rotation that waits for the blocked commits also blocks that query. A dump finds the end, but reads the whole file.
         let executed = try session.gtidSet("gtid_executed")
         let reader = try logIn()
         do throws(ClientError) { return try reader.connection.endOfDump(lacking: executed) } catch {
@@ -169,8 +168,7 @@ extension ServerSession {
         return limit
     }
 
-    /// Disconnects all clients, keeps ordinary ones out with offline mode, and restores the semi-sync settings so that no commit stops
-    /// waiting by itself.
+    /// Disconnects all clients, keeps ordinary ones out with offline mode, and restores semi-sync so that no commit stops waiting.
     fileprivate func keepOutClients(besides own: [UInt32], unconfirmed: inout GTIDSet) throws(ServerTaskError) {
         // This statement checks for the PROCESS privilege. Without it, SHOW PROCESSLIST would leave out the clients, and report no error.
         try run("SHOW ENGINE INNODB MUTEX")

@@ -1,6 +1,9 @@
 import Common
+import Logging
 import MySQLClient
 import MySQLWire
+import NIOCore
+import Synchronization
 
 /// Why a replica lags, for the text and the hint of a lag alert. The leader finds the cause by sampling the replica's applier threads. In
 /// this order, it checks for a lock, a table without a key, a large transaction, and too little parallelism.
@@ -121,5 +124,34 @@ package struct LagCause: Codable, Hashable, Sendable {
         let isTable = "table_schema = \(names.first ?? "NULL") AND table_name = \(names.last ?? "NULL")"
         return "CONCAT(table_schema, '.', table_name) FROM information_schema.tables WHERE \(isTable) "
             + "AND NOT EXISTS (SELECT 1 FROM information_schema.statistics WHERE \(isTable) AND non_unique = 0)"
+    }
+}
+
+/// The last ``LagCause`` that the leader has found on each replica. The leader examines a replica at each regular login, and sends the
+/// causes to the other nodes in its report, for their alerts. Any thread may call it.
+final class LagCauses: Sendable {
+    /// A cause expires after this time. Regular logins are five seconds apart, so it outlasts one missed login.
+    private static let maxAge = TimeAmount.seconds(12)
+
+    private let found: Mutex<[String: (cause: LagCause, at: NIODeadline)]> = Mutex([:])
+
+    /// By the server's name.
+    var current: [String: LagCause] {
+        found.withLock { found in
+            found = found.filter { .now() - $0.value.at < Self.maxAge }
+            return found.mapValues(\.cause)
+        }
+    }
+
+    /// Replaces the server's cause. The server is queried only if it lags although its applier runs, and it is not a delayed replica.
+    func examine(_ name: String, _ response: ServerMonitor.Response, over connection: MySQLConnection, logger: Logger) {
+        var cause: LagCause?
+        let lags = response.progress.behindSeconds > 1 || response.progress.catchUp.fullRate != nil
+        if lags, let channel = response.facts.channel, channel.isApplying, channel.delaySeconds == 0 {
+            do throws(ClientError) { cause = try LagCause.find(at: name, over: connection) } catch {
+                logger.debug("failed to determine the cause of the lag on \(name): \(error)")
+            }
+        }
+        found.withLock { $0[name] = cause.map { ($0, .now()) } }
     }
 }

@@ -57,10 +57,7 @@ struct LeaderDigest {
     /// Whether a login must follow a complete poll over the open connection: either the poll did not find the change that the leader has
     /// seen, or the last login was brief. It is true once for each cause.
     mutating func needsLogin() -> Bool {
-        defer {
-            isUnchecked = false
-            wasLoginBrief = false
-        }
-        return wasLoginBrief || isUnchecked && reported?.digest != own
+        let hasMissedChange = exchange(&isUnchecked, with: false) && reported?.digest != own
+        return exchange(&wasLoginBrief, with: false) || hasMissedChange
     }
 }

@@ -1,7 +1,6 @@
 import NIOCore
 
 /// Detects a flapping link for the ``ServerPoller``: the server's host is reached again and again, but never for long.
-///
 /// Without this, each short contact would restart the timeout. Such a primary would never count as unreachable and never be replaced,
 /// although hardly a commit gets through.
 struct LinkOutages: Sendable {

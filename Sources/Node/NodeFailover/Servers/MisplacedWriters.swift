@@ -7,12 +7,10 @@ import NIOCore
 import Synchronization
 
 /// Kills the sessions of ordinary clients that try to write to a replica. The leader does this at each of its regular logins.
-///
 /// After a failover or switchover, a DNS name leads to the former primary for a while. A pool that connects in that time keeps its
 /// connections, because a refused write does not close them. Unless they are killed, the pool never resolves the name again.
 final class MisplacedWriters: Sendable {
     /// The sessions that had a write refused in one of their last statements; MySQL keeps ten by default.
-    ///
     /// In every language, the error message contains `--super-read-only` for an account with SUPER or CONNECTION_ADMIN, and `--read-only`
     /// for others. So matching the message leaves out administrators and Kingbus, even if the privilege comes from a role. It also leaves
     /// out other causes of this error, such as `--secure-file-priv`. The summary table of errors by thread cannot distinguish these cases.

@@ -35,11 +35,14 @@ struct NodeLogin: Sendable {
 /// What the channel of each registered server should have.
 package struct WantedChannel: Sendable {
     /// The MySQL ports of all members; empty if they are not known.
-    package var nodes: [HostPort] = []
+    package var nodes: [HostPort]
     /// See ``TLSSettings/ofReplicas``.
     package var tls: LinkTLS?
 
-    package init() {}
+    package init(nodes: [HostPort] = [], tls: LinkTLS? = nil) {
+        self.nodes = nodes
+        self.tls = tls
+    }
 }
 
 /// The statements and options that bring a replica's channel to the nodes in line with the ``WantedChannel``.

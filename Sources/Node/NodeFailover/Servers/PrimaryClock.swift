@@ -4,7 +4,6 @@ import NodeBase
 import Synchronization
 
 /// How far the primary's clock is behind this node's clock. The pollers use it to correct the lag of replicas, on any thread.
-///
 /// The primary writes its time into each transaction. If its clock is an hour slow, a replica that lacks a single new transaction seems to
 /// lag by an hour, both in `Seconds_Behind_Source` and in the log.
 final class PrimaryClock: Sendable {

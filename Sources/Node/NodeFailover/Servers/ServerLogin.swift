@@ -11,8 +11,7 @@ struct ServerLogin {
     /// The timeout for connecting and for each response, in milliseconds. If a connection hangs, there is time to try another one before
     /// the server counts as unreachable.
     private static let timeout: UInt64 = 1000
-    /// The timeout of the TCP link, in milliseconds. It is shorter than ``timeout``, so that a failed link and a slow server give different
-    /// errors.
+    /// The timeout of the TCP link, in milliseconds. It is below ``timeout``, so that a failed link and a slow server fail differently.
     private static let linkTimeout: UInt64 = 800
 
     /// A new URL or password may be tried at once, even during the pause after a refusal.
@@ -33,11 +32,8 @@ struct ServerLogin {
     /// Whether the pause after a refusal is over.
     var isDue: Bool { .now() >= rateLimiter.next }
 
-    /// Logs in, and reads the complete state of the server. `hasTask` is whether a session holds the ``TaskLock``.
-    /// - Parameters:
-    ///   - isForPolls: whether the connection is kept for polls. It then deactivates ``AccountRoles/empty`` roles.
-    ///   - known: the last response over a connection that is still open; nil if there is none.
-    ///   - onGreeting: called when the server has sent its first packet.
+    /// Logs in, and reads the complete state of the server. `hasTask` is whether a session holds the ``TaskLock``. A connection that
+    /// `isForPolls` deactivates ``AccountRoles/empty`` roles. `known` is the last response over a connection that is still open.
     mutating func connect(isForPolls: Bool, isUnattended: Bool, known: ObservedServer?, onGreeting: @escaping @Sendable () -> Void)
         throws(ClientError) -> (connection: MySQLConnection, facts: ObservedServer, hasTask: Bool)
     {

@@ -1,7 +1,5 @@
-import Common
 import Logging
 import MySQLClient
-import MySQLWire
 import NIOCore
 import NodeUpstream
 import Synchronization
@@ -94,20 +92,18 @@ package final class ServerMonitor: Sendable {
     func setServers(_ servers: [ServerTarget]) {
         let old = state.withLock { state -> [ServerPoller] in
             guard !state.isStopped else { return [] }
-            var pollers: [String: ServerPoller] = [:]
+            let known = exchange(&state.pollers, with: [:])
             for server in servers {
-                if let known = state.pollers[server.name], known.updateLogin(of: server) {
-                    pollers[server.name] = known
+                if let poller = known[server.name], poller.updateLogin(of: server) {
+                    state.pollers[server.name] = poller
                 } else {
-                    pollers[server.name] = ServerPoller(
+                    state.pollers[server.name] = ServerPoller(
                         of: server, isPollingFast: state.isPollingFast, logger: logger, log: currentLog, clock: clock,
                         onLogin: { [weak self] in self?.state.withLock { $0.onLogin }($0, $1, $2) },
                         onChange: { [weak self] in self?.state.withLock { $0.onChange }() })
                 }
             }
-            let old = state.pollers.filter { pollers[$0.key] !== $0.value }.map(\.value)
-            state.pollers = pollers
-            return old
+            return known.filter { state.pollers[$0.key] !== $0.value }.map(\.value)
         }
         for poller in old { poller.stop() }
     }
@@ -120,12 +116,8 @@ package final class ServerMonitor: Sendable {
 
     /// Polls all servers ten times a second while this is on, as during a failover or switchover.
     func setFastPolling(_ isPollingFast: Bool) {
-        let pollers = state.withLock { state -> [ServerPoller] in
-            guard state.isPollingFast != isPollingFast else { return [] }
-            state.isPollingFast = isPollingFast
-            return Array(state.pollers.values)
-        }
-        for poller in pollers { poller.setFastPolling(isPollingFast) }
+        let changed = state.withLock { exchange(&$0.isPollingFast, with: isPollingFast) == isPollingFast ? [] : Array($0.pollers.values) }
+        for poller in changed { poller.setFastPolling(isPollingFast) }
     }
 
     /// Polls these servers five times a second, and the others as usual.

@@ -93,8 +93,8 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     private static let writableWaitTime = TimeAmount.seconds(30)
     /// The pause between two attempts to connect to a server that sends nothing, in milliseconds.
     private static let retryInterval: UInt64 = 200
-    /// The pause between two logins of the login thread, in milliseconds. `retry` applies after the first and the second failure in a row.
-    private static let loginIntervals: (usual: UInt64, retry: UInt64) = (5000, 1000)
+    /// The pause between two logins of the login thread, in milliseconds; the shorter one after the first and the second failure in a row.
+    private static let loginInterval: UInt64 = 5000, loginRetryInterval: UInt64 = 1000
 
     let reserve = ConnectionReserve()
     private let name: String
@@ -197,23 +197,22 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
 
     private func run() {
         var pause: UInt64 = 0
-        while waitForTurn(pause) {
-            let hasNews: Bool
-            (pause, hasNews) = turn()
+        while wait(pause, for: \.isPollRequested) != nil {
+            let result = turn()
+            pause = result.pause
             let state = read { ($0.isUnreachable, $0.closedPort.isClosed, $0.closedPort.isLasting) }
-            if hasNews || state != lastState { onChange() }
+            if result.hasNews || state != lastState { onChange() }
             lastState = state
         }
         session = nil
     }
 
-    /// Waits until the pause is over or a poll is requested. Returns false if the poller was stopped.
-    private func waitForTurn(_ milliseconds: UInt64) -> Bool {
+    /// Waits until the pause is over or the request is set, and clears the request. Returns whether it was set; nil after the stop.
+    private func wait(_ milliseconds: UInt64, for request: WritableKeyPath<Shared, Bool>) -> Bool? {
         monitor.locked {
             let deadline = MonotonicTime.inMilliseconds(milliseconds)
-            while !shared.isPollRequested, !shared.isStopped, monitor.wait(until: deadline) {}
-            shared.isPollRequested = false
-            return !shared.isStopped
+            while !shared[keyPath: request], !shared.isStopped, monitor.wait(until: deadline) {}
+            return shared.isStopped ? nil : exchange(&shared[keyPath: request], with: false)
         }
     }
 
@@ -264,7 +263,6 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
     }
 
     /// Decides how much to query. Only a follower whose facts match the leader's digest may be brief.
-    ///
     /// Both threads call this after they have read the time of their query. A new leader ignores responses to queries from before its
     /// election, so this order ensures that it never acts on a brief poll. If its last login was brief, it logs in again at once.
     private func scope(in log: LogMoment) -> ObservedServer.Scope {
@@ -342,10 +340,10 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
             shared.response = ServerMonitor.Response(facts: facts, queriedAt: queriedAt, progress: progress, hasTask: hasTask)
             shared.respondedAt = .now()
             shared.shutdownAt = nil
+            let acceptsWrites = !facts.isReadOnly && !facts.isOffline
             // The fence kills the sessions of these readers while the server still accepts writes.
-            if !facts.isReadOnly, !facts.isOffline { shared.formerReaders = facts.readers }
-            shared.refusesWritesSince =
-                shared.isPrimary && (facts.isReadOnly || facts.isOffline) ? shared.refusesWritesSince ?? queriedAt : nil
+            if acceptsWrites { shared.formerReaders = facts.readers }
+            shared.refusesWritesSince = shared.isPrimary && !acceptsWrites ? shared.refusesWritesSince ?? queriedAt : nil
             shared.recordContact()
             shared.digest.own = session == nil ? nil : digested?.digest
             // A node that has just started has no reserved connections, so it requests a login after its first response from a primary.
@@ -360,21 +358,12 @@ final class ServerPoller: @unchecked Sendable {  // `monitor` protects `shared`;
 
     // MARK: - The login thread
 
-    /// - Returns: whether the login was requested; nil if the poller was stopped.
-    private func waitForLogin(_ milliseconds: UInt64) -> Bool? {
-        monitor.locked {
-            let deadline = MonotonicTime.inMilliseconds(milliseconds)
-            while !shared.isLoginRequested, !shared.isStopped, monitor.wait(until: deadline) {}
-            return shared.isStopped ? nil : exchange(&shared.isLoginRequested, with: false)
-        }
-    }
-
     /// Logs in at regular intervals. Each new connection replaces an outdated polling connection, goes to the ``ConnectionReserve``, or is
     /// passed to `onLogin` and closed.
     private func checkLogins(_ login: ServerLogin) {
         var login = login
         var failures = 0
-        while let wasRequested = waitForLogin((1...2).contains(failures) ? Self.loginIntervals.retry : Self.loginIntervals.usual) {
+        while let wasRequested = wait((1...2).contains(failures) ? Self.loginRetryInterval : Self.loginInterval, for: \.isLoginRequested) {
             let isOutdated: Bool
             (login.target, isOutdated) = monitor.locked { (shared.target, shared.isOutdated) }
             // While there is no polling connection, the polling thread itself keeps logging in.

@@ -114,7 +114,6 @@ package struct ServerProgress: Hashable, Sendable {
 
     /// Updates ``behindSeconds``, ``stalledSeconds``, ``gap`` and ``starvedSeconds``.
     private mutating func updateLag(_ facts: ObservedServer, _ log: LogMoment, at now: NIODeadline) {
-        func seconds(since time: NIODeadline) -> UInt64 { now.wholeSeconds(since: time) }
         let required = log.required
         // In the meantime, an operator may have accepted the loss of some transactions.
         var missing = goal.intersection(required).subtracting(facts.executed)
@@ -128,8 +127,8 @@ package struct ServerProgress: Hashable, Sendable {
             missingCount = missing.count
             advancedAt = now
         }
-        behindSeconds = seconds(since: goalSetAt)
-        stalledSeconds = seconds(since: advancedAt)
+        behindSeconds = now.wholeSeconds(since: goalSetAt)
+        stalledSeconds = now.wholeSeconds(since: advancedAt)
         // A gap counts only if the applier is idle, because parallel appliers leave one for as long as a worker applies a transaction.
         let isIdle = facts.channel?.lagSeconds.map { $0 <= 1 } == true && facts.owned.intersection(missing).isEmpty
         // Whether the server has transactions from after the goal. Its own do not count: it had them before they reached the log.
@@ -144,7 +143,8 @@ package struct ServerProgress: Hashable, Sendable {
         }
         // If the search in the log timed out, use the last result plus the time since then, because lag cannot grow faster than time. One
         // slow search must not remove a replica from the load balancer.
-        let age = foundAge.flatMap { seconds(since: foundAgeAt) < Self.stuckSeconds ? $0 + seconds(since: foundAgeAt) : nil }
+        let elapsed = now.wholeSeconds(since: foundAgeAt)
+        let age = foundAge.flatMap { elapsed < Self.stuckSeconds ? $0 + elapsed : nil }
         behindSeconds = max(behindSeconds, age ?? 0)
         isBehindKnown = log.isCurrent && age != nil
         lastRequired = log.isCurrent ? required : nil
@@ -156,12 +156,11 @@ package struct ServerProgress: Hashable, Sendable {
             starvedChannel = channel
             starvedSince = now
         }
-        starvedSeconds = seconds(since: starvedSince)
+        starvedSeconds = now.wholeSeconds(since: starvedSince)
     }
 
     /// Updates ``commitSeconds``, ``awaitingSeconds``, ``diskSeconds`` and ``lockSeconds``.
     private mutating func updateCommitWaits(_ facts: ObservedServer, _ log: LogMoment, at now: NIODeadline) {
-        func seconds(since time: NIODeadline) -> UInt64 { now.wholeSeconds(since: time) }
         let hasAdvanced = facts.executed != executedAtSlowStart || facts.binlogBytes > binlogBytesAtSlowStart
         // gtid_owned alone does not prove a commit: a session that has set gtid_next owns its GTID long before it commits.
         let committing = facts.isAwaitingACK || !facts.slowCommits.isEmpty ? facts.owned : GTIDSet()
@@ -171,9 +170,9 @@ package struct ServerProgress: Hashable, Sendable {
             ownedSince = now
             logIndex = log.index
         }
-        commitSeconds = seconds(since: ownedSince)
+        commitSeconds = now.wholeSeconds(since: ownedSince)
         awaitingSince = facts.isAwaitingACK && facts.executed == lastExecuted ? awaitingSince ?? now : nil
-        awaitingSeconds = awaitingSince.map(seconds) ?? 0
+        awaitingSeconds = awaitingSince.map(now.wholeSeconds) ?? 0
         slowCommits = hasAdvanced ? [] : slowCommits.intersection(facts.slowCommits)
         if slowCommits.isEmpty {
             slowCommits = facts.slowCommits
@@ -181,9 +180,9 @@ package struct ServerProgress: Hashable, Sendable {
             executedAtSlowStart = facts.executed
             binlogBytesAtSlowStart = facts.binlogBytes
         }
-        diskSeconds = seconds(since: slowSince)
+        diskSeconds = now.wholeSeconds(since: slowSince)
         lockedSince = facts.hasLock ? lockedSince ?? now : nil
-        lockSeconds = lockedSince.map(seconds) ?? 0
+        lockSeconds = lockedSince.map(now.wholeSeconds) ?? 0
     }
 
     /// How old the server's data is, in seconds; nil if that is not known. `log` has every committed transaction.

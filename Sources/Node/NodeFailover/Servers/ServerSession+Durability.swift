@@ -20,7 +20,6 @@ extension ServerSession {
     private static let encryptionHeaderBytes: UInt64 = 512
 
     /// Whether the server's run `last`, or a later run, ended without a clean shutdown. A run lasts from a start of MySQL to its exit.
-    ///
     /// Each finished binlog file ends with a Rotate or a Stop event, unless the server crashed. The error log would show a crash too, but
     /// it is not available in a container, or after its rotation.
     func hasCrashed(since last: ServerRun) throws(ServerTaskError) -> Bool {
@@ -50,8 +49,7 @@ extension ServerSession {
         return hasShutDown
     }
 
-    /// Whether the last event of a file has this type and size, with or without a checksum.
-    /// - Parameter type: as SHOW BINLOG EVENTS prints it.
+    /// Whether the last event of a file has this size, with or without a checksum, and this type in SHOW BINLOG EVENTS.
     private func ends(_ file: (name: String, size: UInt64), with type: String, bodyBytes: Int) throws(ClientError) -> Bool {
         for checksumBytes in [4, 0] {
             guard case let length = UInt64(EventHeader.byteCount + bodyBytes + checksumBytes), file.size > length else { continue }
@@ -79,9 +77,8 @@ extension ServerSession {
     /// MySQL refuses if the server already has one of them.
     func skip(_ gtids: GTIDSet) throws(ServerTaskError) { try run("SET GLOBAL gtid_purged = \(SQLText.quoted("+\(gtids)"))") }
 
-    /// Lets a suspect server replicate again after a crash has left gaps in its `gtid_executed`, by skipping the missing GTIDs. If the
-    /// server commits in order, it has applied these transactions, and they changed nothing.
-    /// - Parameter required: the transactions that every server must get.
+    /// Lets a suspect server replicate again after a crash has left gaps in its `gtid_executed`, by skipping those of the `required` GTIDs
+    /// that lie below one that it has. A server that commits in order has applied them before that later one, and they changed nothing.
     func skipGaps(in required: GTIDSet) throws(ServerTaskError) {
         let channel = try defaultChannel()
         // The nodes refuse a replica that has gaps. So if the replica is connected, its gaps come from parallel appliers, and will close.

@@ -22,8 +22,7 @@ extension ServerSession {
         """
     /// A statement that is younger than this, in seconds, cannot have caused the stall.
     private static let longSeconds: UInt64 = 2
-    /// How often the server is checked after a kill, and the pause before each check. InnoDB refreshes `innodb_trx` only after 100 ms
-    /// without a query.
+    /// The checks after a kill, and the pause before each. InnoDB refreshes `innodb_trx` only after 100 ms without a query.
     private static let checks: (count: Int, milliseconds: UInt64) = (3, 150)
     /// ER_RPL_CANT_STOP_REPLICA_WHILE_LOCKED_BACKUP.
     private static let lockedForBackup = ErrorCode(rawValue: 3857)
@@ -57,9 +56,8 @@ extension ServerSession {
         try stopReplication()
     }
 
-    /// Checks several times whether the server is blocked by a lock or a flush.
-    /// - Returns: the sessions and lock holders at the last check; nil if any check found no block, or if `gtid_executed` is no longer
-    ///   `executed`, its value from before the first kill.
+    /// Checks several times whether a lock or a flush blocks the server, and returns the sessions and lock holders at the last check.
+    /// Returns nil if any check found no block, or if `gtid_executed` has changed from `executed`, its value before the first kill.
     private func lastingBlock(after executed: [[[UInt8]?]], checks: Int) throws(ClientError) -> (SessionList, holders: Set<UInt32>)? {
         var block: (SessionList, holders: Set<UInt32>)?
         for _ in 0..<checks {
@@ -86,7 +84,7 @@ extension ServerSession {
         }
     }
 
-    /// - Returns: the same ids.
+    /// Kills and logs the sessions, and returns their ids.
     @discardableResult
     private func kill(_ ids: Set<UInt32>) -> Set<UInt32> {
         guard !ids.isEmpty else { return ids }

@@ -4,7 +4,6 @@ import MySQLClient
 import MySQLWire
 
 /// A connection to a MySQL server for one ``ServerTask`` or operator request, with the statements that promote, repair and rejoin servers.
-///
 /// The leader uses it on a worker thread: every call blocks, and every statement has a timeout. A session that changes the server first
 /// acquires the ``TaskLock``, so that a former leader's delayed statements cannot interfere.
 struct ServerSession {
@@ -63,9 +62,8 @@ struct ServerSession {
         try acquireLock()
     }
 
-    /// Acquires the ``TaskLock``, and kills any session that holds it.
-    /// - Throws: an error with ``ServerTaskError/isOutdated`` if ``ServerTarget/isCurrent`` is false, or if a bypass has marked the server
-    ///   since the task was decided.
+    /// Acquires the ``TaskLock``, and kills any session that holds it. The task fails as outdated if the leader or the primary has
+    /// changed, or if a bypass has marked the server since the task was decided.
     func acquireLock() throws(ServerTaskError) {
         let end = ContinuousClock.now + Self.maxWait
         var seconds = 0
@@ -231,7 +229,6 @@ struct ServerSession {
     }
 
     /// Injects an empty transaction on the primary for each GTID. It returns early when `time` is over, and the caller repeats it.
-    ///
     /// Several tasks may do this at once, so it needs no ``TaskLock``, only ``ServerTarget/confirm()`` after the login. If the primary is
     /// replaced meanwhile, the ``Fence`` kills this session before the server replicates.
     func cover(_ gtids: GTIDSet, within time: Duration = timeout.empties) throws(ServerTaskError) {
@@ -242,20 +239,18 @@ struct ServerSession {
         var count = 0
         var maxCount = 1
         for entry in gtids.entries {
-            for range in entry.ranges {
-                for number in range {
-                    guard let gtid = GTID(tsid: entry.tsid, number: number) else { continue }
-                    // If the server has the GTID already, it skips the transaction.
-                    for sql in ["SET SESSION gtid_next = '\(gtid)'", "BEGIN", "COMMIT"] { batch.append(Array(sql.utf8).span.bytes) }
-                    count += 1
-                    guard batch.isFull || count == maxCount else { continue }
-                    let begin = ContinuousClock.now
-                    try run(&batch, failure: failure)
-                    if ContinuousClock.now > end { return }
-                    let timeOfOne = max(begin.duration(to: .now) / count, .microseconds(1))
-                    maxCount = min(4 * count, max(1, Int(Duration.milliseconds(250) / timeOfOne)))
-                    count = 0
-                }
+            for number in entry.ranges.joined() {
+                guard let gtid = GTID(tsid: entry.tsid, number: number) else { continue }
+                // If the server has the GTID already, it skips the transaction.
+                for sql in ["SET SESSION gtid_next = '\(gtid)'", "BEGIN", "COMMIT"] { batch.append(Array(sql.utf8).span.bytes) }
+                count += 1
+                guard batch.isFull || count == maxCount else { continue }
+                let begin = ContinuousClock.now
+                try run(&batch, failure: failure)
+                if ContinuousClock.now > end { return }
+                let timeOfOne = max(begin.duration(to: .now) / count, .microseconds(1))
+                maxCount = min(4 * count, max(1, Int(Duration.milliseconds(250) / timeOfOne)))
+                count = 0
             }
         }
         try run(&batch, failure: failure)

@@ -2,8 +2,7 @@ import Common
 import LogFormat
 import MySQLWire
 
-/// Why a ``ServerTask`` or another use of a ``ServerSession`` failed. The leader decides from the flags whether to retry the task or to
-/// hold the server.
+/// Why a ``ServerTask`` or another use of a ``ServerSession`` failed. The flags decide whether the leader retries, or holds the server.
 struct ServerTaskError: Error, Hashable, Sendable {
     var reason: String
     /// Whether a retry is useless until an operator has acted.

@@ -1,5 +1,4 @@
 import MySQLClient
-import MySQLWire
 
 /// The connections and row lock waits on a primary. A commit that flow control delays keeps its connection and its row locks, so flow
 /// control monitors both numbers, and pauses throttling if sessions pile up.

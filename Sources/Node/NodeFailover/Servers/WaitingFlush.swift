@@ -1,8 +1,6 @@
 import MySQLClient
 
-/// Finds a `FLUSH TABLES` on a replica that waits for a long query, such as a report. mysqldump runs that flush before it takes its global
-/// read lock.
-///
+/// Finds a `FLUSH TABLES` on a replica that waits for a long query, such as a report. mysqldump flushes before its global read lock.
 /// Failover treats the flush as a backup lock, even if it does not block the applier. After a promotion, writes to the report's tables
 /// would wait for the flush, and then all commits would wait for the backup.
 enum WaitingFlush {
